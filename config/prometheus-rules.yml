@@ -1,4 +1,5 @@
 # Alerts for a cluster of Odradek. In prometheus.yml: rule_files: [prometheus-rules.yml]
+# An alert is critical exactly if clients are refused or data is at risk: page for those. A rolling restart pages nobody.
 # docs/operators/METRICS.md says what each metric is.
 # Each runbook_url is a path in the package. To make it clickable, put the address of your copy of the manual before it.
 groups:
@@ -15,15 +16,29 @@ groups:
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkaallnodesdown"
       # The job is named as in docs/operators/METRICS.md.
       - alert: KafkaNodeDown
-        expr: up{job="kafka"} < 1
+        expr: up{job=~"kafka|odradek"} < 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
           description: "The node is down, or Prometheus does not reach it."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkanodedown"
+      # The time counts for each node alone, so that the nodes of a rolling restart do not add up.
+      - alert: KafkaRedundancyLost
+        expr: max by (node_id) (odradek_node_missing) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.node_id }} is down, and the cluster needs it"
+          description: "Its partitions have one copy fewer, or the quorum is one failure from its end. odradek cluster status says which."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkaredundancylost"
+      # Separate controllers that are down publish nothing. The metadata log of the brokers then stands still.
       - alert: KafkaNoActiveController
-        expr: sum(kafka_controller_kafkacontroller_activecontrollercount) != 1
+        expr: >-
+          sum(kafka_controller_kafkacontroller_activecontrollercount) != 1
+          or (0 * count(kafka_server_raft_metrics_current_epoch)
+          unless count(kafka_controller_kafkacontroller_activecontrollercount)
+          unless max(changes(kafka_server_raft_metrics_high_watermark[90s])) > 0)
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -84,6 +99,17 @@ groups:
           summary: "The cluster has healed itself: {{ $labels.act }}"
           description: "Nothing is urgent, but a disk, a link or a machine has failed. odradek why healing has the evidence."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkahealeditself"
+      # Older brokers lack the first metric, and are judged by the default of log.dirs.min.free.bytes.
+      - alert: KafkaDiskRefusesWrites
+        expr: >-
+          odradek_log_directory_refuses_writes > 0
+          or (odradek_log_directory_free_bytes < 104857600 unless odradek_log_directory_refuses_writes)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} is full, and refuses writes"
+          description: "Producers get KAFKA_STORAGE_ERROR, and replicas fall behind. odradek why disk shows what takes the space."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkadiskrefuseswrites"
       - alert: KafkaDiskFull
         expr: odradek_log_directory_seconds_to_full < 86400
         for: 15m
@@ -101,11 +127,11 @@ groups:
           description: "Producers are refused when less than log.dirs.min.free.bytes is free."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkadisknearlyfull"
       - alert: KafkaRecordsDamaged
-        expr: odradek_damaged_offsets > 0
+        expr: odradek_damaged_offsets > 0 or odradek_healing_open{act="damage", state="blocked"} > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} offsets are corrupt on {{ $labels.instance }}, and are not repaired"
+          summary: "Records on {{ $labels.instance }} are corrupt or set aside, and are not repaired"
           description: "odradek why healing names the partitions and offsets, and says what to do."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkarecordsdamaged"
       - alert: KafkaGroupLag
@@ -123,8 +149,9 @@ groups:
           summary: "A transaction has been open for {{ $value | humanizeDuration }}"
           description: "Consumers with isolation.level=read_committed wait for it. odradek_transaction_open_seconds names it."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkatransactionopenforlong"
+      # Other Node programs publish this name too. A stall is one sample however long it is, so a percentile misses it.
       - alert: KafkaEventLoopBlocked
-        expr: nodejs_eventloop_lag_p99_seconds > 0.5
+        expr: max_over_time(nodejs_eventloop_lag_max_seconds[2m]) > 0.5 and on (job, instance) odradek_build_info
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -139,12 +166,19 @@ groups:
           summary: "{{ $value | humanize }} authentications a second fail at {{ $labels.listener }} of {{ $labels.instance }}"
           description: "A client has an old password or certificate, or somebody is guessing passwords. The log names the addresses."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkafailedlogins"
+      - alert: KafkaCertificateExpired
+        expr: odradek_certificate_days_left <= 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The certificate {{ $labels.subject }} at {{ $labels.listener }} of {{ $labels.instance }} has expired"
+          description: "Clients and other nodes cannot open new connections. Replace it; odradek security renew makes new ones."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkacertificateexpired"
       - alert: KafkaCertificateExpires
-        expr: odradek_certificate_days_left < 14
+        expr: odradek_certificate_days_left > 0 < 14
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of {{ $labels.listener }} of {{ $labels.instance }} expires in {{ $value | humanize }} days"
-          description: "Put a new one in its place: the node reads it without a restart."
+          summary: "The certificate {{ $labels.subject }} at {{ $labels.listener }} of {{ $labels.instance }} expires in {{ $value | humanize }} days"
+          description: "Replace it; odradek security renew makes new ones. The node reads it without a restart."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkacertificateexpires"
       # Only brokers with tiered storage have the metrics of the following alerts.
       - alert: KafkaTierStoreFailing
@@ -182,7 +216,7 @@ groups:
       - alert: KafkaTierReadsFailing
         expr: rate(kafka_server_brokertopicmetrics_remotefetcherrors_total[5m]) > 0
         for: 10m
-        labels: { severity: warning }
+        labels: { severity: critical }
         annotations:
           summary: "Reads from the tier fail on {{ $labels.instance }}"
           description: "The log of the broker names the missing or corrupt object, or the error of the store."
@@ -190,7 +224,7 @@ groups:
       - alert: KafkaTierReadOnly
         expr: max(odradek_tier_read_only) > 0
         for: 1h
-        labels: { severity: warning }
+        labels: { severity: critical }
         annotations:
           summary: "The restored cluster has not taken its store over"
           description: "It copies no segments and makes no backups. odradek cluster take-over ends that state."

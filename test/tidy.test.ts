@@ -59,7 +59,7 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['admin', 'producer', 'consumer'],
     ['reassignment', 'perf', 'schemas'],
   ],
-  'src/programs/findings': [[OWN_FILES], ['doctor', 'migration', 'why']],
+  'src/programs/findings': [[OWN_FILES], ['migration', 'why'], ['health'], ['doctor']],
   'src/programs/nodes': [
     [OWN_FILES],
     ['host'],

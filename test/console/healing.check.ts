@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../src/cluster/create-cluster.ts';
+import { runTool } from '../support/tool-runner.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 
 test('the first page shows what a separate controller has healed, and what it cannot heal', async () => {
@@ -27,11 +28,11 @@ test('the first page shows what a separate controller has healed, and what it ca
   await expect
     .poll(() => troubles.innerText())
     .toMatch(/Blocked, broker 3: no other broker can take.*everywhere-0[\s\S]*add one/);
-  // The dead broker is one finding, and all that follows from it stands below it.
   const findings = await tab.page.locator('.problems > li').allInnerTexts();
-  expect(findings.filter(text => !text.includes('% free'))).toEqual([
-    expect.stringMatching(/Broker 3 does not run.*Topic everywhere has 1 partition.*Blocked, broker 3/s),
-  ]);
+  const { stdout } = await runTool(['cluster', 'status', '--json', '-b', cluster.bootstrapServers]);
+  const [{ message, effect, next }] = JSON.parse(stdout).problems;
+  expect(message).toMatch(/^Broker 3 at .* is not running/);
+  expect(findings[0]!.replace(/\s+/g, ' ')).toBe(`Critical ${message} ${effect} ${next}`);
   await tab.page.getByText('journals, newest first').click();
   await tab.sees(/node 101 · pairs · healing: replacement/);
   await tab.inspect();

@@ -21,6 +21,7 @@ import { Errors, type KafkaError } from '../../src/common/protocol/errors.ts';
 import { NodeClock } from '../../src/common/runtime/node/node-clock.ts';
 import { NodeDisk } from '../../src/common/runtime/node/disk/node-disk.ts';
 import type { KafkaRaftServer } from '../../src/broker/server/kafka-raft-server.ts';
+import { PROBLEM_KINDS, type Problem } from '../../src/programs/findings/health/problem.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { freePort, freePorts } from '../support/free-ports.ts';
 import { awaitBackup, BACKUP_KEY, filesIn, manifestsIn, RestoreSite } from '../support/restore-site.ts';
@@ -35,6 +36,7 @@ import { useStaticQuorum } from './static-quorum.ts';
  * size DISK_BYTES. The troubles of one `describe` build on each other.
  *
  * The alert's entry in TROUBLESHOOTING.md is then followed: its commands must print what the page shows.
+ * The verdict of `cluster status` must list the trouble too.
  */
 
 const MINUTE_MS = 60_000;
@@ -56,7 +58,7 @@ let skippedMs = 0;
 /** The brokers and the port for metrics that the page's commands reach. */
 let target: { address: string; metricsPort: number };
 /** The values of the page's placeholders. */
-const words: Record<string, string> = { 'server.properties': 'tiered/1.properties' };
+const words: Record<string, string> = { 'secure/node-100.properties': 'tiered/1.properties' };
 
 const terminal: Terminal = command => {
   if (command.startsWith('curl -sS http://localhost:9404/')) {
@@ -77,12 +79,14 @@ interface Trouble {
   mend?(): Promise<unknown> | unknown;
   /** The alerts need not be false after the fix: they look back in time, or the trouble is left as it is. */
   readonly lasts?: true;
+  /** The alerts for which the verdict of `cluster status` has no problem in this incident. */
+  readonly unlisted?: readonly string[];
 }
 
 function trouble(
   what: string,
   alerts: readonly string[],
-  { prepare, cause, goOn, mend, lasts }: Trouble,
+  { prepare, cause, goOn, mend, lasts, unlisted = [] }: Trouble,
 ): void {
   covered.push(...alerts);
   test(`${what}: ${alerts.join(', ')}`, async () => {
@@ -101,6 +105,16 @@ function trouble(
       return terminal(command);
     };
     for (const entry of entries) await entry.diagnose(meanwhile);
+    const listed = async (): Promise<unknown[]> =>
+      JSON.parse((await meanwhile('odradek cluster status --json')).stdout).problems.map(
+        ({ alert }: Problem) => alert,
+      );
+    const known = Object.values(PROBLEM_KINDS).map(([, alert]): string | null => alert);
+    await expect
+      .poll(listed)
+      .toEqual(
+        expect.arrayContaining(alerts.filter(each => known.includes(each) && !unlisted.includes(each))),
+      );
     await mend?.();
     for (const entry of entries) await entry.fix(terminal);
     if (!lasts) await prometheus.expectFalse(alerts, running);
@@ -255,6 +269,7 @@ describe('three nodes', () => {
     'one stops',
     [
       'KafkaNodeDown',
+      'KafkaRedundancyLost',
       'KafkaPartitionsWithoutLeader',
       'KafkaUnderMinIsr',
       'KafkaUnderReplicated',
@@ -264,6 +279,8 @@ describe('three nodes', () => {
       prepare: () => awaitBackup(join(site.root, 'store-of-three'), [1, 2, 3]),
       cause: () => stop(3),
       mend: () => restart(3),
+      // The node is needed, which is worse, and brokers that have just started get time to read the catalog.
+      unlisted: ['KafkaNodeDown', 'KafkaTierCatalogLate'],
     },
   );
 
@@ -453,6 +470,11 @@ describe('a node with clients', () => {
     mend: () => truncateSync(ballast, 0),
   });
 
+  trouble('the disk has less than the reserve left', ['KafkaDiskRefusesWrites'], {
+    cause: () => truncateSync(ballast, DISK_BYTES - 40_000_000),
+    mend: () => truncateSync(ballast, 0),
+  });
+
   const logIn = (): Promise<unknown> => {
     const sasl = { mechanism: 'plain', username: 'ann', password: 'old' } as const;
     const options = { brokers: [`127.0.0.1:${saslPort}`], sasl, retry: { retries: 0 } };
@@ -494,6 +516,11 @@ describe('a node with clients', () => {
 
   trouble('weeks pass without a new certificate', ['KafkaCertificateExpires'], {
     cause: () => (skippedMs += 20 * DAY_MS),
+    mend: issueCertificate,
+  });
+
+  trouble('a month passes without a new certificate', ['KafkaCertificateExpired'], {
+    cause: () => (skippedMs += 31 * DAY_MS),
     mend: issueCertificate,
   });
 });

@@ -425,6 +425,7 @@ export class BrokerServer {
       metadata,
       kraftVersion: () => shared.kraftVersion.level,
       quorum: shared.quorum,
+      tls: shared.tls,
       authorizer: shared.authorizer,
       modules: shared.modules,
       quotas,

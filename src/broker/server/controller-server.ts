@@ -115,6 +115,7 @@ export class ControllerServer {
       runtime,
       logger,
       loggers,
+      tls: shared.tls,
       causes,
       nodeId,
       clusterId,
@@ -153,7 +154,7 @@ export class ControllerServer {
     );
     metrics?.addSocketServer(this.socketServer);
     metrics?.setAuthorizer(this.services.authorizer);
-    metrics?.registry.add(controllerMetrics(runtime.clock, controller, () => loader.image()));
+    metrics?.registry.add(controllerMetrics(runtime.clock, controller, this.services));
     // The controller answers requests when an image is published, so all other publishers of this node must come before
     // it.
     loader.addPublisher(controller);

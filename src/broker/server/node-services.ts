@@ -6,6 +6,7 @@ import type { Runtime } from '../../common/runtime/runtime.ts';
 import type { Authorizer } from './authorizer.ts';
 import type { SecurityModules } from './modules/security-modules.ts';
 import type { ServedApi } from './network/served-api.ts';
+import type { TlsStores } from './network/tls-stores.ts';
 import type { QuorumAccess } from './quorum/quorum-access.ts';
 import type { QuotaManagers } from './quotas/quota-managers.ts';
 import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';
@@ -28,6 +29,7 @@ export interface NodeServices {
   /** The level of the feature `kraft.version`, which is not part of the metadata image. */
   kraftVersion(): number;
   readonly quorum: QuorumAccess;
+  readonly tls: Pick<TlsStores, 'certificates'>;
   /** Undefined if no authorizer is configured. Handlers ask it through their `Rights`. */
   readonly authorizer: Authorizer | undefined;
   /** Undefined if the node has no module for logins or rights. */

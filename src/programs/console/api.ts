@@ -179,7 +179,7 @@ export interface Cluster {
   quorum: Quorum | Absent;
   topics: number;
   partitions: { total: number; offline: number; underReplicated: number; reassigning: number | null };
-  /** Brokers that do not run with their consequences, then other errors, then warnings. Empty if nothing is wrong. */
+  /** The problems that `odradek cluster status` lists, worst first. Empty if nothing is wrong. */
   troubles: Trouble[];
 }
 
@@ -206,6 +206,8 @@ export interface Disk {
   totalBytes: number | null;
   usableBytes: number | null;
   cordoned: boolean;
+  /** The directory refuses writes, because its disk is short of space. */
+  full: boolean;
 }
 
 export interface Quorum {
@@ -215,12 +217,16 @@ export interface Quorum {
 }
 
 export interface Trouble {
+  /** `error` for the level `critical`. */
   severity: 'error' | 'warning';
+  level: 'critical' | 'warning' | 'unknown';
   message: string;
+  /** The effect on clients and their data. */
+  effect: string;
   advice: string | null;
   /** The question for `/api/why` that tells more. */
   why: Question | null;
-  /** Brokers that do not run are the cause. The first trouble names them, and its consequences follow it directly. */
+  /** Always false: each trouble stands alone. */
   consequence: boolean;
 }
 

@@ -5,6 +5,7 @@ import type { Api, HostAndPort, SendOptions } from '../../common/client/connecti
 import { ApiKeys } from '../../common/protocol/api-keys.ts';
 import type { Infer, Input, Message } from '../../common/protocol/schema.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
+import { HELD_APIS } from '../findings/health/survey.ts';
 import type { BrokerWatch } from './broker-watch.ts';
 
 /**
@@ -21,8 +22,7 @@ const WAITING_APIS: readonly number[] = [
   ApiKeys.STREAMS_GROUP_DESCRIBE,
   ApiKeys.LIST_TRANSACTIONS,
   ApiKeys.DESCRIBE_TRANSACTIONS,
-  ApiKeys.DESCRIBE_QUORUM,
-  ApiKeys.LIST_PARTITION_REASSIGNMENTS,
+  ...HELD_APIS,
   ApiKeys.FETCH,
   ApiKeys.PRODUCE,
   ApiKeys.INIT_PRODUCER_ID,

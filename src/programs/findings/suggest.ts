@@ -39,3 +39,13 @@ export function suggestFor({
     return [command, ...all.map(shellWord)].join(' ');
   };
 }
+
+/** `odradek doctor` takes its addresses as an operand. */
+export function doctorCommandFor({
+  bootstrapServer,
+  commandConfig,
+}: Parameters<typeof suggestFor>[0]): string {
+  return suggestFor({ bootstrapServer: DEFAULT_BOOTSTRAP_SERVER, commandConfig })('odradek doctor', [
+    bootstrapServer,
+  ]);
+}

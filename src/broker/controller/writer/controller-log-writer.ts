@@ -247,6 +247,7 @@ export class ControllerLogWriter {
   /** Logs a change that may lose records, and counts it as an unclean election. */
   warnOfLoss(message: string, fields: LogFields): void {
     this.activity.uncleanElections++;
+    this.activity.lastUncleanElectionMs = this.nowMs();
     this.logger.warn(message, fields);
   }
 

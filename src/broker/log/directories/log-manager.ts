@@ -573,6 +573,11 @@ export class LogManager {
     return this.directories.online.some(directory => directory.space.state === 'full');
   }
 
+  /** The online directories that refuse the records of producers and leaders. */
+  get logDirsShortOfSpace(): string[] {
+    return this.directories.online.filter(({ space }) => space.isLow).map(({ path }) => path);
+  }
+
   /** The free space of the fullest directory that takes new replicas, in %; 0 if none takes any. */
   get freePercent(): number {
     const open = this.directories.online.filter(({ path }) => !this.directories.isCordoned(path));

@@ -102,6 +102,7 @@ import { describeCauses } from './30000-describe-causes.ts';
 import { describeTier } from './30001-describe-tier.ts';
 import { describeHealing, describeHealingOfController } from './30002-describe-healing.ts';
 import { removeKeptFiles } from './30004-remove-kept-files.ts';
+import { describeHealth, describeHealthOfController } from './30005-describe-health.ts';
 import { restorePartition } from './30003-restore-partition.ts';
 
 /** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
@@ -210,10 +211,14 @@ export const ownHandlers: readonly Handler<BrokerServices>[] = [
   describeHealing,
   restorePartition,
   removeKeptFiles,
+  describeHealth,
 ];
 
 /** Likewise for controller listeners. */
-export const ownControllerHandlers: readonly Handler<ControllerServices>[] = [describeHealingOfController];
+export const ownControllerHandlers: readonly Handler<ControllerServices>[] = [
+  describeHealingOfController,
+  describeHealthOfController,
+];
 
 /** The APIs that work on controller listeners, except Envelope. */
 const servedByControllers: readonly Handler<ControllerServices>[] = [

@@ -48,7 +48,7 @@ export class BrokerMetrics {
     registry.add(quotaMetrics(quotas));
     registry.add(configMetrics(broker));
     registry.add(tierMetrics(broker));
-    registry.add(diskMetrics(runtime, logManager));
+    registry.add(diskMetrics(broker));
     registry.add(damageMetrics(runtime.clock, logManager));
     registry.add(page => broker.recordChecks.write(page));
     registry.add(page => broker.clientTelemetry.write(page));

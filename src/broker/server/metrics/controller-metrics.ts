@@ -1,34 +1,46 @@
 import { diff64 } from '../../../common/base/int64.ts';
+import { metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
 import type { QuorumController } from '../../controller/quorum-controller.ts';
-import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import type { TopicsImage } from '../../metadata/image/topics-image.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
+import type { QuorumStatus } from '../../raft/core/ready.ts';
+import type { NodeServices } from '../node-services.ts';
 import { writeQuantiles } from './quantiles.ts';
+
+/** A running voter fetches several times within this period. */
+const SILENT_MS = 5_000;
 
 /** The cluster as a controller sees it. */
 export function controllerMetrics(
   clock: Clock,
   controller: QuorumController,
-  metadata: () => MetadataImage,
+  node: Pick<NodeServices, 'metadata' | 'quorum'>,
 ): MetricSource {
   let counted:
-    | { readonly topics: TopicsImage; readonly offline: number; readonly imbalanced: number }
+    | {
+        readonly topics: TopicsImage;
+        readonly offline: number;
+        readonly imbalanced: number;
+        readonly holders: ReadonlySet<number>;
+      }
     | undefined;
   return function* write(page) {
-    const { cluster, topics, provenance } = metadata();
+    const { cluster, topics, provenance } = node.metadata();
     if (counted?.topics !== topics) {
       let offline = 0;
       let imbalanced = 0;
+      const holders = new Set<number>();
       for (const { partitions } of topics.topics()) {
         for (const { leader, replicas } of partitions) {
           if (leader === NO_LEADER) offline++;
           if (leader !== replicas[0]) imbalanced++;
+          for (const id of replicas) holders.add(id);
         }
         yield;
       }
-      counted = { topics, offline, imbalanced };
+      counted = { topics, offline, imbalanced, holders };
     }
     const gauge = (name: string, help: string, value: number | bigint): void =>
       page.gauge(`kafka_controller_kafkacontroller_${name}`, help, value);
@@ -46,6 +58,16 @@ export function controllerMetrics(
       'The offset of the last metadata record here.',
       provenance.lastContainedOffset,
     );
+    page.open(
+      'odradek_node_missing',
+      'gauge',
+      'On the active controller, 1 for each fenced broker with replicas, and each silent voter that the quorum cannot spare.',
+    );
+    if (controller.isActive()) {
+      const away = [...counted.holders].filter(id => cluster.broker(id)?.fenced !== false);
+      for (const id of new Set([...away, ...missedVoters(node.quorum.status())]))
+        page.add(1, metricLabels({ node_id: id }));
+    }
     const { activity } = controller;
     const lagMs = isActive === 1 ? 0 : Math.max(0, diff64(clock.wallMs(), provenance.lastContainedLogTimeMs));
     gauge('lastappliedrecordlagms', 'The age of that record, ms; 0 on the active controller.', lagMs);
@@ -69,4 +91,14 @@ export function controllerMetrics(
       activity.uncleanElections,
     );
   };
+}
+
+/** The ids of the silent voters, if the quorum would lose its majority with one more. */
+function missedVoters({ leaderId, voters, replicas }: QuorumStatus): number[] {
+  const fetchedMs = (id: number | undefined): number =>
+    replicas.find(each => each.isVoter && each.id === id)?.lastFetchMs ?? -1;
+  const silent = voters.ids.filter(
+    id => fetchedMs(id) < 0 || fetchedMs(leaderId) - fetchedMs(id) > SILENT_MS,
+  );
+  return 2 * (voters.ids.length - silent.length - 1) > voters.ids.length ? [] : silent;
 }

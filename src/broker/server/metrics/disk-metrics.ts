@@ -1,7 +1,6 @@
 import { metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
-import type { LogManager } from '../../log/directories/log-manager.ts';
-import type { Runtime } from '../../../common/runtime/runtime.ts';
+import type { BrokerServices } from '../broker-services.ts';
 
 /** How far back the free space is compared, and the shortest time between two samples of it. */
 const WINDOW_MS = 3_600_000;
@@ -34,10 +33,11 @@ export class FreeSpaceTrend {
 }
 
 /** The disks of a broker. */
-export function diskMetrics({ clock }: Runtime, logManager: LogManager): MetricSource {
+export function diskMetrics({ runtime: { clock }, logManager }: BrokerServices): MetricSource {
   const trends = new Map<string, FreeSpaceTrend>();
   return function* write(page) {
     const online = logManager.onlineLogDirs;
+    const full = logManager.logDirsShortOfSpace;
     const rows = online.flatMap(logDir => {
       let space: { totalBytes: number; usableBytes: number };
       try {
@@ -51,7 +51,7 @@ export function diskMetrics({ clock }: Runtime, logManager: LogManager): MetricS
       trends.set(logDir, trend);
       trend.add(space.usableBytes, nowMs);
       const secondsToFull = trend.secondsToFull(space.usableBytes, nowMs);
-      return [{ labels: metricLabels({ logDirectory: logDir }), ...space, secondsToFull }];
+      return [{ labels: metricLabels({ logDirectory: logDir }), ...space, secondsToFull, logDir }];
     });
     yield;
     const gauge = (name: string, help: string, value: (row: (typeof rows)[number]) => number): void => {
@@ -60,6 +60,11 @@ export function diskMetrics({ clock }: Runtime, logManager: LogManager): MetricS
     };
     gauge('odradek_log_directory_free_bytes', 'Free bytes of its disk.', row => row.usableBytes);
     gauge('odradek_log_directory_total_bytes', 'All bytes of its disk.', row => row.totalBytes);
+    gauge(
+      'odradek_log_directory_refuses_writes',
+      '1 while it refuses records because its disk is short of space.',
+      row => Number(full.includes(row.logDir)),
+    );
     gauge(
       'odradek_log_directory_seconds_to_full',
       'Seconds until its disk is full if it fills as in the last hour; +Inf if it does not fill.',

@@ -34,6 +34,8 @@ export interface RemoteReadStats {
   readonly cacheBytes: number;
   /** The latest failure, until a download has succeeded. */
   readonly lastError: string | undefined;
+  /** The time of the latest failure, on the monotonic clock. */
+  readonly lastErrorMs: number | undefined;
 }
 
 /** Downloads and caches the records and indexes of remote segments for one broker. Methods reject with `StoreError`. */
@@ -49,6 +51,7 @@ export class RemoteReader implements IndexPages {
   private readonly rate: SampledRate;
   private readonly counts = { requests: 0, bytes: 0, errors: 0, running: 0 };
   private lastError: string | undefined;
+  private lastErrorMs: number | undefined;
   private isClosed = false;
 
   constructor(runtime: Runtime, logger: Logger, options: RemoteReaderOptions) {
@@ -86,7 +89,8 @@ export class RemoteReader implements IndexPages {
   }
 
   get stats(): RemoteReadStats {
-    return { ...this.counts, cacheBytes: this.records.bytes + this.indexes.bytes, lastError: this.lastError };
+    const { lastError, lastErrorMs } = this;
+    return { ...this.counts, cacheBytes: this.records.bytes + this.indexes.bytes, lastError, lastErrorMs };
   }
 
   /** See `RemoteLog.mayRead`. */
@@ -118,6 +122,7 @@ export class RemoteReader implements IndexPages {
       if (!(error instanceof StoreError)) throw error;
       this.counts.errors++;
       this.lastError = error.message;
+      this.lastErrorMs = this.runtime.clock.monotonicMs();
       // An absent store fails all partitions alike. Each damaged or missing object is worth a line of its own.
       const isOfObject = error.failure === 'damaged' || error.failure === 'not-found';
       const key = isOfObject ? `${error.failure} ${topic}-${partition}` : error.failure;

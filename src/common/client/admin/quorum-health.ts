@@ -1,5 +1,6 @@
 import type { Uuid } from '../../base/uuid.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
+import type { HostAndPort } from '../connection/network-client.ts';
 import { describeFeatures } from './features.ts';
 import { describeQuorum } from './quorum.ts';
 
@@ -11,6 +12,8 @@ export interface VoterHealth {
   readonly lag: number;
   /** The time since the voter's last fetch; -1 if unknown. */
   readonly silentMs: number;
+  /** The time since the voter last had all records of the leader; -1 if unknown. */
+  readonly behindMs: number;
 }
 
 export interface QuorumHealth {
@@ -27,16 +30,17 @@ const KRAFT_VERSION = 'kraft.version';
 const SILENT_MS = 5_000;
 
 /** Tells how far each voter of the metadata quorum is behind the leader. */
-export async function quorumHealth(client: ClusterClient): Promise<QuorumHealth> {
-  const { leaderId, leaderEpoch, voters: replicas } = await describeQuorum(client);
+export async function quorumHealth(client: ClusterClient, from?: HostAndPort): Promise<QuorumHealth> {
+  const { leaderId, leaderEpoch, voters: replicas } = await describeQuorum(client, from);
   const leader = replicas.find(({ replicaId }) => replicaId === leaderId);
   const voters = replicas.map(each => ({
     id: each.replicaId,
     directoryId: each.replicaDirectoryId,
     lag: Number(leader?.logEndOffset ?? each.logEndOffset) - Number(each.logEndOffset),
     silentMs: silenceOf(each.lastFetchTimestamp, leader?.lastFetchTimestamp),
+    behindMs: silenceOf(each.lastCaughtUpTimestamp, leader?.lastFetchTimestamp),
   }));
-  const { features } = await describeFeatures(client);
+  const { features } = await describeFeatures(client, from);
   const level = features.find(({ name }) => name === KRAFT_VERSION)?.level ?? 0;
   return { leaderId, leaderEpoch, isDynamic: level > 0, voters: voters.sort((a, b) => a.id - b.id) };
 }

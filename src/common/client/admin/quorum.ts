@@ -7,6 +7,7 @@ import {
 } from '../../protocol/messages/81-remove-raft-voter.ts';
 import type { Infer } from '../../protocol/schema.ts';
 import { type ClusterClient, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
+import type { HostAndPort } from '../connection/network-client.ts';
 
 const METADATA_TOPIC = '__cluster_metadata';
 
@@ -26,9 +27,11 @@ export interface QuorumState {
   readonly listeners: ReadonlyMap<number, Answer['nodes'][number]['listeners']>;
 }
 
-export async function describeQuorum(client: ClusterClient): Promise<QuorumState> {
+/** Asks through the broker at `from`, or through any. */
+export async function describeQuorum(client: ClusterClient, from?: HostAndPort): Promise<QuorumState> {
   const what = 'describe the metadata quorum';
-  const answer = await client.ask(
+  const answer = await client.askAt(
+    from,
     what,
     { request: DescribeQuorumRequest, response: DescribeQuorumResponse },
     { topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] },

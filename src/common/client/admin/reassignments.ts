@@ -7,6 +7,7 @@ import {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
 } from '../../protocol/messages/46-list-partition-reassignments.ts';
+import type { HostAndPort } from '../connection/network-client.ts';
 import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
@@ -18,8 +19,9 @@ export interface Reassignment extends TopicPartition {
 }
 
 /** The partitions whose replicas are being moved. */
-export async function listReassignments(client: ClusterClient): Promise<Reassignment[]> {
-  const answer = await client.ask(
+export async function listReassignments(client: ClusterClient, from?: HostAndPort): Promise<Reassignment[]> {
+  const answer = await client.askAt(
+    from,
     'list the reassignments',
     { request: ListPartitionReassignmentsRequest, response: ListPartitionReassignmentsResponse },
     { topics: null, timeoutMs: REQUEST_TIMEOUT_MS },

@@ -26,13 +26,14 @@ const CONTROLLERS = 2;
 
 /**
  * Lists the brokers, or the controllers if the client asks controllers. Fenced brokers are included unless
- * `withFenced` is false. The client remembers the running nodes for later requests.
+ * `withFenced` is false. Asks the node at `from`, or any. The client remembers the running nodes for later requests.
  */
 export async function describeCluster(
   client: ClusterClient,
-  { withFenced = true } = {},
+  { withFenced = true, from = undefined as HostAndPort | undefined } = {},
 ): Promise<ClusterDescription> {
-  const answer = await client.ask(
+  const answer = await client.askAt(
+    from,
     'describe the cluster',
     { request: DescribeClusterRequest, response: DescribeClusterResponse },
     version => ({

@@ -7,13 +7,21 @@ import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { describeBroker } from '../../../common/client/admin/describe-broker.ts';
 import { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { durationText } from '../../../common/base/text/time-text.ts';
-import { checkAdvertised, clusterIdAt } from './advertised-checks.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { firstAnswer } from '../health/first-answer.ts';
+import type { Problem } from '../health/problem.ts';
+import { HELD_APIS, surveyCluster } from '../health/survey.ts';
+import { problemsOf, problemsOfUnreached } from '../health/verdict.ts';
+import type { Suggest } from '../suggest.ts';
+import { checkAdvertised, clusterIdAt, type Origin } from './advertised-checks.ts';
 import { type Examination, examine } from './endpoint-checks.ts';
 import type { Finding } from './finding.ts';
 import { checkMirroring } from './mirror-checks.ts';
 
 /** A larger clock difference makes logs hard to compare, and upsets the validity of tokens and certificates. */
 const CLOCK_DIFFERENCE_MS = 5_000;
+/** Longer than all steps of an examination, which have their own limits. */
+const ENTRY_MS = 120_000;
 
 /** A broker that answers at its address. */
 interface ReachedBroker {
@@ -23,49 +31,87 @@ interface ReachedBroker {
   readonly version: string;
 }
 
+export interface Diagnosis {
+  /** The checks of the connections, which are those of a client. */
+  readonly findings: readonly Finding[];
+  /** The verdict on the cluster's health. */
+  readonly problems: readonly Problem[];
+}
+
 /**
- * Looks at a cluster as a client does: connects to the first address, asks it for the brokers, and connects to each at
- * the address that it advertises.
+ * Looks at a cluster as a client does: connects to the first address that works, asks it for the brokers, and connects
+ * to each at the address that it advertises. All addresses are examined at once, because a dead one takes seconds.
  */
 export async function examineCluster(
   runtime: Runtime,
   bootstrap: readonly HostAndPort[],
   security: ConnectionSecurity,
-): Promise<Finding[]> {
-  const findings: Finding[] = [];
-  const usable: HostAndPort[] = [];
-  const examined = new Map<string, Examination>();
-  for (const address of bootstrap) {
-    const examination = await examine(runtime, address, security);
-    findings.push(...examination.findings);
-    examined.set(formatHostAndPort(address), examination);
-    if (examination.versions !== undefined) usable.push(address);
-  }
-  const [from] = usable;
-  if (from === undefined) return findings;
+  suggest: Suggest,
+): Promise<Diagnosis> {
+  const examined = new Map(
+    bootstrap.map(each => [formatHostAndPort(each), examine(runtime, each, security)]),
+  );
+  const ofBootstrap = Promise.all(examined.values()).then(all => all.flatMap(({ findings }) => findings));
+  const [entry, findings] = await Promise.all([
+    firstAnswer(runtime.timers, bootstrap, ENTRY_MS, async address => {
+      const { versions } = await examined.get(formatHostAndPort(address))!;
+      return versions ?? new KafkaError(Errors.NETWORK_EXCEPTION);
+    }).then(found => (Array.isArray(found) ? undefined : examineFrom(found.from))),
+    ofBootstrap,
+  ]);
+  if (entry !== undefined) return { ...entry, findings: [...findings, ...entry.findings] };
+  const failures = findings.filter(({ result }) => result === 'failed');
+  return { findings, problems: problemsOfUnreached(failures.map(each => `${each.target}: ${each.detail}`)) };
 
-  // Ask only the first address: the other addresses may belong to another cluster.
-  const client = new ClusterClient(runtime, silentLogger, [from], security);
-  try {
-    const origin = { client, security, from, clusterId: await clusterIdAt(client, from) };
-    const reached: ReachedBroker[] = [];
-    const ofBrokers: Finding[] = [];
-    for (const [id, address] of [...(await client.brokers())].sort(([a], [b]) => a - b)) {
-      const known = examined.get(formatHostAndPort(address));
-      const { findings: found, versions: apis } = await checkAdvertised(origin, id, address, known);
-      findings.push(...found);
-      if (apis === undefined) continue;
-      const beforeMs = runtime.clock.wallMs();
-      const answer = await describeBroker(client, id, address);
-      reached.push({ id, apis, version: answer?.softwareVersion ?? '' });
-      if (answer !== undefined)
-        ofBrokers.push(checkClock(id, address, answer, (beforeMs + runtime.clock.wallMs()) / 2));
-      if (answer?.codecs) ofBrokers.push(describeCodecs(address, answer.codecs));
+  async function examineFrom(from: HostAndPort): Promise<Diagnosis> {
+    // Ask only one address: the other addresses may belong to another cluster.
+    const open = (separateApis: readonly number[]) =>
+      new ClusterClient(runtime, silentLogger, [from], security, { separateApis });
+    const [client, surveyor] = [open([]), open(HELD_APIS)];
+    try {
+      const [findings, survey] = await Promise.all([
+        checkBrokers({ client, security, from, clusterId: await clusterIdAt(client, from) }, examined),
+        surveyCluster(surveyor),
+      ]);
+      const problems =
+        'failures' in survey
+          ? problemsOfUnreached(survey.failures.map(({ message }) => message))
+          : problemsOf(survey, suggest);
+      return { findings, problems };
+    } finally {
+      client.close();
+      surveyor.close();
     }
-    return [...findings, compareVersions(reached), ...ofBrokers, ...(await checkMirroring(client))];
-  } finally {
-    client.close();
   }
+}
+
+/** `examined` has the examinations of the first addresses, which are not repeated. */
+async function checkBrokers(
+  origin: Origin,
+  examined: ReadonlyMap<string, Promise<Examination>>,
+): Promise<Finding[]> {
+  const { client } = origin;
+  const { clock } = client.runtime;
+  const brokers = [...(await client.brokers())].sort(([a], [b]) => a - b);
+  const results = await Promise.all(
+    brokers.map(async ([id, address]) => {
+      const known = await examined.get(formatHostAndPort(address));
+      const { findings, versions: apis } = await checkAdvertised(origin, id, address, known);
+      if (apis === undefined) return { findings, reached: [], own: [] };
+      const beforeMs = clock.wallMs();
+      const answer = await describeBroker(client, id, address);
+      const own =
+        answer === undefined ? [] : [checkClock(id, address, answer, (beforeMs + clock.wallMs()) / 2)];
+      if (answer?.codecs) own.push(describeCodecs(address, answer.codecs));
+      return { findings, reached: [{ id, apis, version: answer?.softwareVersion ?? '' }], own };
+    }),
+  );
+  return [
+    ...results.flatMap(({ findings }) => findings),
+    compareVersions(results.flatMap(({ reached }) => reached)),
+    ...results.flatMap(({ own }) => own),
+    ...(await checkMirroring(client)),
+  ];
 }
 
 /** Brokers that do not tell their version are compared by the APIs that they serve. */

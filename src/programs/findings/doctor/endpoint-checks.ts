@@ -8,7 +8,7 @@ import {
 } from '../../../common/client/connection/network-client.ts';
 import type { ConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
-import { Errors } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
 import {
   SaslHandshakeRequest,
@@ -155,7 +155,9 @@ const checkProtocol: Step = async (runtime, address, { tls }) => {
     };
   } catch (error) {
     const detail = messageOf(error);
-    if (tls === undefined && (await speaksTls(runtime, address))) {
+    // A listener with TLS ends a plain connection at once, so a second wait for a silent one would tell nothing.
+    const isSilent = error instanceof KafkaError && /in time/.test(detail);
+    if (tls === undefined && !isSilent && (await speaksTls(runtime, address))) {
       return {
         check: 'protocol',
         result: 'failed',

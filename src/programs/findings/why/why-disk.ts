@@ -3,12 +3,13 @@ import { ToolError } from '../../../common/base/tool-error.ts';
 import { ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
 import { keptFilesOf } from '../../../common/client/admin/log-dirs.ts';
 import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
-import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
+import { type BrokerDescription, describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
 } from '../../../common/protocol/messages/35-describe-log-dirs.ts';
+import { fullDirectories } from '../full-directories.ts';
 import type { Suggest } from '../suggest.ts';
 import { distinct, type Explanation, type ToldTable } from './explanation.ts';
 import { keptTable } from './kept-files.ts';
@@ -63,8 +64,18 @@ export async function whyDisk(
   broker: number | undefined,
   suggest: Suggest,
 ): Promise<Explanation> {
-  const reports = await reportsOf(client, broker);
+  const asked = (await describeCluster(client)).brokers.filter(({ id }) => id === (broker ?? id));
+  if (asked.length === 0) throw new ToolError(`there is no broker ${broker ?? 'that runs'}`);
+  const reports = await reportsOf(client, asked);
   const { answers, advice, held, topicBytes, figures } = explainHolds(reports, suggest);
+  const full = await fullOf(client, asked, reports);
+  answers.unshift(
+    ...full.map(each => `${each.directory} of broker ${each.broker} is full, and refuses writes.`),
+  );
+  if (full.length > 0)
+    advice.push(
+      'Enlarge the disk, remove the files of other programs, or shorten the retention of a large topic.',
+    );
   const largestTopics = await largestOf(client, topicBytes);
   const isTiered = largestTopics.some(({ configs }) => configs['remote.storage.enable'] === 'true');
   const keys = isTiered ? [...KEYS, ...TIER_KEYS] : KEYS;
@@ -91,7 +102,24 @@ export async function whyDisk(
     advice.push(`To review and remove the kept files of broker ${id}, run: ${command}`);
   }
   const tables = [held, keptTable(kept), spaceOf(reports), largest].filter(({ rows }) => rows.length > 0);
-  return { answers, advice, tables, figures: { ...figures, largestTopics, kept } };
+  return { answers, advice, tables, figures: { ...figures, largestTopics, kept, full } };
+}
+
+/** `reports` are in the order of `brokers`. */
+async function fullOf(
+  client: ClusterClient,
+  brokers: readonly BrokerDescription[],
+  reports: readonly DiskReport[],
+) {
+  const found = reports.map(async ([broker, answer], index) => {
+    if (typeof answer === 'string') return [];
+    const directories = answer.results.map(each => ({ ...each, path: each.logDir }));
+    return (await fullDirectories(client, brokers[index]!, directories)).map(directory => ({
+      broker,
+      directory,
+    }));
+  });
+  return (await Promise.all(found)).flat();
 }
 
 function spaceOf(reports: readonly DiskReport[]): ToldTable {
@@ -149,9 +177,7 @@ export function explainHolds(reports: readonly DiskReport[], suggest: Suggest) {
   };
 }
 
-async function reportsOf(client: ClusterClient, broker: number | undefined): Promise<DiskReport[]> {
-  const asked = (await describeCluster(client)).brokers.filter(({ id }) => id === (broker ?? id));
-  if (asked.length === 0) throw new ToolError(`there is no broker ${broker ?? 'that runs'}`);
+async function reportsOf(client: ClusterClient, asked: readonly BrokerDescription[]): Promise<DiskReport[]> {
   const body = { topics: null, withHolds: true, withKept: true };
   return await Promise.all(
     asked.map(async ({ id, host, port, fenced }): Promise<DiskReport> => {

@@ -54,7 +54,7 @@ export function healingText({ state, node, subjectType, subject, message, detail
   return `${start}, ${where}: ${message} (${[...facts, `told by node ${node}`].join('; ')}).`;
 }
 
-function toldHealing(node: number, entry: NodeHealing['entries'][number]): ToldHealing {
+export function toldHealing(node: number, entry: NodeHealing['entries'][number]): ToldHealing {
   const { act, state, subjectType, subjectName: subject, message, advice } = entry;
   const details = Object.fromEntries(entry.details.map(({ name, value }) => [name, value]));
   return { act, state, node, subjectType, subject, message, details, advice };

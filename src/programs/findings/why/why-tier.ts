@@ -15,7 +15,7 @@ import type { Suggest } from '../suggest.ts';
 import { distinct, type Explanation } from './explanation.ts';
 
 /** A restore is meant to lose two minutes at most. */
-const BACKUP_AGE_MAX_MS = 120_000;
+export const BACKUP_AGE_MAX_MS = 120_000;
 /** One closed segment waits for its upload in any busy partition. */
 const USUAL_COPY_LAG_SEGMENTS = 1;
 const PARTITION_REASONS_MAX = 20;

@@ -153,9 +153,14 @@ test('the console of a cluster shows what is wrong when a broker and the control
       { interval: 200 },
     )
     .toMatchObject([
-      { severity: 'error', message: 'Broker 2 does not run.', consequence: false },
-      { severity: 'error', message: 'Topic single has 1 partition without a leader.', consequence: true },
-      { severity: 'warning', why: { question: 'isr', topic: 'copied' }, consequence: true },
+      {
+        severity: 'error',
+        level: 'critical',
+        message: expect.stringMatching(/^1 partition has no leader: single-/),
+      },
+      { severity: 'error', message: expect.stringMatching(/^Broker 2 at .* is not running/) },
+      { severity: 'warning', why: { question: 'isr', topic: 'copied' } },
+      { severity: 'warning', message: expect.stringContaining('no replica to spare') },
     ]);
   expect((await api.call('GET /api/why', { question: 'isr', topic: 'copied' })).advice).toContain(
     'Start broker 2.',
@@ -171,7 +176,7 @@ test('the console of a cluster shows what is wrong when a broker and the control
       topics: 2,
       quorum: { absent: expect.any(String) },
       troubles: expect.arrayContaining([
-        expect.objectContaining({ message: 'No active controller answers.' }),
+        expect.objectContaining({ message: expect.stringContaining('Missing controllers (1 of 1): 101 at') }),
       ]),
     });
   await cluster.close();

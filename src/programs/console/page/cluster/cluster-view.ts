@@ -6,7 +6,6 @@ import { chart, useHistory } from '../ui/chart.ts';
 import { count, counted, duration, size, UNKNOWN } from '../ui/format.ts';
 import { fact, heading } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
-import { icon } from '../ui/icon.ts';
 import { anchor, badge, card, figures, firstFew, meter, muted, notice, prose } from '../ui/parts.ts';
 import { empty, loaded } from '../ui/states.ts';
 import { type Column, rowLink, table } from '../ui/table.ts';
@@ -19,16 +18,7 @@ export function ClusterView(): View {
   const answer = useAnswer('GET /api/cluster', {}, REFRESH_MS);
   const history = useHistory({});
   const healing = useWhy(HEALING);
-  const blocked = ({ brokers }: Cluster): Trouble[] =>
-    (healing.data?.blocked ?? []).map(({ broker, ...each }) => ({
-      ...each,
-      severity: 'warning',
-      why: HEALING,
-      consequence: brokers.some(({ id, fenced }) => fenced && id === broker),
-    }));
-  const show = (
-    cluster: Cluster,
-  ): View => html`${troubles([...cluster.troubles, ...blocked(cluster)])}${totals(cluster)}
+  const show = (cluster: Cluster): View => html`${troubles(cluster.troubles)}${totals(cluster)}
     <div class="columns">
       ${chart({ title: 'Throughput', measure: 'recordsPerSecond', history })}
       ${chart({ title: 'Lag of all groups', measure: 'lag', history })}
@@ -50,25 +40,24 @@ function troubles(all: readonly Trouble[]): View {
   if (all.length === 0) {
     return notice(
       'good',
-      html`<p><b>Nothing is wrong.</b> Every partition that you can see has a leader and all its replicas in sync.</p>`,
+      html`<p><b>Nothing is wrong.</b> All nodes answer, their disks take writes, and all replicas are in sync.</p>`,
     );
   }
-  const consequences = firstFew(
-    all.filter(({ consequence }) => consequence).map(each => troubleItem(each)),
-    some => some.length > 0 && html`<ul class="consequences" aria-label="Consequences">${some}</ul>`,
-  );
-  const items = all
-    .filter(({ consequence }) => !consequence)
-    .map((each, index) => troubleItem(each, index === 0 && consequences));
   const list = (some: View[]): View => html`<ul class="problems">${some}</ul>`;
-  return card('Needs attention', firstFew(items, list));
+  return card('Needs attention', firstFew(all.map(troubleItem), list));
 }
 
-function troubleItem({ severity, message, advice, why }: Trouble, below?: View): View {
-  const tone = severity === 'error' ? 'bad' : 'warn';
+const LEVELS = {
+  critical: ['Critical', 'bad'],
+  warning: ['Warning', 'warn'],
+  unknown: ['Unknown', undefined],
+} as const;
+
+function troubleItem({ level, message, effect, advice, why }: Trouble): View {
+  const [name, tone] = LEVELS[level];
   return html`<li>
-    ${icon(tone, tone)}<span class="unseen">${severity}</span>
-    <div class="finding">${prose(message)}${advice !== null && html`<div class="muted">${prose(advice)}</div>`}${below}</div>
+    <div>${badge(name, tone)}</div>
+    <div class="finding">${prose(message)}<div class="muted">${prose(effect)}${advice !== null && prose(advice)}</div></div>
     ${why !== null && html`<div>${whyButton(why, 'Why?', 'quiet')}</div>`}
   </li>`;
 }
@@ -113,6 +102,7 @@ function usedShare({ totalBytes, usableBytes }: Disk): number {
 
 export function diskSpace(disk: Disk | undefined): View {
   if (disk?.error) return badge(disk.error, 'bad');
+  if (disk?.full) return badge('Full', 'bad');
   if (disk === undefined || disk.usableBytes === null) return UNKNOWN;
   const share = usedShare(disk);
   return meter(`${size(disk.usableBytes)} free`, share, share > 0.9 ? 'warn' : undefined);
@@ -146,7 +136,7 @@ const BROKER_COLUMNS: readonly Column<BrokerRow>[] = [
     kind: 'number',
     cell(broker) {
       const disks = disksOf(broker).toSorted((a, b) => usedShare(b) - usedShare(a));
-      return diskSpace(disks.find(disk => disk.error !== null) ?? disks[0]);
+      return diskSpace(disks.find(disk => disk.error !== null || disk.full) ?? disks[0]);
     },
   },
 ];

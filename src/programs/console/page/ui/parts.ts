@@ -79,7 +79,8 @@ export function notice(tone: Tone, body: View, action?: View): View {
 
 /** A message of the server. If it ends in `: odradek ...` or in another command, the command is set as code. */
 export function prose(text: string): View {
-  const [, words = text, code] = text.match(/^(.*?: )((?:odradek|kafka-[a-z-]+\.sh) [^\n]*)$/s) ?? [];
+  const [, words = text, code] =
+    text.match(/^(.*?: )((?:odradek|kafka-[a-z-]+\.sh|sudo|systemctl|journalctl) [^\n]*)$/s) ?? [];
   return html`<p>${words}${code && html`<code>${code}</code>`}</p>`;
 }
 

@@ -1,7 +1,6 @@
 import { decommission } from './decommission.ts';
 import { checkLimits, MOVE_OPTIONS } from './move-limits.ts';
 import { rebalance } from './rebalance.ts';
-import { printStatus } from './status.ts';
 import { startCluster } from './cluster-start.ts';
 import { BESIDE_OPTIONS } from '../server/beside-options.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
@@ -34,12 +33,17 @@ const start = command({
 
 const status = command({
   usage: 'status',
-  summary: 'show brokers, racks, controllers, leaders and replicas that are not in sync',
-  options: { ...ADMIN_OPTIONS, json: JSON_OPTION },
-  async run(context, args) {
-    await withCluster(context, args, client => printStatus(context, client, args.json));
-    return 0;
+  summary: 'list the problems of the cluster, worst first, and show its brokers and controllers',
+  options: {
+    ...ADMIN_OPTIONS,
+    json: JSON_OPTION,
+    check: {
+      type: 'boolean',
+      default: false,
+      describe: 'List only the problems, and exit with 0 (none), 1 (warning), 2 (critical) or 3 (unknown)',
+    },
   },
+  run: async (context, args) => (await import('./status.ts')).printStatus(context, args),
 });
 
 const rebalanceCommand = command({

@@ -1,110 +1,169 @@
+import { silentLogger } from '../../../../common/base/logger.ts';
 import { bytesText } from '../../../../common/base/text/bytes-text.ts';
-import { KafkaError } from '../../../../common/protocol/errors.ts';
-import { textTable } from '../../frame/text-table.ts';
-import type { ToolContext } from '../../frame/tool-context.ts';
+import { loadOf, sizedPartitions } from '../../../../common/client/admin/cluster-view.ts';
 import { isSilent } from '../../../../common/client/admin/quorum-health.ts';
 import type { PartitionDescription } from '../../../../common/client/admin/topics.ts';
-import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
+import { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
-import { clusterStatus, minInsyncReplicasOf } from '../../../../common/client/admin/cluster-status.ts';
+import { KafkaError } from '../../../../common/protocol/errors.ts';
+import { isAbsent, votersOf } from '../../../findings/health/node-problems.ts';
+import { hostRisksOf, minimumOf } from '../../../findings/health/partition-problems.ts';
+import { notChecked, type Problem } from '../../../findings/health/problem.ts';
+import { given, HELD_APIS, type Survey, surveyCluster } from '../../../findings/health/survey.ts';
+import { problemsOf, problemsOfUnreached, statusOf } from '../../../findings/health/verdict.ts';
+import { doctorCommandFor, suggestFor } from '../../../findings/suggest.ts';
+import { printJson, printLines, printTable } from '../../frame/output.ts';
+import { printProblems } from '../../frame/print-problems.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { type AdminArguments, clusterAddress, toolErrorOf } from '../../frame/with-cluster.ts';
 
 /** The most partitions that are listed one by one. */
 const LISTED_MAX = 20;
-const SLOW_MS = 10_000;
-const SLOW_NOTICE =
-  'Still waiting for the cluster. This command needs an active controller, so check that most controllers are running.';
+/** The exit codes of `--check`, as in Nagios. */
+const CHECK_CODES = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;
 
-/** `odradek cluster status` */
-export async function printStatus(context: ToolContext, client: ClusterClient, json: boolean): Promise<void> {
-  const notice = context.runtime.timers.after(SLOW_MS, () => context.complain(SLOW_NOTICE));
-  const found = await clusterStatus(client).finally(() => notice.cancel());
-  const { clusterId, quorum, partitions, hostRisks, ...status } = found;
-  const brokers = status.brokers.map(each => ({
-    id: each.id,
-    address: `${each.host}:${each.port}`,
-    rack: each.rack,
-    state: each.fenced ? 'not running' : 'running',
-    leaders: each.leaders,
-    preferred: each.preferred,
-    replicas: each.replicas,
-    bytes: each.bytes,
-    version: each.version,
-  }));
-  const controllers = quorum.voters.map(({ id, lag, silentMs }) => ({
-    id,
-    role: id === quorum.leaderId ? 'leader' : 'follower',
-    state: isSilent({ silentMs }) ? `silent for ${Math.round(silentMs / 1000)} s` : 'running',
-    lag,
-  }));
-  if (json) {
-    context.print(JSON.stringify({ clusterId, brokers, controllers, partitions, hostRisks }, null, 2));
-    return;
+interface StatusArguments extends AdminArguments {
+  readonly json: boolean;
+  readonly check: boolean;
+}
+
+/**
+ * `odradek cluster status`. Resolves to the exit code. Without `--check` that is 0 if a broker and the active controller
+ * have answered, and scripts wait for a cluster by it.
+ */
+export async function printStatus(context: ToolContext, args: StatusArguments): Promise<number> {
+  const { survey, problems, failure } = await examine(context, args);
+  const status = statusOf(problems);
+  if (args.json) printJson(context, { status, problems, ...(survey && factsOf(survey)) });
+  else {
+    printProblems(context, problems);
+    if (survey !== undefined && !args.check) printFacts(context, survey);
   }
-  context.print(`Cluster ${clusterId}`);
-  context.print('');
-  const print = (lines: readonly string[]): void => {
-    for (const line of lines) context.print(line);
-  };
-  print(
-    textTable(
-      ['broker', 'address', 'rack', 'state', 'leaders', 'preferred', 'replicas', 'size', 'version'],
-      brokers.map(each => [
-        String(each.id),
-        each.address,
-        each.rack ?? '',
-        each.state,
-        each.leaders,
-        each.preferred,
-        each.replicas,
-        bytesText(each.bytes),
-        each.version ?? '',
-      ]),
-    ),
-  );
-  context.print('');
-  print(
-    textTable(
-      ['controller', 'role', 'state', 'records behind'],
-      controllers.map(({ id, role, state, lag }) => [String(id), role, state, lag]),
-    ),
-  );
-  context.print('');
-  const { total, offline, underReplicated, reassigning } = partitions;
-  context.print(
-    `${total} partitions: ${offline.length} without a leader, ${underReplicated.length} with ` +
-      `replicas that are not in sync, ${reassigning.length} being moved`,
-  );
-  print(await troubleLines(client, [...new Set([...offline, ...underReplicated])]));
-  for (const { host, partitions } of hostRisks) {
-    context.print(
-      `If host ${host} fails, ${partitions.length} partitions have fewer replicas than min.insync.replicas ` +
-        `(${partitions[0]}${partitions.length > 1 ? ', ...' : ''}): see 'odradek cluster rebalance'`,
-    );
+  if (args.check) return CHECK_CODES[status];
+  if (failure !== undefined) throw toolErrorOf(failure);
+  return 0;
+}
+
+async function examine(
+  context: ToolContext,
+  args: StatusArguments,
+): Promise<{ survey?: Survey; problems: Problem[]; failure?: KafkaError | undefined }> {
+  let client: ClusterClient | undefined;
+  try {
+    const { bootstrap, security } = await clusterAddress(context, args);
+    client = new ClusterClient(context.runtime, silentLogger, bootstrap, security, {
+      separateApis: HELD_APIS,
+    });
+    const survey = await surveyCluster(client);
+    if ('failures' in survey) {
+      const messages = survey.failures.map(({ message }) => message);
+      return { problems: problemsOfUnreached(messages, doctorCommandFor(args)), failure: survey.failures[0] };
+    }
+    const failure = [survey.quorum, survey.partitions].find(each => each instanceof KafkaError);
+    return { survey, problems: problemsOf(survey, suggestFor(args)), failure };
+  } catch (error) {
+    // The usual exit code of a failed command would read as a warning.
+    if (!args.check || !(error instanceof ToolError)) throw error;
+    const next = 'Correct the command or its file. For its options, run: odradek cluster status --help';
+    return { problems: [notChecked(`The cluster was not checked: ${error.message}`, next)] };
+  } finally {
+    client?.close();
   }
 }
 
-/** Lists offline partitions first, then those that refuse `acks=all`. Low numbers come first, to show many topics. */
-async function troubleLines(
-  client: ClusterClient,
-  partitions: readonly PartitionDescription[],
-): Promise<string[]> {
-  if (partitions.length === 0) return [];
-  const notes: string[] = [];
-  const minimums = await minInsyncReplicasOf(client, partitions).catch(error => {
-    if (!(error instanceof KafkaError)) throw error;
-    notes.push(`min.insync.replicas was not checked: ${error.message}`);
-    return undefined;
+function factsOf(survey: Survey) {
+  const { clusterId, reports } = survey;
+  const partitions = given(survey.partitions) ?? [];
+  const sizes = new Map(
+    reports.map(({ broker, directories }) => {
+      const replicas = (given(directories) ?? []).flatMap(each => each.replicas.filter(one => !one.isFuture));
+      return [
+        broker.id,
+        new Map(replicas.map(each => [partitionKey(each.topic, each.partition), Number(each.size)])),
+      ];
+    }),
+  );
+  const sized = sizedPartitions({ clusterId, brokers: survey.brokers, partitions, sizes });
+  const brokers = survey.brokers.map(({ id, host, port, rack, fenced }) => {
+    const report = reports.find(({ broker }) => broker.id === id);
+    return {
+      id,
+      address: `${host}:${port}`,
+      rack,
+      state: fenced ? 'not running' : report?.silence === undefined ? 'running' : 'not answering',
+      leaders: partitions.filter(({ leader }) => leader === id).length,
+      ...loadOf(id, sized),
+      version: report?.version ?? null,
+    };
   });
-  const isBelow = ({ topic, leader, isr }: PartitionDescription): boolean =>
-    leader >= 0 && isr.length < (minimums?.get(topic) ?? 1);
+  return {
+    clusterId,
+    brokers,
+    controllers: controllersOf(survey),
+    partitions: {
+      total: partitions.length,
+      offline: partitions.filter(({ leader }) => leader < 0),
+      underReplicated: partitions.filter(({ isr, replicas }) => isr.length < replicas.length),
+      reassigning: survey.reassigning ?? [],
+    },
+    hostRisks: hostRisksOf(survey),
+  };
+}
+
+function controllersOf(survey: Survey): { id: number; role: string; state: string; lag: number | null }[] {
+  const { quorum } = survey;
+  const probed = votersOf(survey);
+  const stateOf = (id: number): string =>
+    probed.some(each => each.nodeId === id && isAbsent(each)) ? 'not answering' : 'running';
+  if (quorum instanceof KafkaError)
+    return probed.map(({ nodeId: id }) => ({ id, role: 'unknown', state: stateOf(id), lag: null }));
+  return quorum.voters.map(({ id, lag, silentMs }) => ({
+    id,
+    role: id === quorum.leaderId ? 'leader' : 'follower',
+    state: isSilent({ silentMs }) ? `silent for ${Math.round(silentMs / 1000)} s` : stateOf(id),
+    lag,
+  }));
+}
+
+function printFacts(context: ToolContext, survey: Survey): void {
+  const { clusterId, brokers, controllers, partitions } = factsOf(survey);
+  printLines(context, ['', `Cluster ${clusterId}`, '']);
+  printTable(
+    context,
+    ['broker', 'address', 'rack', 'state', 'leaders', 'preferred', 'replicas', 'size', 'version'],
+    brokers.map(({ id, address, rack, state, leaders, preferred, replicas, bytes, version }) => [
+      ...[String(id), address, rack ?? '', state],
+      ...[leaders, preferred, replicas, bytesText(bytes), version ?? ''],
+    ]),
+  );
+  context.print('');
+  printTable(
+    context,
+    ['controller', 'role', 'state', 'records behind'],
+    controllers.map(({ id, role, state, lag }) => [String(id), role, state, lag ?? '']),
+  );
+  if (survey.partitions instanceof KafkaError) return;
+  const { total, offline, underReplicated, reassigning } = partitions;
+  const stale = survey.quorum instanceof KafkaError ? ' (as last known)' : '';
+  printLines(context, [
+    '',
+    `${total} partitions: ${offline.length} without a leader, ${underReplicated.length} with ` +
+      `replicas that are not in sync, ${reassigning.length} being moved${stale}`,
+    ...partitionLines(survey, [...new Set([...offline, ...underReplicated])]).map(line => `  ${line}`),
+  ]);
+}
+
+/** Lists offline partitions first, then those that refuse `acks=all`. Low numbers come first, to show many topics. */
+function partitionLines(survey: Survey, partitions: readonly PartitionDescription[]): string[] {
+  const isBelow = (each: PartitionDescription): boolean =>
+    each.leader >= 0 && each.isr.length < minimumOf(survey, each);
   const rank = (each: PartitionDescription): number => (each.leader < 0 ? 2 : Number(isBelow(each)));
-  if (partitions.length > LISTED_MAX)
-    notes.unshift(`and ${partitions.length - LISTED_MAX} more: --json lists all`);
-  const listed = partitions
+  const lines = partitions
     .toSorted((a, b) => rank(b) - rank(a) || a.partition - b.partition)
-    .slice(0, LISTED_MAX);
-  const lines = listed.map(each => lineOf(each) + (isBelow(each) ? ' (below min.insync.replicas)' : ''));
-  return [...lines, ...notes].map(line => `  ${line}`);
+    .slice(0, LISTED_MAX)
+    .map(each => lineOf(each) + (isBelow(each) ? ' (below min.insync.replicas)' : ''));
+  const more = partitions.length - lines.length;
+  return more > 0 ? [...lines, `and ${more} more: --json lists all`] : lines;
 }
 
 function lineOf({ topic, partition, leader, replicas, isr }: PartitionDescription): string {

@@ -1,7 +1,10 @@
 import { ADMIN_OPTIONS, clusterAddress } from '../../frame/with-cluster.ts';
 import { command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
+import { printProblems } from '../../frame/print-problems.ts';
 import { examineCluster } from '../../../findings/doctor/cluster-checks.ts';
+import { statusOf } from '../../../findings/health/verdict.ts';
+import { suggestFor } from '../../../findings/suggest.ts';
 
 export const doctorCommand = command({
   usage: 'doctor [server]',
@@ -18,10 +21,12 @@ export const doctorCommand = command({
   },
   async run(context, { server = ADMIN_OPTIONS['bootstrap-server'].default, commandConfig, json }) {
     const { bootstrap, security } = await clusterAddress(context, { bootstrapServer: server, commandConfig });
-    const findings = await examineCluster(context.runtime, bootstrap, security);
+    const suggest = suggestFor({ bootstrapServer: server, commandConfig });
+    const { findings, problems } = await examineCluster(context.runtime, bootstrap, security, suggest);
+    // The exit code and `ok` tell whether this client can connect. `cluster status --check` has a code for the verdict.
     const isWell = findings.every(({ result }) => result !== 'failed');
     if (json) {
-      printJson(context, { ok: isWell, findings });
+      printJson(context, { ok: isWell, findings, status: statusOf(problems), problems });
       return isWell ? 0 : 1;
     }
     printTable(
@@ -32,9 +37,11 @@ export const doctorCommand = command({
     const advice = [...new Set(findings.flatMap(each => each.advice ?? []))];
     context.print('');
     if (advice.length > 0) context.print(heading(context, 'What to do'));
-    else if (isWell) context.print('A client with these settings can use the cluster.');
+    else if (isWell) context.print('A client with these settings can connect to the brokers above.');
     else context.print("A client with these settings cannot use the cluster. The broker's log may say why.");
     for (const each of advice) context.print(`- ${each}`);
+    context.print('');
+    printProblems(context, problems);
     return isWell ? 0 : 1;
   },
 });

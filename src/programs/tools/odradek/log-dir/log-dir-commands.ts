@@ -7,6 +7,8 @@ import {
   type LogDirDescription,
   removeKeptFiles,
 } from '../../../../common/client/admin/log-dirs.ts';
+import { fullDirectories } from '../../../findings/full-directories.ts';
+import { suggestFor } from '../../../findings/suggest.ts';
 import { type BrokerKeptFile, keptTable } from '../../../findings/why/kept-files.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
@@ -15,7 +17,7 @@ import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 const BROKER = { type: 'number', describe: 'Only this broker' } as const;
 
-type BrokerDirectory = LogDirDescription & { readonly broker: number };
+type BrokerDirectory = LogDirDescription & { readonly broker: number; readonly isFull: boolean };
 
 async function runningBrokers(client: ClusterClient, broker: number | undefined) {
   const { brokers } = await describeCluster(client, { withFenced: false });
@@ -30,9 +32,11 @@ async function directoriesOf(
   withKept = false,
 ): Promise<BrokerDirectory[]> {
   const described = await Promise.all(
-    (await runningBrokers(client, broker)).map(async each =>
-      (await describeLogDirs(client, each, withKept)).map(found => ({ ...found, broker: each.id })),
-    ),
+    (await runningBrokers(client, broker)).map(async each => {
+      const directories = await describeLogDirs(client, each, withKept);
+      const full = await fullDirectories(client, each, directories);
+      return directories.map(found => ({ ...found, broker: each.id, isFull: full.includes(found.path) }));
+    }),
   );
   return described.flat();
 }
@@ -54,10 +58,11 @@ const list = command({
   async run(context, args) {
     const found = await withCluster(context, args, client => directoriesOf(client, args.broker, true));
     const lines = found.map(
-      ({ broker, path, errorCode, replicas, totalBytes, usableBytes, isCordoned, kept }) => ({
+      ({ broker, path, errorCode, replicas, totalBytes, usableBytes, isCordoned, isFull, kept }) => ({
         broker,
         path,
-        state: errorCode === Errors.NONE ? (isCordoned ? 'cordoned' : 'ok') : errorName(errorCode),
+        state:
+          errorCode !== Errors.NONE ? errorName(errorCode) : isFull ? 'full' : isCordoned ? 'cordoned' : 'ok',
         replicas: replicas.length,
         bytes: replicas.reduce((sum, { size }) => sum + Number(size), 0),
         freeBytes: usableBytes < 0 ? null : Number(usableBytes),
@@ -76,6 +81,10 @@ const list = command({
           ...[each.bytes, each.freeBytes, each.diskBytes].map(text),
         ]),
       );
+      if (found.some(({ isFull }) => isFull))
+        context.print(
+          `A full directory refuses writes. To see what takes the space, run: ${suggestFor(args)('odradek why disk', [])}`,
+        );
       const kept = keptIn(found);
       if (kept.length > 0) {
         context.print('');

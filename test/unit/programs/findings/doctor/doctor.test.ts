@@ -86,7 +86,7 @@ describe('odradek doctor', () => {
     const { stdout } = await runTool(['doctor', broker.bootstrap]);
     expect(stdout).toMatch(/^check +of +result +detail\n/);
     expect(stdout).toMatch(addon ? /^codecs .* native$/m : /^codecs .* portable for lz4, zstd;/m);
-    expect(stdout).toContain('A client with these settings can use the cluster.');
+    expect(stdout).toContain('A client with these settings can connect to the brokers above.');
   });
 
   test('says that nobody listens', async () => {

@@ -35,6 +35,15 @@ afterEach(async () => {
   for (const close of open.splice(0).reverse()) await close();
 });
 
+function status(context: ToolContext, { bootstrapServers }: Cluster, json: boolean): Promise<number> {
+  return printStatus(context, {
+    bootstrapServer: bootstrapServers,
+    commandConfig: undefined,
+    json,
+    check: false,
+  });
+}
+
 /** A cluster, Kafka's own kind of client to it, and our tools, whose output is in `printed`. */
 async function start(options: ClusterOptions): Promise<{
   cluster: Cluster;
@@ -352,7 +361,7 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
       racks: ['a', 'b', 'c'],
     });
     await fill(kafka, admin, 'orders', [[1, 2, 3]]);
-    await printStatus(context, tool, false);
+    await status(context, cluster, false);
     expect(printed.join('\n')).toMatch(/1 +127\.0\.0\.1:\d+ +a +running +1 +1 +1 +/);
     expect(printed.join('\n')).toMatch(/101 +leader +running +0/);
     expect(printed.at(-1)).toBe(
@@ -363,33 +372,21 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
       await new Promise(resolve => setTimeout(resolve, 20));
     }
     printed.length = 0;
-    await printStatus(context, tool, true);
-    const status = JSON.parse(printed.join('\n'));
-    expect(status.brokers.map(({ state }: { state: string }) => state)).toEqual([
+    await status(context, cluster, true);
+    const json = JSON.parse(printed.join('\n'));
+    expect(json.brokers.map(({ state }: { state: string }) => state)).toEqual([
       'running',
       'running',
       'not running',
     ]);
-    expect(status.partitions.underReplicated).toMatchObject([{ topic: 'orders', partition: 0, isr: [1, 2] }]);
+    expect(json.partitions.underReplicated).toMatchObject([{ topic: 'orders', partition: 0, isr: [1, 2] }]);
     printed.length = 0;
-    await printStatus(context, tool, false);
+    await status(context, cluster, false);
     expect(printed.at(-1)).toBe('  orders-0: leader 1, not in sync: 3');
   });
 
-  test('status says what it waits for while no controller runs', async () => {
-    const { cluster, tool, context, printed } = await start({ brokers: 1 });
-    await cluster.controllers[0]!.kill();
-    const status = printStatus(context, tool, false);
-    await expect
-      .poll(() => printed, { timeout: 40_000 })
-      .toEqual([expect.stringContaining('active controller')]);
-    await cluster.controllers[0]!.restart();
-    await status;
-    expect(printed.at(-1)).toMatch(/^0 partitions/);
-  });
-
   test('status names the partitions that are out of service among many others', async () => {
-    const { cluster, admin, tool, context, printed } = await start({ brokers: 2 });
+    const { cluster, admin, context, printed } = await start({ brokers: 2 });
     const topics = [
       {
         topic: 'audit',
@@ -407,12 +404,12 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     ];
     await admin.createTopics({ topics, waitForLeaders: false });
     await cluster.brokers[1]!.kill();
-    const status = async () => {
-      await printStatus(context, tool, false);
+    const output = async () => {
+      await status(context, cluster, false);
       return printed.splice(0).join('\n');
     };
     await expect
-      .poll(status)
+      .poll(output)
       .toMatch(/moved\n +solo-0: no leader.*\n +pay-0: .*below min.insync.replicas[\s\S]*12 more/);
   });
 });

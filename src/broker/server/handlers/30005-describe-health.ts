@@ -1,0 +1,74 @@
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import {
+  DescribeHealthRequest,
+  DescribeHealthResponse,
+} from '../../../common/protocol/messages/30005-describe-health.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import type { NodeServices } from '../node-services.ts';
+import type { ControllerEndpoint } from '../quorum/quorum-access.ts';
+import { defineControllerHandler, defineHandler } from './handler.ts';
+
+const API = { request: DescribeHealthRequest, response: DescribeHealthResponse };
+const VOTER_TIMEOUT_MS = 2_000;
+
+/** DescribeHealth, 0: the health of this broker and, on request, of the voters. */
+export const describeHealth = defineHandler({
+  ...API,
+  authorize: ['Describe Cluster', 'Describe Topic'],
+  async handle(_context, { withControllers }, broker, rights) {
+    rights.require('Describe Cluster');
+    let hiddenTopics = 0;
+    await broker.runtime.turns.answers.each(broker.metadata().topics.topics(), ({ name }) => {
+      if (!rights.allowsQuietly('Describe Topic', name)) hiddenTopics++;
+    });
+    const voters = withControllers ? broker.quorum.voterEndpoints() : [];
+    return {
+      certificates: certificatesOf(broker),
+      fullDirectories: broker.logManager.logDirsShortOfSpace,
+      hiddenTopics,
+      keptBackupStates: broker.tier?.backup.keptStates ?? 0,
+      failedTierReadAgeMs: ageOf(broker, broker.tier?.readerStats.lastErrorMs),
+      voters: await Promise.all(voters.map(voter => askVoter(broker, voter))),
+    };
+  },
+});
+
+/** DescribeHealth on a controller listener, for brokers. */
+export const describeHealthOfController = defineControllerHandler({
+  ...API,
+  authorize: ['ClusterAction Cluster'],
+  handle: (_context, _request, node) => ({
+    certificates: certificatesOf(node),
+    uncleanElectionAgeMs: ageOf(node, node.controller.activity.lastUncleanElectionMs),
+  }),
+});
+
+function certificatesOf({ tls, runtime }: NodeServices) {
+  return Array.from(tls.certificates(), ({ listener, expiresMs }) => ({
+    listener,
+    expiresInMs: Math.round(expiresMs - runtime.clock.wallMs()),
+  }));
+}
+
+/** `atMs` is on the monotonic clock. */
+function ageOf({ runtime }: NodeServices, atMs: number | undefined): number {
+  return atMs === undefined ? -1 : Math.round(runtime.clock.monotonicMs() - atMs);
+}
+
+async function askVoter({ controllerQueries }: BrokerServices, { id, host, port }: ControllerEndpoint) {
+  const voter = { nodeId: id, host, port };
+  try {
+    const { errorCode, errorMessage, certificates, uncleanElectionAgeMs } = await controllerQueries.sendTo(
+      { host, port },
+      API,
+      {},
+      VOTER_TIMEOUT_MS,
+    );
+    return errorCode === Errors.NONE
+      ? { ...voter, certificates, uncleanElectionAgeMs }
+      : { ...voter, errorCode, errorMessage };
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    return { ...voter, errorCode: error.code, errorMessage: error.message };
+  }
+}

@@ -1,0 +1,62 @@
+import { array, f, message, struct, type Infer } from '../schema.ts';
+
+/**
+ * An Odradek-only API with the facts about a node's health that no other API tells, for `odradek cluster status`.
+ * Users can reach only brokers, so a broker asks the controllers for them. It needs no active controller.
+ */
+export const DescribeHealthRequest = message(
+  'DescribeHealthRequest',
+  { kind: 'request', apiKey: 30_005, versions: '0', flexible: '0+', listeners: ['broker', 'controller'] },
+  {
+    /** Asks a broker to add the answers of all voters. */
+    withControllers: f('bool', '0+'),
+  },
+);
+export type DescribeHealthRequest = Infer<typeof DescribeHealthRequest>;
+
+const CERTIFICATES = f(
+  array(
+    struct('HealthCertificate', {
+      listener: f('string', '0+'),
+      /** By the node's clock; negative after the expiry. */
+      expiresInMs: f('int64', '0+'),
+    }),
+  ),
+  '0+',
+);
+/** The time since an event; -1 if there was none since the node's start. */
+const AGE_MS = f('int64', '0+', { default: -1 });
+
+const VOTER = struct('VoterReport', {
+  nodeId: f('int32', '0+'),
+  host: f('string', '0+'),
+  port: f('int32', '0+'),
+  /** Why the voter has not answered the broker. */
+  errorCode: f('int16', '0+'),
+  errorMessage: f('string', '0+', { nullable: '0+', default: null }),
+  certificates: CERTIFICATES,
+  uncleanElectionAgeMs: AGE_MS,
+});
+export type VoterReport = Infer<typeof VOTER>;
+
+export const DescribeHealthResponse = message(
+  'DescribeHealthResponse',
+  { kind: 'response', apiKey: 30_005, versions: '0', flexible: '0+' },
+  {
+    throttleTimeMs: f('int32', '0+'),
+    errorCode: f('int16', '0+'),
+    errorMessage: f('string', '0+', { nullable: '0+', default: null }),
+    certificates: CERTIFICATES,
+    /** Only a controller sets it. */
+    uncleanElectionAgeMs: AGE_MS,
+    /** The log directories that refuse records because they are short of space. */
+    fullDirectories: f(array('string'), '0+'),
+    /** The number of topics that the client may not describe. */
+    hiddenTopics: f('int32', '0+'),
+    /** The number of states that the backup keeps because the cluster has lost their records. */
+    keptBackupStates: f('int32', '0+'),
+    failedTierReadAgeMs: AGE_MS,
+    voters: f(array(VOTER), '0+'),
+  },
+);
+export type DescribeHealthResponse = Infer<typeof DescribeHealthResponse>;

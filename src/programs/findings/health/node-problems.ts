@@ -1,0 +1,208 @@
+import { durationText } from '../../../common/base/text/time-text.ts';
+import { isSilent } from '../../../common/client/admin/quorum-health.ts';
+import { formatHostAndPort } from '../../../common/config/listeners.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { VoterReport } from '../../../common/protocol/messages/30005-describe-health.ts';
+import { counted } from '../counted.ts';
+import { someOf } from '../some-of.ts';
+import { keepsMajority } from '../stop-safety.ts';
+import type { Suggest } from '../suggest.ts';
+import { notChecked, type Problem, problem } from './problem.ts';
+import { given, isPassing, type Survey } from './survey.ts';
+
+/** The same limits as in the alerts. */
+const CERTIFICATE_NOTICE_MS = 14 * 86_400_000;
+const UNCLEAN_NOTICE_MS = 600_000;
+/** A voter that has lacked records of the leader for this long is catching up. */
+const BEHIND_MS = 5_000;
+/** The words of a client that refuses the certificate of its peer. */
+export const EXPIRED = /CERT_HAS_EXPIRED|certificate.* has expired/;
+const RENEW =
+  "Replace each node's certificate; that needs no restart. For those that odradek made, run where the folder secure/ " +
+  'is: odradek security renew';
+
+export function expiredCertificates(message: string): Problem {
+  return problem(
+    'certificate-expired',
+    message,
+    'Clients and other nodes cannot open new connections.',
+    RENEW,
+  );
+}
+
+export function startAdvice(hosts: readonly string[]): string {
+  const where = hosts.length === 0 ? 'its machine' : someOf([...new Set(hosts)]);
+  return `Read the node's log, and start it. With the service, run on ${where}: sudo systemctl start odradek`;
+}
+
+/** Brokers that are fenced, or that clients cannot use at their address. */
+export function* brokerProblems(
+  { brokers, reports, partitions }: Survey,
+  suggest: Suggest,
+): Iterable<Problem> {
+  for (const { id, host, port, fenced } of brokers) {
+    const name = `Broker ${id} at ${formatHostAndPort({ host, port })}`;
+    const report = reports.find(({ broker }) => broker.id === id);
+    if (fenced) {
+      const message = `${name} is not running, or is fenced`;
+      const held = given(partitions)?.filter(({ replicas }) => replicas.includes(id)).length;
+      if (held === 0) {
+        const remove = suggest('odradek cluster decommission', [id]);
+        const next = `Start it. If it is gone for good, run: ${remove}`;
+        yield problem('spare-node-down', message, 'Clients are served: it has no replicas.', next);
+      } else {
+        const effect = `New records of its ${held === undefined ? 'partitions' : counted(held, 'partition')} have one copy fewer.`;
+        yield problem('broker-down', message, effect, startAdvice([host]));
+      }
+    } else if (report === undefined) {
+      yield notChecked(
+        `${name} has only just started`,
+        `Ask again: ${suggest('odradek cluster status', [])}`,
+      );
+    } else if (report.silence !== undefined) {
+      const reason = report.silence.message.replace(/^cannot [^:]*: /, '');
+      yield EXPIRED.test(reason)
+        ? expiredCertificates(`${name} has an expired certificate`)
+        : problem(
+            'broker-silent',
+            `${name} cannot be used: ${reason}`,
+            'Clients here cannot use the partitions and groups that it leads.',
+            `If it runs, check the firewall and advertised.listeners of broker ${id}. With the service, run on ${host}: systemctl status odradek`,
+          );
+    }
+  }
+}
+
+/** The voters as the brokers see them. Of several reports on one voter, an answer counts before a failure. */
+export function votersOf({ reports }: Survey): VoterReport[] {
+  const rank = (voter: VoterReport): number =>
+    voter.errorCode === Errors.NONE ? 2 : Number(!isAbsent(voter));
+  const all = reports.flatMap(({ health }) => given(health)?.voters ?? []).sort((a, b) => rank(a) - rank(b));
+  return [...new Map(all.map(voter => [voter.nodeId, voter])).values()].sort((a, b) => a.nodeId - b.nodeId);
+}
+
+export function isAbsent({ errorCode }: VoterReport): boolean {
+  return errorCode === Errors.NETWORK_EXCEPTION || errorCode === Errors.REQUEST_TIMED_OUT;
+}
+
+export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Problem> {
+  const { quorum, brokers } = survey;
+  const probed = votersOf(survey);
+  if (quorum instanceof KafkaError) {
+    if (isPassing(quorum)) yield lostQuorum(survey, probed);
+    return;
+  }
+  const probeOf = (id: number) => probed.find(({ nodeId }) => nodeId === id);
+  // A voter that has stopped a moment ago is not silent yet, but it does not answer the brokers.
+  const missing = quorum.voters.filter(voter => {
+    const probe = probeOf(voter.id);
+    if (probe !== undefined && isAbsent(probe)) return true;
+    return isSilent(voter) || (voter.silentMs < 0 && voter.id !== quorum.leaderId && probe === undefined);
+  });
+  const count = quorum.voters.length;
+  const status = suggest('kafka-metadata-quorum.sh', []);
+  for (const voter of quorum.voters) {
+    const { id, behindMs, lag } = voter;
+    const probe = probeOf(id);
+    const name = `Controller ${id}${probe === undefined ? '' : ` at ${formatHostAndPort(probe)}`}`;
+    if (missing.includes(voter)) {
+      const message = `${name} is missing from the quorum`;
+      const next =
+        probe === undefined || isAbsent(probe)
+          ? startAdvice(probe === undefined ? [] : [probe.host])
+          : `It runs, but does not follow the leader. Read its log on ${probe.host}: journalctl -u odradek -n 100`;
+      yield keepsMajority(count, missing.length + 1)
+        ? problem(
+            'spare-node-down',
+            message,
+            'Clients are served, and the quorum can lose another controller.',
+            next,
+          )
+        : problem('voter-down', message, 'If one more controller fails, the quorum is lost.', next);
+    } else if (id !== quorum.leaderId && (behindMs > BEHIND_MS || (behindMs < 0 && lag > 0))) {
+      const effect = 'Clients are served, but the quorum may stall if another controller stops.';
+      const next = `Wait until it has caught up: ${status} describe --replication`;
+      yield problem('voter-behind', `${name} is ${counted(lag, 'record')} behind`, effect, next);
+    }
+  }
+  // All nodes of a cluster on one machine fail together anyway.
+  const isSpread = new Set(brokers.map(({ host }) => host.toLowerCase())).size > 1;
+  if (count === 2 || (count === 1 && isSpread)) {
+    yield problem(
+      'no-redundancy',
+      `The quorum has only ${counted(count, 'controller')}`,
+      'Clients are served, but the quorum is lost whenever a controller stops.',
+      `Add controllers up to three (OPERATIONS.md). To list them, run: ${status} describe --status`,
+    );
+  }
+}
+
+function lostQuorum({ configuredVoters }: Survey, probed: readonly VoterReport[]): Problem {
+  const effect =
+    'No leader is elected and no topic can be changed. Writes with acks=all fail wherever a replica is down.';
+  const absent = probed.filter(isAbsent);
+  const lost = (detail: string, next: string): Problem =>
+    problem('no-quorum', `The quorum is lost: no active controller answers. ${detail}`, effect, next);
+  if (probed.length === 0) {
+    const known = configuredVoters === undefined ? '' : ` They are configured as ${configuredVoters}`;
+    return lost(`The brokers do not tell which controllers are missing.${known}`, startAdvice([]));
+  }
+  const names = (voters: readonly VoterReport[]): string =>
+    voters.map(each => `${each.nodeId} at ${formatHostAndPort(each)}`).join(', ');
+  if (absent.length === 0) {
+    return lost(
+      `All controllers run: ${names(probed)}`,
+      'Check that they reach each other, and that their disks have space. On each, run: journalctl -u odradek -n 100',
+    );
+  }
+  return lost(
+    `Missing controllers (${absent.length} of ${probed.length}): ${names(absent)}`,
+    startAdvice(absent.map(({ host }) => host)),
+  );
+}
+
+export function* certificateProblems(survey: Survey): Iterable<Problem> {
+  const voters = votersOf(survey);
+  const nodes = [
+    ...survey.reports.map(({ broker, health }) => ({
+      nodeId: broker.id,
+      certificates: [],
+      ...given(health),
+    })),
+    ...voters,
+  ];
+  const all = nodes.flatMap(({ nodeId, certificates }) =>
+    certificates.map(({ listener, expiresInMs }) => ({
+      name: `node ${nodeId} (${listener})`,
+      leftMs: Number(expiresInMs),
+    })),
+  );
+  const names = (some: typeof all): string[] => [...new Set(some.map(({ name }) => name))];
+  const expired = [
+    ...names(all.filter(({ leftMs }) => leftMs <= 0)),
+    ...voters.filter(each => EXPIRED.test(each.errorMessage ?? '')).map(each => `controller ${each.nodeId}`),
+  ];
+  if (expired.length > 0) yield expiredCertificates(`Certificates have expired: ${someOf(expired)}`);
+  const soon = all.filter(({ leftMs }) => leftMs > 0 && leftMs < CERTIFICATE_NOTICE_MS);
+  if (soon.length === 0) return;
+  const first = durationText(Math.min(...soon.map(({ leftMs }) => leftMs)));
+  const message = `Certificates expire, the first in ${first}: ${someOf(names(soon))}`;
+  yield problem(
+    'certificate-expires',
+    message,
+    'Clients are served until then, and refused afterwards.',
+    RENEW,
+  );
+}
+
+export function* electionProblems(survey: Survey): Iterable<Problem> {
+  for (const { nodeId, host, uncleanElectionAgeMs: ageMs } of votersOf(survey)) {
+    if (ageMs < 0 || ageMs > UNCLEAN_NOTICE_MS) continue;
+    yield problem(
+      'unclean-election',
+      `Controller ${nodeId} has elected a leader that may lack records, ${durationText(Number(ageMs))} ago`,
+      'Acknowledged records may be lost.',
+      `Copy the partition's folder from its former leader before that broker starts. To find the partition, run on ${host}: journalctl -u odradek -p warning`,
+    );
+  }
+}

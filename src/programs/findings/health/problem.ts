@@ -1,0 +1,78 @@
+/**
+ * | severity | meaning |
+ * |---|---|
+ * | `critical` | clients are refused, or data is at risk |
+ * | `warning` | clients are served, but the cluster is degraded, or cannot lose a node |
+ * | `unknown` | a part of the cluster could not be checked |
+ */
+export type Severity = 'critical' | 'warning' | 'unknown';
+
+/**
+ * The kinds of problems, worst first, with the alert of `config/prometheus-rules.yml` that fires if the problem lasts.
+ * A kind and its alert have the same severity.
+ */
+export const PROBLEM_KINDS = {
+  'certificate-expired': ['critical', 'KafkaCertificateExpired'],
+  unreachable: ['critical', 'KafkaAllNodesDown'],
+  'no-quorum': ['critical', 'KafkaNoActiveController'],
+  'disk-full': ['critical', 'KafkaDiskRefusesWrites'],
+  'disk-failed': ['critical', 'KafkaLogDirectoryFailed'],
+  'no-leader': ['critical', 'KafkaPartitionsWithoutLeader'],
+  'below-min-isr': ['critical', 'KafkaUnderMinIsr'],
+  corruption: ['critical', 'KafkaRecordsDamaged'],
+  'unclean-election': ['critical', 'KafkaUncleanElection'],
+  'lost-records': ['critical', 'KafkaBackupKeepsLostRecords'],
+  'broker-silent': ['critical', null],
+  'broker-down': ['critical', 'KafkaRedundancyLost'],
+  'voter-down': ['critical', 'KafkaRedundancyLost'],
+  'store-failing': ['critical', 'KafkaTierStoreFailing'],
+  'store-fenced': ['critical', 'KafkaTierFenced'],
+  'store-read-only': ['critical', 'KafkaTierReadOnly'],
+  'catalog-late': ['critical', 'KafkaTierCatalogLate'],
+  'tier-reads-failing': ['critical', 'KafkaTierReadsFailing'],
+  'backup-old': ['critical', 'KafkaBackupTooOld'],
+  'spare-node-down': ['warning', 'KafkaNodeDown'],
+  'under-replicated': ['warning', 'KafkaUnderReplicated'],
+  'voter-behind': ['warning', null],
+  'healing-blocked': ['warning', 'KafkaHealingBlocked'],
+  healing: ['warning', null],
+  'disk-nearly-full': ['warning', 'KafkaDiskNearlyFull'],
+  'certificate-expires': ['warning', 'KafkaCertificateExpires'],
+  'tier-partitions-failing': ['warning', 'KafkaTierPartitionsFailing'],
+  'backup-degraded': ['warning', null],
+  'tier-starting': ['warning', null],
+  'no-redundancy': ['warning', null],
+  'not-checked': ['unknown', null],
+} as const satisfies Readonly<Record<string, readonly [Severity, alert: string | null]>>;
+
+export type ProblemKind = keyof typeof PROBLEM_KINDS;
+
+/** One entry of the verdict on a cluster's health. Its texts are whole sentences. */
+export interface Problem {
+  readonly kind: ProblemKind;
+  readonly severity: Severity;
+  /** The name of the alert, which is also the heading of its entry in TROUBLESHOOTING.md. */
+  readonly alert: string | null;
+  readonly message: string;
+  /** The effect on clients and their data. */
+  readonly effect: string;
+  /** The next step. A command comes last, after a colon. */
+  readonly next: string;
+  /** One of the topics that are affected, if the problem is one of partitions. */
+  readonly topic?: string;
+}
+
+export function problem(kind: ProblemKind, message: string, effect: string, next: string): Problem {
+  const [severity, alert] = PROBLEM_KINDS[kind];
+  return { kind, severity, alert, message: message.replace(/[^.]$/, '$&.'), effect, next };
+}
+
+/** A part of the cluster that could not be checked. */
+export function notChecked(message: string, next: string): Problem {
+  return problem('not-checked', message, 'A problem there would not be in this list.', next);
+}
+
+export function worstFirst(problems: Iterable<Problem>): Problem[] {
+  const kinds = Object.keys(PROBLEM_KINDS);
+  return [...problems].sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind));
+}

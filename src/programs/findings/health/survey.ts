@@ -1,0 +1,239 @@
+import { ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
+import { describeBroker } from '../../../common/client/admin/describe-broker.ts';
+import { askApiVersions } from '../../../common/client/admin/features.ts';
+import { describeLogDirs, type LogDirDescription } from '../../../common/client/admin/log-dirs.ts';
+import { type QuorumHealth, quorumHealth } from '../../../common/client/admin/quorum-health.ts';
+import { listReassignments, type Reassignment } from '../../../common/client/admin/reassignments.ts';
+import { listPartitions, type PartitionDescription } from '../../../common/client/admin/topics.ts';
+import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
+import {
+  type BrokerDescription,
+  type ClusterDescription,
+  describeCluster,
+} from '../../../common/client/cluster/cluster-nodes.ts';
+import { RetryTimer } from '../../../common/client/cluster/retry-timer.ts';
+import {
+  addressKey,
+  ConnectionRefusedError,
+  type HostAndPort,
+} from '../../../common/client/connection/network-client.ts';
+import { ApiKeys } from '../../../common/protocol/api-keys.ts';
+import { Errors, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
+import {
+  DescribeTierRequest,
+  DescribeTierResponse,
+} from '../../../common/protocol/messages/30001-describe-tier.ts';
+import {
+  DescribeHealingRequest,
+  DescribeHealingResponse,
+  type NodeHealing,
+} from '../../../common/protocol/messages/30002-describe-healing.ts';
+import {
+  DescribeHealthRequest,
+  type DescribeHealthResponse,
+} from '../../../common/protocol/messages/30005-describe-health.ts';
+import { within } from '../../../common/runtime/waits.ts';
+import { fullDirectories, healthAt } from '../full-directories.ts';
+import { ifGiven, orRefusal } from '../refusals.ts';
+import { firstAnswer } from './first-answer.ts';
+
+/** A broker may hold these APIs while it waits for controllers, so the client of a survey needs them as `separateApis`. */
+export const HELD_APIS: readonly number[] = [
+  ApiKeys.DESCRIBE_QUORUM,
+  ApiKeys.LIST_PARTITION_REASSIGNMENTS,
+  DescribeHealingRequest.apiKey!,
+  DescribeHealthRequest.apiKey!,
+];
+
+/** The limits of the three steps of a survey. The first is longer than the delay with which a login may be refused. */
+const ENTRY_MS = 7_000;
+const NODES_MS = 4_500;
+const METADATA_MS = 3_500;
+/** A broker that is about to start refuses connections, so they are tried for this long. */
+const REFUSED_MS = 3_000;
+const RETRY_MS = 250;
+const MIN_ISR_KEY = 'min.insync.replicas';
+
+/** The answers of a broker that is not fenced. A `KafkaError` stands for an answer that it has not given. */
+export interface BrokerReport {
+  readonly broker: BrokerDescription;
+  /** Why the broker cannot be used at its address; `undefined` if it can. */
+  readonly silence: KafkaError | undefined;
+  /** The version of Odradek; `null` if unknown. */
+  readonly version: string | null;
+  /** `undefined` if unknown. */
+  readonly uptimeMs: number | undefined;
+  readonly directories: readonly LogDirDescription[] | KafkaError;
+  readonly fullDirectories: readonly string[];
+  readonly health: DescribeHealthResponse | KafkaError;
+  readonly tier: DescribeTierResponse | KafkaError;
+  /** The healing of the broker, and of the controllers that are not running brokers. */
+  readonly healing: readonly NodeHealing[] | KafkaError;
+}
+
+/** The facts from which the verdict on a cluster's health is computed. */
+export interface Survey extends ClusterDescription {
+  readonly reports: readonly BrokerReport[];
+  readonly quorum: QuorumHealth | KafkaError;
+  /** The controllers in a broker's configuration. They are read only if neither the quorum nor a broker names them. */
+  readonly configuredVoters: string | undefined;
+  readonly partitions: readonly PartitionDescription[] | KafkaError;
+  /** The `min.insync.replicas` of each topic whose configuration could be read. */
+  readonly minimums: ReadonlyMap<string, number>;
+  /** `undefined` if unknown. */
+  readonly reassigning: readonly Reassignment[] | undefined;
+}
+
+/** The result of a survey in which no address has answered: an error for each. */
+export interface Unreached {
+  readonly failures: readonly KafkaError[];
+}
+
+/**
+ * Asks all brokers and the quorum at once, and stops waiting for each after a few seconds. Requests may still be
+ * pending when it resolves.
+ */
+export async function surveyCluster(client: ClusterClient): Promise<Survey | Unreached> {
+  const addresses = [...client.knownAddresses];
+  const entry = await firstAnswer(client.runtime.timers, addresses, ENTRY_MS, (from, isOver) =>
+    retrying(client, REFUSED_MS, isOver, () => describeCluster(client, { from }), isRefused),
+  );
+  if (Array.isArray(entry))
+    return { failures: entry.map((error, index) => error ?? silenceOf(addresses[index]!)) };
+
+  const running = entry.answer.brokers.filter(({ fenced }) => !fenced);
+  const others = running.filter(each => addressKey(each) !== addressKey(entry.from));
+  const [reports, { from = entry.from, quorum }] = await Promise.all([
+    Promise.all(running.map(broker => reportOf(client, broker))),
+    askQuorum(client, [entry.from, ...others]),
+  ]);
+
+  // The metadata is read last, and from a broker that reaches the controller, because another may have an old state.
+  const inTime = limitOf(client, from, METADATA_MS);
+  const hasQuorum = !(quorum instanceof KafkaError);
+  const lacksVoters = !hasQuorum && reports.every(({ health }) => health instanceof KafkaError);
+  const [cluster, partitions, reassigning, configuredVoters] = await Promise.all([
+    inTime(describeCluster(client, { from })),
+    inTime(listPartitions(client, from)),
+    hasQuorum ? inTime(listReassignments(client, from)) : undefined,
+    lacksVoters ? inTime(configuredVotersOf(client, reports)) : undefined,
+  ]);
+  const { clusterId, brokers } = given(cluster) ?? entry.answer;
+  return {
+    clusterId,
+    brokers,
+    reports: reports.filter(({ broker }) => brokers.some(({ id, fenced }) => id === broker.id && !fenced)),
+    quorum,
+    configuredVoters: given(configuredVoters),
+    partitions,
+    minimums: given(await inTime(minimumsOf(client, from, given(partitions) ?? []))) ?? new Map(),
+    reassigning: given(reassigning),
+  };
+}
+
+/** An answer, or `undefined` in place of its error. */
+export function given<T>(answer: T | KafkaError): T | undefined {
+  return answer instanceof KafkaError ? undefined : answer;
+}
+
+async function reportOf(client: ClusterClient, broker: BrokerDescription): Promise<BrokerReport> {
+  const { id, host, port } = broker;
+  const from = { host, port };
+  const inTime = limitOf(client, from, NODES_MS);
+  const tierApi = { request: DescribeTierRequest, response: DescribeTierResponse };
+  const healingApi = { request: DescribeHealingRequest, response: DescribeHealingResponse };
+  // The first request needs no right and no disk, so only a broker that clients cannot use fails it.
+  const [presence, causes, tier, directories, health, healing] = await Promise.all([
+    inTime(askApiVersions(client, from)),
+    inTime(describeBroker(client, id, from)),
+    inTime(client.askAt(from, `ask broker ${id} for its tier`, tierApi, { topic: null }, topLevel)),
+    inTime(describeLogDirs(client, broker)),
+    inTime(healthAt(client, broker, true)),
+    inTime(
+      client.askAt(from, `ask broker ${id} for its healing`, healingApi, { withControllers: true }, topLevel),
+    ),
+  ]);
+  const full = await inTime(fullDirectories(client, broker, given(directories) ?? [], health));
+  const about = given(causes);
+  const answeringId = given(healing)?.nodes[0]?.nodeId ?? id;
+  const stranger = new KafkaError(Errors.NETWORK_EXCEPTION, `broker ${answeringId} answers there`);
+  return {
+    broker,
+    silence: presence instanceof KafkaError ? presence : answeringId === id ? undefined : stranger,
+    version: about?.softwareVersion || null,
+    uptimeMs: about && Number(about.brokerTimestamp) - Number(about.sinceTimestamp),
+    directories,
+    fullDirectories: given(full) ?? [],
+    health,
+    tier,
+    healing: healing instanceof KafkaError ? healing : healing.nodes,
+  };
+}
+
+/** Asks through several brokers, because the first may be cut off from the controllers. */
+async function askQuorum(client: ClusterClient, addresses: readonly HostAndPort[]) {
+  const found = await firstAnswer(client.runtime.timers, addresses, NODES_MS, (from, isOver) =>
+    retrying(client, NODES_MS, isOver, () => quorumHealth(client, from), isPassing),
+  );
+  if (!Array.isArray(found)) return { from: found.from, quorum: found.answer };
+  const late = new KafkaError(Errors.REQUEST_TIMED_OUT, 'No active controller has answered');
+  return { quorum: found.find(error => error !== undefined && !isPassing(error)) ?? late };
+}
+
+async function minimumsOf(
+  client: ClusterClient,
+  from: HostAndPort,
+  partitions: readonly PartitionDescription[],
+): Promise<Map<string, number>> {
+  const topics = [...new Set(partitions.map(({ topic }) => topic))];
+  const options = { from, keys: [MIN_ISR_KEY], skipsRefused: true };
+  const configs = await describeConfigs(client, ConfigType.topic, topics, options);
+  return new Map(Array.from(configs, ([topic, [entry]]) => [topic, Number(entry?.value ?? 1)]));
+}
+
+async function configuredVotersOf(client: ClusterClient, reports: readonly BrokerReport[]) {
+  const from = reports.find(({ silence }) => silence === undefined)?.broker;
+  if (from === undefined) return undefined;
+  const keys = ['controller.quorum.voters', 'controller.quorum.bootstrap.servers'];
+  const configs = await ifGiven(describeConfigs(client, ConfigType.broker, [`${from.id}`], { from, keys }));
+  return configs?.get(`${from.id}`)?.find(({ value }) => value)?.value ?? undefined;
+}
+
+/** Returns a function that waits for an answer of `address` until `limitMs` from now. */
+function limitOf({ runtime }: ClusterClient, address: HostAndPort, limitMs: number) {
+  const endMs = runtime.clock.monotonicMs() + limitMs;
+  return async <T>(work: Promise<T>): Promise<T | KafkaError> => {
+    const leftMs = Math.max(0, endMs - runtime.clock.monotonicMs());
+    const settled = await within(runtime.timers, leftMs, Promise.all([orRefusal(work)]));
+    return settled === undefined ? silenceOf(address) : settled[0];
+  };
+}
+
+async function retrying<T>(
+  client: ClusterClient,
+  limitMs: number,
+  isOver: () => boolean,
+  ask: () => Promise<T>,
+  mayPass: (error: KafkaError) => boolean,
+): Promise<T | KafkaError> {
+  const retry = new RetryTimer(client.runtime, limitMs, RETRY_MS);
+  for (;;) {
+    const answer = await orRefusal(ask());
+    if (!(answer instanceof KafkaError) || !mayPass(answer) || retry.isExpired) return answer;
+    await retry.pause();
+    if (isOver() || client.isClosed) return answer;
+  }
+}
+
+function isRefused(error: KafkaError): boolean {
+  return error instanceof ConnectionRefusedError;
+}
+
+/** Whether an error of DescribeQuorum means that no active controller was reached. */
+export function isPassing({ code }: KafkaError): boolean {
+  return isRetriable(code) || code === Errors.BROKER_NOT_AVAILABLE;
+}
+
+function silenceOf(address: HostAndPort): KafkaError {
+  return new KafkaError(Errors.REQUEST_TIMED_OUT, `${addressKey(address)} does not answer in time`);
+}

@@ -1,0 +1,120 @@
+import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
+import { counted } from '../counted.ts';
+import { someOf } from '../some-of.ts';
+import type { Suggest } from '../suggest.ts';
+import {
+  brokerProblems,
+  certificateProblems,
+  EXPIRED,
+  electionProblems,
+  expiredCertificates,
+  isAbsent,
+  quorumProblems,
+  votersOf,
+} from './node-problems.ts';
+import { partitionProblems } from './partition-problems.ts';
+import { notChecked, type Problem, problem, type Severity, worstFirst } from './problem.ts';
+import { diskProblems, healingProblems, tierProblems } from './storage-problems.ts';
+import { given, isPassing, type Survey } from './survey.ts';
+
+/** The errors of an address at which nothing runs, as opposed to those of a client with wrong settings. */
+const NOBODY_THERE = /ECONNREFUSED|ETIMEDOUT|EHOSTUNREACH|ENETUNREACH|EHOSTDOWN|in time|timed out/;
+
+/** The one verdict on a cluster's health, which `cluster status`, `doctor` and the console show. Worst first. */
+export function problemsOf(survey: Survey, suggest: Suggest): Problem[] {
+  // An address that fails the first request may lead to another broker, whose answers would mislead.
+  const answered = { ...survey, reports: survey.reports.filter(({ silence }) => silence === undefined) };
+  return worstFirst([
+    ...brokerProblems(survey, suggest),
+    ...quorumProblems(answered, suggest),
+    ...certificateProblems(answered),
+    ...electionProblems(answered),
+    ...partitionProblems(answered, suggest),
+    ...diskProblems(answered, suggest),
+    ...healingProblems(answered, suggest),
+    ...tierProblems(answered, suggest),
+    ...gaps(answered, suggest),
+  ]);
+}
+
+/**
+ * The verdict if no address can be used. `failures` has the error message of each, with the address in it. `odradek
+ * doctor` passes no `doctorCommand`.
+ */
+export function problemsOfUnreached(failures: readonly string[], doctorCommand?: string): Problem[] {
+  const reasons = (some: readonly string[]): string =>
+    some.map(each => each.replace(/^cannot [^:]*: /, '')).join('; ');
+  const expired = failures.filter(each => EXPIRED.test(each));
+  if (expired.length > 0) return [expiredCertificates(`Certificates have expired: ${reasons(expired)}`)];
+  const next =
+    doctorCommand === undefined
+      ? 'Follow the advice for the check that has failed.'
+      : `To find the step that fails, run: ${doctorCommand}`;
+  if (!failures.every(each => NOBODY_THERE.test(each)))
+    return [notChecked(`The cluster was not checked: ${reasons(failures)}`, next)];
+  return [
+    problem(
+      'unreachable',
+      `No broker answers: ${reasons(failures)}`,
+      'Clients with these addresses cannot connect. The state of other brokers is unknown.',
+      `Start the nodes. A broker that has started serves nobody until most controllers run. ${next}`,
+    ),
+  ];
+}
+
+/** The worst severity. Unknown is worse than a warning here, because it may hide a critical problem. */
+export function statusOf(problems: readonly Problem[]): Severity | 'ok' {
+  const order = ['critical', 'unknown', 'warning'] as const;
+  return order.find(severity => problems.some(each => each.severity === severity)) ?? 'ok';
+}
+
+/** The parts of the cluster that could not be asked. */
+function* gaps(survey: Survey, suggest: Suggest): Iterable<Problem> {
+  const { quorum, partitions, minimums, reports } = survey;
+  const again = `Ask again: ${suggest('odradek cluster status', [])}`;
+  const allow = (operation: string, options: Parameters<Suggest>[2]): string =>
+    `Use an administrator's file, or have one run: ${suggest('odradek acl allow', ['User:NAME', operation], options)}`;
+  const byReason = new Map<string, { parts: Set<string>; nodes: Set<number>; next: string }>();
+  const note = (part: string, node: number | undefined, code: number): void => {
+    const [reason, next] =
+      code === Errors.CLUSTER_AUTHORIZATION_FAILED
+        ? ['this login lacks a right on the cluster', allow('describe', { cluster: true })]
+        : code === Errors.UNSUPPORTED_VERSION
+          ? [
+              'Apache Kafka and older versions do not report this',
+              `Watch the metrics of these nodes. To see what each runs: ${suggest('odradek migrate status', [])}`,
+            ]
+          : [`the request has failed with ${errorName(code)}`, again];
+    if (!byReason.has(reason)) byReason.set(reason, { parts: new Set(), nodes: new Set(), next });
+    byReason.get(reason)!.parts.add(part);
+    if (node !== undefined) byReason.get(reason)!.nodes.add(node);
+  };
+  if (quorum instanceof KafkaError && !isPassing(quorum)) note('the quorum', undefined, quorum.code);
+  if (partitions instanceof KafkaError) note('the partitions', undefined, partitions.code);
+  for (const { broker, directories, health, healing, tier } of reports) {
+    const parts = { disks: directories, certificates: health, corruption: healing, 'the backup': tier };
+    for (const [part, answer] of Object.entries(parts))
+      if (answer instanceof KafkaError) note(part, broker.id, answer.code);
+  }
+  for (const voter of votersOf(survey))
+    if (voter.errorCode !== Errors.NONE && !isAbsent(voter))
+      note('certificates', voter.nodeId, voter.errorCode);
+  for (const [reason, { parts, nodes, next }] of byReason) {
+    const where =
+      nodes.size === 0 ? '' : ` (${nodes.size === 1 ? 'node' : 'nodes'} ${[...nodes].join(', ')})`;
+    yield notChecked(`Not checked, because ${reason}: ${[...parts].join(', ')}${where}`, next);
+  }
+
+  const hidden = Math.max(0, ...reports.map(({ health }) => given(health)?.hiddenTopics ?? 0));
+  if (hidden > 0) {
+    const message = `Not checked, because this login may not describe them: ${counted(hidden, 'topic')}`;
+    yield notChecked(message, allow('describe', { topic: '*' }));
+  }
+  const unread = [...new Set(given(partitions)?.map(({ topic }) => topic))].filter(
+    each => !minimums.has(each),
+  );
+  if (unread.length > 0) {
+    const message = `Not checked, because it could not be read: min.insync.replicas of ${someOf(unread)}`;
+    yield notChecked(message, allow('describe-configs', { topic: '*' }));
+  }
+}
