@@ -23,6 +23,9 @@ export async function runRunbook(
   const metricsPort = /^metrics\.listener=(\d+)$/m.exec(readFileSync(server.configFile, 'utf8'))![1];
   const replacements = {
     '/etc/odradek/server.properties': server.configFile,
+    'sudo -u odradek ': '',
+    'sudo odradek ': 'odradek ',
+    'sudo mv ': 'mv ',
     'localhost:9404': `127.0.0.1:${metricsPort}`,
     ...words,
   };
@@ -38,7 +41,7 @@ export async function runRunbook(
     if (line === 'sudo systemctl stop odradek') await server.stop();
     // As with systemd, the next line does not wait for the node.
     else if (line === 'sudo systemctl start odradek') started = server.start();
-    else if (line.includes('systemctl')) throw new Error(`the test cannot run: ${line}`);
+    else if (/systemctl|sudo/.test(line)) throw new Error(`the test cannot run: ${line}`);
     else {
       const command = runCommand('sh', ['-c', `${odradek}\n${line}`], {
         env: { ...process.env, CLUSTER_ID: clusterId },

@@ -109,7 +109,7 @@ test('a damaged replica, a dead broker and a static voter are replaced', async (
   const { dataDirectory } = cluster.node(4).process;
   flipBit(join(dataDirectory, 'orders-0'));
   await run(snippetWith('# Replace a corrupt replica\n'), 4, {
-    '/var/lib/odradek/data/node-1': dataDirectory,
+    '/var/lib/odradek/data': dataDirectory,
     '/var/lib/odradek': folder.path,
   });
   expect(valuesOn(4, 'orders-0')).toEqual(VALUES);
@@ -167,7 +167,7 @@ test('a disk of a broker, and one of a dynamic voter, are replaced', async () =>
     rmSync(disks[1]!, { recursive: true });
     mkdirSync(disks[1]!);
     await run(
-      snippetWith('# Replace a disk\n'),
+      snippetWith('# Replace one of several disks\n'),
       id,
       id === 4 ? {} : { 'storage format': 'storage format --no-initial-controllers' },
     );

@@ -126,7 +126,7 @@ export function checkMounts({ context, admin, config }: Installation): Finding[]
         message: `the service cannot see ${hidden}: choose another place than ${path}`,
       });
     } else if (missing !== undefined) {
-      const message = `nothing is mounted at ${missing}, which is to hold ${path}. Mount its disk, or a new one if it is lost`;
+      const message = `${missing}, which is to hold ${path}, is not mounted. Mount its disk, or a new one if it is lost`;
       findings.push({ check: 'mount', message });
     } else if (path !== store && point === '/') {
       const message = `${path} is on the root file system, which the records can fill. A disk of its own is safer`;

@@ -87,7 +87,9 @@ test('the segments of a deleted topic stay for a pinned point, long after the hi
     60_000,
   );
   await awaitBackup(store, [1]);
-  until = /The point of (\S+) stays/.exec(await succeed(snippetWith('--pin before-upgrade')))![1]!;
+  until = /The point of (\S+) stays/.exec(
+    await succeed(snippetWith('server.properties --pin before-upgrade')),
+  )![1]!;
 
   await deleteTopics(client, ['orders']);
   await vi.waitUntil(() => filesIn(join(store, 'odradek/deleted')).length > 0, 60_000);
@@ -133,7 +135,7 @@ test('retention goes on when the operator says so', async () => {
 
 test('when the pin is released, the replaced backup and all deleted segments go', async () => {
   expect([backups().length, segments().length]).toEqual([2, 2]);
-  await succeed(snippetWith('--release before-upgrade'));
+  await succeed(snippetWith('server.properties --release before-upgrade'));
   await expect
     .poll(() => [backups().length, segments(), filesIn(join(store, 'odradek/deleted'))])
     .toEqual([1, [], []]);

@@ -1,7 +1,7 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { chmodSync, chownSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { DirectoryStore } from '../../../../../src/broker/tiered/store/directory-store.ts';
 import { checkStore } from '../../../../../src/broker/tiered/store/store-check.ts';
@@ -18,6 +18,20 @@ function inMemory() {
   const unfinished = () => runtime.disk.readDirectorySync('/tier/a/.uploads');
   return { runtime, disk: runtime.disk, store: new DirectoryStore(runtime, '/tier'), unfinished };
 }
+
+test('all that is made in a shared directory gets its owner and the rights of its group', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'odradek-store-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  if (process.getuid!() === 0) chownSync(root, 4321, 8765);
+  chmodSync(root, 0o770);
+  await new DirectoryStore(new NodeRuntime(), root).put('pins/a/b', CONTENT);
+  const { uid, gid } = statSync(root);
+  const rights = ['pins', 'pins/a', 'pins/a/.uploads', 'pins/a/b'].map(name => {
+    const stat = statSync(join(root, name));
+    return [stat.uid, stat.gid, stat.mode & 0o070];
+  });
+  expect(rights).toEqual([0o070, 0o070, 0o070, 0o040].map(mode => [uid, gid, mode]));
+});
 
 describe('a real directory', () => {
   const root = mkdtempSync(join(tmpdir(), 'odradek-store-'));
