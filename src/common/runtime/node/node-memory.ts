@@ -1,11 +1,9 @@
 import { MemoryBudget, memoryTotalOf, NODES_VARIABLE } from '../memory-budget.ts';
+import { machineLimits } from './machine-limits.ts';
 
 /** The budget of this process, from the limits of its machine, its cgroup and its heap. */
 export function processMemoryBudget(): MemoryBudget {
-  const machineBytes = process.getBuiltinModule('node:os').totalmem();
-  // Without a limit, Node returns 0 or a huge number.
-  const memoryBytes = Math.min(machineBytes, process.constrainedMemory() || machineBytes);
   const nodes = Math.max(1, Number(process.env[NODES_VARIABLE]) || 1);
   const heapLimitBytes = process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit;
-  return new MemoryBudget(memoryTotalOf(memoryBytes / nodes, heapLimitBytes));
+  return new MemoryBudget(memoryTotalOf(machineLimits().memoryBytes / nodes, heapLimitBytes));
 }

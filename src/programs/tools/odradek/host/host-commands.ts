@@ -1,7 +1,7 @@
-import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
 import { formatHostAndPort } from '../../../../common/config/listeners.ts';
+import { machineLimits } from '../../../../common/runtime/node/machine-limits.ts';
 import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { BESIDE_OPTIONS, runBeside } from '../server/beside-options.ts';
@@ -59,6 +59,14 @@ const HOST_OPTIONS = {
   timeout: { type: 'number', default: 300, describe: 'Seconds to wait for one broker to be in sync' },
 } as const;
 
+/** One broker for each core. After a lower CPU quota, brokers that have replicas still start, unless `resizes`. */
+function automaticCount(context: ToolContext, file: HostFile, resizes: boolean): number {
+  const { cores } = machineLimits();
+  const firstId = loadConfig(context, file.config, file.override).config.nodeId;
+  const holders = resizes ? [] : formattedNodes(context, file).filter(node => hasReplicas(context, node));
+  return Math.max(cores, ...holders.map(({ config }) => config.nodeId - firstId + 1));
+}
+
 const start = command({
   usage: 'start',
   summary: 'run a broker for each core of this machine, all from one configuration',
@@ -67,7 +75,7 @@ const start = command({
     brokers: {
       type: 'string',
       default: 'auto',
-      describe: 'How many brokers; auto: as many as there are cores',
+      describe: 'How many brokers; auto: one for each core, and all that have replicas',
     },
     resize: {
       type: 'boolean',
@@ -91,7 +99,7 @@ const start = command({
   },
   async run(caller, given) {
     const [plain, args] = inHostDirectory(caller, given);
-    const count = args.brokers === 'auto' ? availableParallelism() : Number(args.brokers);
+    const count = args.brokers === 'auto' ? automaticCount(plain, args, args.resize) : Number(args.brokers);
     if (!Number.isSafeInteger(count) || count < 1 || count > BROKERS_MAX)
       throw new ToolError(`--brokers: it must be auto, or a whole number from 1 to ${BROKERS_MAX}`);
     checkTimeout(args);

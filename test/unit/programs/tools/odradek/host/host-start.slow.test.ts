@@ -10,6 +10,10 @@ import { runCommand } from '../../../../../support/run-command.ts';
 
 const PROGRAM = join(projectRoot, 'dist/programs/tools/odradek.js');
 
+/** Lets `odradek host` see a single core. */
+const ONE_CORE = `data:text/javascript,import os from 'node:os'; import module from 'node:module';
+  os.availableParallelism = () => 1; module.syncBuiltinESMExports();`;
+
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 const canSharePorts = process.platform === 'linux' && (major > 22 || (major === 22 && minor >= 12));
 
@@ -43,7 +47,7 @@ describe('odradek host', { timeout: 120_000 }, () => {
   function start(brokers: string, ...more: string[]): void {
     output = '';
     const args = [PROGRAM, 'host', 'start', '-c', 'server.properties', '--brokers', brokers, ...more];
-    host = spawn(process.execPath, args, { cwd: root, stdio: 'pipe' });
+    host = spawn(process.execPath, ['--import', ONE_CORE, ...args], { cwd: root, stdio: 'pipe' });
     for (const stream of [host.stdout!, host.stderr!]) {
       stream.on('data', (chunk: Buffer) => {
         output += chunk.toString();
@@ -180,8 +184,16 @@ describe('odradek host', { timeout: 120_000 }, () => {
     expect(output).toMatch(/"Broker 3 is not started, and its replicas in \S+node-1-3 are offline/m);
   });
 
+  test('starts all brokers that have replicas by default, also with fewer cores', async () => {
+    await stop();
+    start('auto');
+    await until(() => /Starting \d/.test(output));
+    expect(output).toContain('Starting 3 brokers');
+    await until(() => [1, 2, 3].every(id => starts(id).length === 1));
+  });
+
   test('goes back to one broker with one command, and keeps records and committed offsets', async () => {
-    await resize('1');
+    await resize('auto');
     expect(output).toMatch(/replication factor to 1, .*: __consumer_offsets, copied"/);
     expect(output.match(/^\{"node":[23],.*"ended with exit code 0"/gm)).toHaveLength(2);
     expect(await leadersOf('spread')).toEqual([1, 1, 1, 1, 1, 1]);
