@@ -161,8 +161,8 @@ export const LOG_KEYS = [
     'log.cleaner.threads',
     1,
     'MEDIUM',
-    'The number of logs that are compacted at the same time. The broker uses at most one worker thread fewer ' +
-      'than it has processors.',
+    'The number of logs that are compacted at the same time. The cores and the memory of the broker ' +
+      'limit its worker threads.',
     { check: atLeast(0) },
   ),
   long(

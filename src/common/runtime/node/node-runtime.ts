@@ -20,6 +20,8 @@ import { NodeNetwork } from './network/node-network.ts';
 import { NodeProcessStats } from './node-process-stats.ts';
 import { NodeRandom } from './node-random.ts';
 import { pageCache } from './disk/page-cache.ts';
+import { machineLimits } from './machine-limits.ts';
+import { workerCountsOf } from './workers/worker-counts.ts';
 import { processMemoryBudget } from './node-memory.ts';
 import type { MemoryBudget } from '../memory-budget.ts';
 
@@ -82,7 +84,9 @@ export class NodeRuntime implements Runtime {
     this.disk = new NodeDisk(options.isDurable);
     this.network = new NodeNetwork(options.onAcceptError);
     this.tasks = options.tasks ?? new Map();
-    const executor = new NodeExecutor(this.tasks);
+    const executor = new NodeExecutor(this.tasks, () =>
+      workerCountsOf(machineLimits().cores, this.memory.totalBytes),
+    );
     this.executor = executor;
     this.runTransfer = (location, input) => executor.runTransfer(location, input);
     let memory: MemoryBudget | undefined;

@@ -1,42 +1,45 @@
-import { availableParallelism } from 'node:os';
 import type { Executor } from '../../runtime.ts';
+import type { WorkerCounts } from './worker-counts.ts';
 import { WorkerPool } from './worker-pool.ts';
 import { runHere, type TaskLocation } from './worker-task.ts';
 
-/** One event loop cannot receive and write batches faster than four workers check them. */
-const URGENT_WORKERS_MAX = 4;
 /** An urgent worker needs this many tasks to stay busy while the event loop handles a turn. */
 const TASKS_PER_URGENT_WORKER = 3;
 
 /**
  * Runs tasks in two pools of worker threads: one for urgent tasks, and one for all others, which may take seconds. The
  * tasks are fixed when the executor is made: a name can never become the path of a module. One more worker runs all
- * transfers at once, from the first one on.
+ * transfers at once.
  *
  * Run from TypeScript sources (tests), where a worker of Node 20 could not load them, tasks run in this thread.
  */
 export class NodeExecutor implements Executor {
-  readonly parallelTasks: number;
-  readonly threadsMax: number;
   private readonly tasks: ReadonlyMap<string, TaskLocation>;
-  private readonly background: WorkerPool;
-  private readonly urgent: WorkerPool;
+  private readonly counts: () => WorkerCounts;
+  private readonly background = new WorkerPool(() => this.counts().background, 'background');
+  private readonly urgent = new WorkerPool(() => this.urgentWorkers, 'urgent', TASKS_PER_URGENT_WORKER);
   /** Urgent, because consumers wait for downloads, and a permit to change a store needs a recent answer of it. */
-  private readonly transfers = new WorkerPool(1, 'urgent', Number.POSITIVE_INFINITY);
+  private readonly transfers = new WorkerPool(() => 1, 'urgent', Number.POSITIVE_INFINITY);
   private readonly runsHere = import.meta.url.endsWith('.ts');
   private closed = false;
 
-  /** `workersMax` limits the workers for tasks that are not urgent. */
-  constructor(
-    tasks: ReadonlyMap<string, TaskLocation>,
-    workersMax: number = Math.max(1, availableParallelism() - 1),
-  ) {
+  /** `countsOf` is called once, when the counts are first needed: most commands start no worker. */
+  constructor(tasks: ReadonlyMap<string, TaskLocation>, countsOf: () => WorkerCounts) {
     this.tasks = tasks;
-    this.background = new WorkerPool(workersMax, 'background');
-    const urgentWorkers = Math.min(URGENT_WORKERS_MAX, availableParallelism() - 1);
-    this.urgent = new WorkerPool(Math.max(1, urgentWorkers), 'urgent', TASKS_PER_URGENT_WORKER);
-    this.threadsMax = workersMax + Math.max(1, urgentWorkers);
-    this.parallelTasks = urgentWorkers * TASKS_PER_URGENT_WORKER;
+    let counts: WorkerCounts | undefined;
+    this.counts = () => (counts ??= countsOf());
+  }
+
+  get parallelTasks(): number {
+    return this.counts().urgent * TASKS_PER_URGENT_WORKER;
+  }
+
+  get threadsMax(): number {
+    return this.counts().background + this.urgentWorkers;
+  }
+
+  private get urgentWorkers(): number {
+    return Math.max(1, this.counts().urgent);
   }
 
   run(task: string, input: unknown): Promise<unknown> {

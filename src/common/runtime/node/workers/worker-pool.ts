@@ -1,28 +1,42 @@
 import { Worker } from 'node:worker_threads';
 import type { TaskLocation, TaskReply, TaskRequest } from './worker-task.ts';
 
+/** A worker ends when it has had no task for this long, or at most twice as long. */
+export const IDLE_MS = 30_000;
+
 interface Pending {
   readonly request: TaskRequest;
   resolve(output: unknown): void;
   reject(error: unknown): void;
 }
 
+interface Member {
+  readonly worker: Worker;
+  /** The tasks that the worker has got and not answered, by their ids. */
+  readonly tasks: Map<number, Pending>;
+  /** Whether the worker has answered since the last look for idle workers. */
+  hasWorked: boolean;
+}
+
 /** Background workers have a lower priority than the event loop; urgent ones have the same. */
 export type WorkerPriority = 'background' | 'urgent';
 
-/** Worker threads, started when there is work and no idle one. */
+/** Worker threads, started when there is work and no idle one, and ended when they stay idle. */
 export class WorkerPool {
-  private readonly workersMax: number;
+  private readonly workersMax: () => number;
   private readonly priority: WorkerPriority;
   private readonly tasksPerWorker: number;
-  /** The tasks that each worker has got and not answered, by their ids. */
-  private readonly workers = new Map<Worker, Map<number, Pending>>();
+  /** The workers that take tasks, oldest first. A worker leaves this set before it ends, so it gets no task too late. */
+  private readonly members = new Set<Member>();
+  /** All threads that have not ended yet. */
+  private readonly threads = new Set<Worker>();
   private readonly waiting: Pending[] = [];
+  private idleTimer: NodeJS.Timeout | undefined;
   private nextId = 0;
   private closed = false;
 
   /** With `tasksPerWorker` above 1, a worker finds its next task without waiting for the event loop. */
-  constructor(workersMax: number, priority: WorkerPriority, tasksPerWorker = 1) {
+  constructor(workersMax: () => number, priority: WorkerPriority, tasksPerWorker = 1) {
     this.workersMax = workersMax;
     this.priority = priority;
     this.tasksPerWorker = tasksPerWorker;
@@ -38,15 +52,16 @@ export class WorkerPool {
 
   async close(): Promise<void> {
     this.closed = true;
+    clearTimeout(this.idleTimer);
     for (const pending of this.waiting.splice(0)) pending.reject(new Error('the executor is closed'));
-    await Promise.all([...this.workers.keys()].map(worker => worker.terminate()));
+    await Promise.all([...this.threads].map(worker => worker.terminate()));
   }
 
   private dispatch(): void {
     while (this.waiting.length > 0) {
-      const worker = this.leastBusyWorker();
-      if (worker === undefined) return;
-      const tasks = this.workers.get(worker)!;
+      const member = this.leastBusyMember();
+      if (member === undefined) return;
+      const { worker, tasks } = member;
       const pending = this.waiting.shift()!;
       if (tasks.size === 0) worker.ref();
       tasks.set(pending.request.id, pending);
@@ -54,28 +69,35 @@ export class WorkerPool {
     }
   }
 
-  /** An idle worker, else a new one, else the one with the fewest tasks; `undefined` if none can take a task. */
-  private leastBusyWorker(): Worker | undefined {
-    let best: Worker | undefined;
+  /**
+   * The oldest idle worker, so that the others can end; else a new one; else the one with the fewest tasks. Returns
+   * `undefined` if none can take a task.
+   */
+  private leastBusyMember(): Member | undefined {
+    let best: Member | undefined;
     let fewest = this.tasksPerWorker;
-    for (const [worker, { size }] of this.workers) {
-      if (size >= fewest) continue;
-      best = worker;
-      fewest = size;
+    for (const member of this.members) {
+      if (member.tasks.size >= fewest) continue;
+      best = member;
+      fewest = member.tasks.size;
     }
-    return fewest > 0 && this.workers.size < this.workersMax ? this.startWorker() : best;
+    return fewest > 0 && this.members.size < this.workersMax() ? this.startMember() : best;
   }
 
-  private startWorker(): Worker {
+  private startMember(): Member {
     const worker = new Worker(new URL('./node-executor-worker.js', import.meta.url), {
       workerData: this.priority,
     });
     const tasks = new Map<number, Pending>();
-    this.workers.set(worker, tasks);
+    const member = { worker, tasks, hasWorked: false };
+    this.members.add(member);
+    this.threads.add(worker);
+    this.watchIdleness();
     let failure: unknown;
     worker.on('message', (reply: TaskReply) => {
       const pending = tasks.get(reply.id);
       tasks.delete(reply.id);
+      member.hasWorked = true;
       // An idle worker does not keep the process alive.
       if (tasks.size === 0) worker.unref();
       if ('error' in reply) pending?.reject(reply.error);
@@ -83,14 +105,33 @@ export class WorkerPool {
       this.dispatch();
     });
     worker.on('error', error => {
+      this.members.delete(member);
       failure = error;
     });
     worker.on('exit', code => {
-      this.workers.delete(worker);
+      this.members.delete(member);
+      this.threads.delete(worker);
       for (const pending of tasks.values())
         pending.reject(failure ?? new Error(`a worker ended with code ${code} in the middle of a task`));
       if (!this.closed) this.dispatch();
     });
-    return worker;
+    return member;
+  }
+
+  /** One timer serves the whole pool, so a task costs none. */
+  private watchIdleness(): void {
+    this.idleTimer ??= setTimeout(() => this.endIdleMembers(), IDLE_MS).unref();
+  }
+
+  private endIdleMembers(): void {
+    this.idleTimer = undefined;
+    for (const member of this.members) {
+      if (member.tasks.size === 0 && !member.hasWorked) {
+        this.members.delete(member);
+        void member.worker.terminate();
+      }
+      member.hasWorked = false;
+    }
+    if (this.members.size > 0) this.watchIdleness();
   }
 }

@@ -1,5 +1,6 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { NodeExecutor } from '../../../../../src/common/runtime/node/workers/node-executor.ts';
+import { IDLE_MS } from '../../../../../src/common/runtime/node/workers/worker-pool.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 
 const runtime = new NodeRuntime();
@@ -47,8 +48,53 @@ describe('NodeExecutor', () => {
     ['double', 'thread', 'fail', 'leave', 'missing'].map(name => [name, { module, export: name }]),
   );
 
+  const counts = () => ({ urgent: 1, background: 2 });
+
+  async function built(): Promise<NodeExecutor> {
+    const { NodeExecutor: Built } = (await import(BUILT.href)) as { NodeExecutor: typeof NodeExecutor };
+    return new Built(tasks, counts);
+  }
+
+  /** An executor whose idle time passes only in `pass`. Its workers have real timers. */
+  async function withManualTime() {
+    const executor = await built();
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(async () => {
+      await executor.close();
+      vi.useRealTimers();
+    });
+    return { executor, pass: (periods: number) => vi.advanceTimersByTime(periods * IDLE_MS) };
+  }
+
+  test('ends the workers that a small load leaves idle', async () => {
+    const { executor, pass } = await withManualTime();
+    const both = () => Promise.all([executor.run('thread', 0), executor.run('thread', 0)]);
+    const [first, second] = await both();
+    for (let period = 0; period < 3; period++) {
+      expect(await executor.run('thread', 0)).toBe(first);
+      pass(1);
+    }
+    const later = await both();
+    expect(later[0]).toBe(first);
+    expect(later).not.toContain(second);
+  });
+
+  test('ends no worker that has a task, and gives no task to a worker that is ending', async () => {
+    const { executor, pass } = await withManualTime();
+    const running = executor.run('thread', 0);
+    pass(5);
+    const threads = new Set([await running]);
+    for (let round = 0; round < 3; round++) {
+      pass(2);
+      threads.add(await executor.run('thread', 0));
+    }
+    expect(threads.size).toBe(4);
+    pass(2);
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
   test('knows registered tasks only', async () => {
-    const executor = new NodeExecutor(tasks);
+    const executor = new NodeExecutor(tasks, counts);
     expect(await executor.run('double', 21)).toBe(42);
     await expect(executor.run('../../etc/passwd', 1)).rejects.toThrow(
       "no task '../../etc/passwd' is registered",
@@ -58,8 +104,7 @@ describe('NodeExecutor', () => {
   });
 
   test('runs tasks in as many threads as it may start', async () => {
-    const { NodeExecutor: Built } = (await import(BUILT.href)) as { NodeExecutor: typeof NodeExecutor };
-    const executor = new Built(tasks, 2);
+    const executor = await built();
     const threads = await Promise.all(Array.from({ length: 8 }, () => executor.run('thread', 0)));
     expect(new Set(threads).size).toBe(2);
     expect(threads).not.toContain(0);
