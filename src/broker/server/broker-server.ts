@@ -30,6 +30,7 @@ import type { BrokerToControllerChannel } from './broker/broker-to-controller-ch
 import { createTopicsOnDemand } from './controller-requests.ts';
 import type { ControllerServer, RoleOptions } from './controller-server.ts';
 import { BrokerMetrics } from './metrics/broker-metrics.ts';
+import type { Readiness } from './metrics/metrics-listener.ts';
 import { logDescriptorsMax, openLogFilesMax } from './network/descriptor-limit.ts';
 import { clientFields, noteChanges } from './broker/administrative-causes.ts';
 import { ForwardingManager, resourcesOf } from './broker/forwarding-manager.ts';
@@ -168,8 +169,8 @@ export class BrokerServer {
   }
 
   /** The reasons why this started broker is not ready. Tracked only on a node with metrics. */
-  readinessProblems(): string[] {
-    return this.parts?.metrics?.readinessProblems() ?? [];
+  readinessProblems(kind: Readiness): string[] {
+    return this.parts?.metrics?.readinessProblems(kind) ?? [];
   }
 
   /** Locks the log directories. Throws `LockedError`. */

@@ -15,6 +15,7 @@ import type { ControllerServices } from './controller-services.ts';
 import type { QuorumAccess } from './quorum/quorum-access.ts';
 import { CatchUpWatch } from './metrics/catch-up-watch.ts';
 import { healingMetrics } from './metrics/healing-metrics.ts';
+import type { Readiness } from './metrics/metrics-listener.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
 import { quorumMetrics } from './metrics/quorum-metrics.ts';
 import { RequestMetrics, type RequestSpans } from './metrics/request-metrics.ts';
@@ -105,8 +106,8 @@ export class KafkaRaftServer {
     }
     this.metrics =
       metricsListener &&
-      new NodeMetrics(runtime, this.logger, metricsListener, this.tls, this.requests!, () =>
-        this.readinessProblems(),
+      new NodeMetrics(runtime, this.logger, metricsListener, this.tls, this.requests!, kind =>
+        this.readinessProblems(kind),
       );
     this.metrics?.registry.add(healingMetrics(this.causes.healing));
   }
@@ -170,7 +171,7 @@ export class KafkaRaftServer {
     if (!services.metadata().cluster.isActive(config.nodeId))
       return 'not serving: the controller has fenced this broker, or it is not registered';
     this.catchUp ??= new CatchUpWatch(this.runtime.timers, config.nodeId, services.replicaManager);
-    const lacking = this.catchUp.lacking();
+    const lacking = this.catchUp.lacking('usual');
     return lacking === 0 ? 'serving' : `catching up: ${lacking} replicas are not in sync yet`;
   }
 
@@ -291,10 +292,10 @@ export class KafkaRaftServer {
   }
 
   /** The reasons why the node is not ready; empty if it is ready. */
-  private readinessProblems(): string[] {
+  private readinessProblems(kind: Readiness = 'usual'): string[] {
     if (this.phase === 'stopping') return ['the node stops'];
     if (this.phase !== 'started') return [this.brokerServer?.waitsFor ?? 'the node starts'];
-    return this.brokerServer?.readinessProblems() ?? [];
+    return this.brokerServer?.readinessProblems(kind) ?? [];
   }
 
   private isStopping(): boolean {

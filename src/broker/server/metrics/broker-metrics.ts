@@ -3,6 +3,7 @@ import { formatHostAndPort } from '../../../common/config/listeners.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import type { SocketServer } from '../network/socket-server.ts';
 import { CatchUpWatch } from './catch-up-watch.ts';
+import type { Readiness } from './metrics-listener.ts';
 import { configMetrics } from './config-metrics.ts';
 import { damageMetrics } from './damage-metrics.ts';
 import { diskMetrics } from './disk-metrics.ts';
@@ -82,16 +83,17 @@ export class BrokerMetrics {
   }
 
   /** The reasons why a broker that serves requests is not ready; empty if it is ready. */
-  readinessProblems(): string[] {
+  readinessProblems(kind: Readiness): string[] {
     const { metadata, nodeId } = this.broker;
     const problems: string[] = [];
     if (!metadata().cluster.isActive(nodeId)) {
       problems.push('the controller has fenced this broker, or it is not registered');
     }
-    const lacking = this.catchUp.lacking();
-    if (lacking > 0) problems.push(`${lacking} replicas are not in sync yet since the start`);
+    const lacking = this.catchUp.lacking(kind);
+    if (lacking > 0)
+      problems.push(`${lacking} replicas are not in sync${kind === 'strict' ? '' : ' yet since the start'}`);
     // A catalog or a store that fails does so on all brokers, and local records are still served.
-    if (this.broker.tier?.catalog.isStarting === true)
+    if (kind !== 'clients' && this.broker.tier?.catalog.isStarting === true)
       problems.push('the catalog of remote segments is being read');
     return problems;
   }

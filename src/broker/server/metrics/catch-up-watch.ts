@@ -1,12 +1,14 @@
+import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Timer, Timers } from '../../../common/runtime/runtime.ts';
+import type { Readiness } from './metrics-listener.ts';
 
 const PERIOD_MS = 500;
 
 /**
  * Whether the replicas of a broker are in sync again after its start. After they have all caught up, a replica that
- * falls behind does not count: a broker that serves clients stays ready.
+ * falls behind counts only for strict readiness: a broker that serves clients stays ready.
  */
 export class CatchUpWatch {
   private readonly timers: Timers;
@@ -23,20 +25,25 @@ export class CatchUpWatch {
 
   /** Starts watching. Call it when the broker has taken the roles that the metadata gives it. */
   start(): void {
-    if (this.lacking() > 0) this.timer = this.timers.after(PERIOD_MS, () => this.start());
+    if (this.lacking('usual') > 0) this.timer = this.timers.after(PERIOD_MS, () => this.start());
   }
 
   close(): void {
     this.timer?.cancel();
   }
 
-  /** Returns how many replicas are not in sync yet. */
-  lacking(): number {
-    if (this.isOver) return 0;
-    let count = 0;
-    for (const partition of this.replicaManager.partitions()) if (this.isBehind(partition)) count++;
-    this.isOver = count === 0;
-    return count;
+  /** Returns how many replicas keep the broker from being ready. */
+  lacking(kind: Readiness): number {
+    if (this.isOver && kind !== 'strict') return 0;
+    let behind = 0;
+    let leaderless = 0;
+    for (const partition of this.replicaManager.partitions()) {
+      if (!this.isBehind(partition)) continue;
+      behind++;
+      if (partition.leaderId === NO_LEADER) leaderless++;
+    }
+    this.isOver ||= behind === 0;
+    return kind === 'clients' ? behind - leaderless : behind;
   }
 
   private isBehind(partition: Partition): boolean {

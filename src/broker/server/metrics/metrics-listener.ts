@@ -29,6 +29,17 @@ const METRICS_TEXT = { ...TEXT, 'content-type': 'text/plain; version=0.0.4; char
 const ONLY_READS = { allow: 'GET, HEAD', connection: 'close' };
 
 /**
+ * The kinds of readiness. They differ only for a broker, in the replicas that must be in sync.
+ *
+ * | kind      | path              | the replicas                                                             |
+ * |-----------|-------------------|--------------------------------------------------------------------------|
+ * | `usual`   | `/readyz`         | all have been in sync since the start                                    |
+ * | `clients` | `/readyz/clients` | the same, but partitions without a leader and the catalog do not count   |
+ * | `strict`  | `/readyz?strict`  | all are in sync now. Earlier releases ignore the query, and answer too   |
+ */
+export type Readiness = 'usual' | 'clients' | 'strict';
+
+/**
  * Answers by HTTP:
  *
  * | path       | answer                                                                  |
@@ -42,7 +53,7 @@ export class MetricsListener {
   private readonly logger: Logger;
   private readonly limitedLogger: LimitedLogger;
   private readonly registry: MetricsRegistry;
-  private readonly problems: () => readonly string[];
+  private readonly problems: (kind: Readiness) => readonly string[];
   private server: ServerSocket | undefined;
   private pages = 0;
 
@@ -50,7 +61,7 @@ export class MetricsListener {
     runtime: Runtime,
     logger: Logger,
     registry: MetricsRegistry,
-    problems: () => readonly string[],
+    problems: (kind: Readiness) => readonly string[],
   ) {
     this.runtime = runtime;
     this.logger = logger;
@@ -75,19 +86,25 @@ export class MetricsListener {
 
   private answer({ method, target }: IncomingRequest): HttpResponse {
     if (method !== 'GET' && method !== 'HEAD') return { status: 405, headers: ONLY_READS, body: '' };
-    switch (target.split('?', 1)[0]) {
+    const [path, query] = target.split('?', 2);
+    switch (path) {
       case '/metrics':
         if (this.pages >= PAGES_MAX) return text(503, 'too many pages are being read: try again');
         return { status: 200, headers: METRICS_TEXT, body: this.page() };
       case '/healthz':
         return text(200, 'ok');
-      case '/readyz': {
-        const problems = this.problems();
-        return problems.length === 0 ? text(200, 'ready') : text(503, problems.join('\n'));
-      }
+      case '/readyz':
+        return this.readiness(new URLSearchParams(query).has('strict') ? 'strict' : 'usual');
+      case '/readyz/clients':
+        return this.readiness('clients');
       default:
         return text(404, 'there are /metrics, /healthz and /readyz');
     }
+  }
+
+  private readiness(kind: Readiness): HttpResponse {
+    const problems = this.problems(kind);
+    return problems.length === 0 ? text(200, 'ready') : text(503, problems.join('\n'));
   }
 
   private async *page(): AsyncIterable<string> {

@@ -6,7 +6,7 @@ import type { Authorizer } from '../authorizer.ts';
 import type { SocketServer } from '../network/socket-server.ts';
 import type { TlsStores } from '../network/tls-stores.ts';
 import { connectionMetrics } from './connection-metrics.ts';
-import { MetricsListener } from './metrics-listener.ts';
+import { MetricsListener, type Readiness } from './metrics-listener.ts';
 import { processMetrics } from './process-metrics.ts';
 import type { RequestMetrics } from './request-metrics.ts';
 
@@ -26,7 +26,7 @@ export class NodeMetrics {
     address: HostAndPort,
     tls: TlsStores,
     requests: RequestMetrics,
-    problems: () => readonly string[],
+    problems: (kind: Readiness) => readonly string[],
   ) {
     this.address = address;
     this.listener = new MetricsListener(runtime, logger.child('metrics'), this.registry, problems);
