@@ -300,7 +300,8 @@ const FULL = [
   },
   ...[
     ['container', 'compose', 'compose files'],
-    ['container-volumes', 'volumes', 'empty, lost and foreign volumes, and the Helm chart'],
+    ['container-volumes', 'volumes', 'empty, lost and foreign volumes'],
+    ['chart', 'chart', "the Helm chart with Kubernetes' control plane"],
     ['testcontainers', 'testcontainers', 'Testcontainers in four languages'],
   ].map(([name, file, subject]) => ({
     name,

@@ -15,6 +15,10 @@ config:
   default.replication.factor: 3
   min.insync.replicas: 2
 
+# Further listeners of the brokers, for clients, by their names. An entry looks like `clients: {port: 9094, protocol: SSL}`.
+# The keys for its certificates and logins go into brokers.config. docs/operators/CONTAINERS.md has an example.
+listeners: {}
+
 # Names of Secrets: each is a folder below /etc/odradek/secrets, for certificates and passwords.
 secrets: []
 
@@ -26,6 +30,8 @@ controllers:
   # without its topics. Set it to true to replace one lost volume while the other controllers run, and to false
   # afterwards. Tools that use `helm template` always install: set false there when the cluster runs.
   format: null
+  # Keys for the controllers alone, overriding `config`.
+  config: {}
   storage: 5Gi
   storageClass: ""
   resources:
@@ -36,6 +42,10 @@ controllers:
 # last one with `odradek cluster decommission`.
 brokers:
   replicas: 3
+  # Keys for the brokers alone, overriding `config`.
+  config: {}
+  # Kubernetes refuses a change of this size or the controllers'. Enlarge each PersistentVolumeClaim first, as
+  # docs/operators/CONTAINERS.md shows.
   storage: 100Gi
   storageClass: ""
   # A broker can use a little more than one core. The memory includes the page cache.
@@ -46,7 +56,7 @@ brokers:
 # The time that a node gets to hand over its leaderships and close its logs.
 stopSeconds: 120
 
-# Passed to Kubernetes unchanged.
+# For all pods.
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

@@ -2,12 +2,10 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { apacheKafka } from '../support/apache-kafka.ts';
-import { fetchCondaProgram } from '../support/conda.ts';
-import { projectRoot } from '../support/project.ts';
 import { builtRelease, RELEASES } from '../support/released-odradek.ts';
 import { runCommand } from '../support/run-command.ts';
 import { Engine, IMAGE } from './engine.ts';
-import { type Container, Machine, parseYaml, type Service } from './machine.ts';
+import { type Container, Machine, type Service } from './machine.ts';
 
 /* The image on volumes that are empty, lost, or written by another image. */
 
@@ -277,81 +275,5 @@ describe('three voters', () => {
     await allReady(machine.up({ c }));
     await machine.produce('localhost:9093', 'first');
     expect(await machine.consume(CLIENT)).toBe('first\n');
-  });
-});
-
-describe('the Helm chart', () => {
-  interface PodContainer {
-    readonly args: string[];
-    readonly env: { name: string; value?: string }[];
-  }
-  interface Resource {
-    readonly kind: string;
-    readonly metadata: { name: string };
-    readonly spec: {
-      replicas: number;
-      template: { spec: { initContainers: [PodContainer]; containers: [PodContainer] } };
-    };
-  }
-
-  /** The first and the main container of each pod, by the pod's address. */
-  async function pods(...flags: string[]): Promise<Record<'format' | 'node', Record<string, Service>>> {
-    const chart = join(projectRoot, 'config/helm');
-    const sets = ['brokers.replicas=1', 'config.default.replication.factor=1'].map(each => `--set=${each}`);
-    const { stdout } = await runCommand(await fetchCondaProgram('helm'), [
-      'template',
-      'k',
-      chart,
-      ...sets,
-      ...flags,
-    ]);
-    const result = { format: {}, node: {} } as Record<'format' | 'node', Record<string, Service>>;
-    for (const { kind, metadata, spec } of await parseYaml<Resource>(stdout)) {
-      for (let index = 0; kind === 'StatefulSet' && index < spec.replicas; index++) {
-        const pod = `${metadata.name}-${index}`;
-        const serviceOf = ({ args, env }: PodContainer): Service => ({
-          command: args.map(each => each.replaceAll('$', () => '$$')),
-          read_only: true,
-          environment: env.map(
-            ({ name, value }) =>
-              `${name}=${value?.replaceAll('$', () => '$$') ?? (name === 'POD_NAME' ? pod : index)}`,
-          ),
-          volumes: [
-            `${pod}:/var/lib/odradek`,
-            `${chart}/files/${metadata.name.slice(2)}.properties:/etc/odradek/server.properties:ro`,
-          ],
-        });
-        const address = `${pod}.${metadata.name}.default.svc`;
-        result.format[address] = serviceOf(spec.template.spec.initContainers[0]);
-        result.node[address] = serviceOf(spec.template.spec.containers[0]);
-      }
-    }
-    return result;
-  }
-
-  test('begins a cluster, and formats the empty volume of a known controller only when it is told to', async context => {
-    const machine = new Machine(engine, context);
-    const { format, node } = await pods();
-    // Creates the network, before the pods start side by side.
-    await machine.up({ first: { command: ['true'] } });
-    const runPod = async (name: string, first = format[name]!): Promise<Container> => {
-      const init = (await machine.up({ [name]: first }))[name]!;
-      expect(await init.ended(), init.log).toBe(0);
-      return await (await machine.up({ [name]: node[name]! }))[name]!.logs(/"msg":"started"/);
-    };
-    const names = Object.keys(node);
-    const running = await Promise.all(names.map(name => runPod(name)));
-    const broker = `${names.find(name => name.includes('broker'))}:9092`;
-    await machine.kcatInside(broker, ['-P', '-t', 'orders'], 'kept\n');
-
-    const lost = 'k-controller-2.k-controller.default.svc';
-    await running[names.indexOf(lost)]!.stop();
-    machine.emptyVolume('k-controller-2');
-    const refused = await machine.up({ [lost]: format[lost]! });
-    expect(await refusalOf(refused[lost]!)).toMatch(/knows node 1002[\s\S]*controllers\.format=true/);
-    expect(readdirSync(machine.volume('k-controller-2'))).toEqual([]);
-    const told = await pods('--is-upgrade', '--set=controllers.format=true');
-    await (await runPod(lost, told.format[lost])).healthy();
-    expect((await machine.kcatInside(broker, ['-C', '-t', 'orders', '-e', '-q'])).stdout).toBe('kept\n');
   });
 });

@@ -6,6 +6,9 @@ import { runCommand } from './run-command.ts';
 const PACKAGES = {
   actionlint: { name: 'actionlint', version: '1.7.12' },
   helm: { name: 'kubernetes-helm', version: '4.2.0' },
+  etcd: { name: 'etcd', version: '3.4.16' },
+  // The package also brings kube-controller-manager and kubectl.
+  'kube-apiserver': { name: 'kubernetes-server', version: '1.34.3' },
   'docker-compose': { name: 'docker-compose', version: '5.5.1' },
 } as const;
 

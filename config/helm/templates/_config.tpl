@@ -29,3 +29,39 @@ names are joined again, and they count more than a flat key of the same name. A 
 {{- end -}}
 {{- end -}}
 {{- end -}}
+
+{{- /* Sets the keys for the value `listeners` in the dictionary `into`. Kubernetes fills in the variables. */ -}}
+{{- define "odradek.listenerKeys" -}}
+{{- $bound := list "PLAINTEXT://:9092" -}}
+{{- $advertised := list "PLAINTEXT://$(POD_NAME).$(POD_DOMAIN):9092" -}}
+{{- $protocols := list "PLAINTEXT:PLAINTEXT" "CONTROLLER:PLAINTEXT" -}}
+{{- $ports := list 9092 9404 -}}
+{{- range $name, $listener := .listeners -}}
+{{- if $listener -}}
+{{- $port := int $listener.port -}}
+{{- if or (not (regexMatch "^[A-Za-z][A-Za-z0-9_-]*$" $name)) (has (upper $name) (list "PLAINTEXT" "CONTROLLER")) -}}
+{{- fail (printf "listeners.%s: a name has letters, digits, - and _, and the chart uses PLAINTEXT and CONTROLLER itself" $name) -}}
+{{- else if or (lt $port 1024) (gt $port 65535) (has $port $ports) -}}
+{{- fail (printf "listeners.%s.port: it must be a port from 1024 to 65535 that is not 9092, 9404 or that of another listener" $name) -}}
+{{- else if not (has $listener.protocol (list "PLAINTEXT" "SSL" "SASL_PLAINTEXT" "SASL_SSL")) -}}
+{{- fail (printf "listeners.%s.protocol: it must be SSL, SASL_SSL, SASL_PLAINTEXT or PLAINTEXT" $name) -}}
+{{- end -}}
+{{- $ports = append $ports $port -}}
+{{- $bound = append $bound (printf "%s://:%d" (upper $name) $port) -}}
+{{- $advertised = append $advertised (printf "%s://$(POD_NAME).$(POD_DOMAIN):%d" (upper $name) $port) -}}
+{{- $protocols = append $protocols (printf "%s:%s" (upper $name) $listener.protocol) -}}
+{{- $_ := set $.into "listeners" (join "," $bound) -}}
+{{- $_ = set $.into "advertised.listeners" (join "," $advertised) -}}
+{{- $_ = set $.into "listener.security.protocol.map" (join "," $protocols) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- /* The ports of a Service for the value `listeners`. The name of a listener need not be a valid name of a port. */ -}}
+{{- define "odradek.listenerPorts" -}}
+{{- range .Values.listeners }}
+{{- with . }}
+    - { name: kafka-{{ int .port }}, port: {{ int .port }} }
+{{- end }}
+{{- end }}
+{{- end -}}

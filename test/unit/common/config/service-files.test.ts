@@ -27,7 +27,7 @@ const { version, bin } = JSON.parse(textOf('package.json')) as {
 };
 const dockerfile = textOf('config/docker/Dockerfile');
 const unit = textOf('config/systemd/odradek.service');
-const nodes = textOf('config/helm/templates/nodes.yaml');
+const nodes = textOf('config/helm/templates/_pods.tpl');
 
 test('images and the chart have the version of the project', () => {
   expect(new Set(found(/odradek:(\d[\w.-]*)/g, dockerfile))).toEqual(new Set([version]));

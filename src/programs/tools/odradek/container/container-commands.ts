@@ -1,4 +1,5 @@
 import type { Logger } from '../../../../common/base/logger.ts';
+import { MetricsRegistry } from '../../../../common/base/metrics/metrics-registry.ts';
 import { formatConfigMessage } from '../../../../common/config/config-message.ts';
 import { NodeRuntime } from '../../../../common/runtime/node/node-runtime.ts';
 import { within } from '../../../../common/runtime/waits.ts';
@@ -142,7 +143,32 @@ const configure = command({
   },
 });
 
-/** `odradek container start|format|configure`: the entry of the image. */
+const roll = command({
+  usage: 'roll <sets..>',
+  summary: "replace the outdated pods of the Helm chart's StatefulSets, each when all others are in sync",
+  positionals: {
+    sets: { type: 'string', array: true, demandOption: true, describe: 'The StatefulSets, in their order' },
+  },
+  options: {
+    checksum: { type: 'string', demandOption: true, describe: 'Act only on StatefulSets with this checksum' },
+  },
+  async run(context, { sets, checksum }, exit) {
+    const [{ KubernetesApi }, { PROBE_PORT, Rollout }, { MetricsListener }] = await Promise.all([
+      import('../../../nodes/container/kubernetes-api.ts'),
+      import('../../../nodes/container/rollout.ts'),
+      import('../../../../broker/server/metrics/metrics-listener.ts'),
+    ]);
+    const { runtime } = context;
+    const logger = createLogging(context, { logLevel: 'info', logFormat: 'json' }).root;
+    const rollout = new Rollout(runtime, logger, new KubernetesApi(context), { sets, checksum });
+    endOnSignals(() => exit(0));
+    const listener = new MetricsListener(runtime, logger, new MetricsRegistry(), () => rollout.problems());
+    await listener.listen({ host: '0.0.0.0', port: PROBE_PORT });
+    return await rollout.run();
+  },
+});
+
+/** `odradek container start|format|configure|roll`: the entry of the image. */
 export function containerCommands({ terminal }: ToolContext): readonly Command[] {
-  return [startCommand(terminal), format, configure];
+  return [startCommand(terminal), format, configure, roll];
 }

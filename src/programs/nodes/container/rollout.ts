@@ -1,0 +1,154 @@
+import type { Logger } from '../../../common/base/logger.ts';
+import { formatHostAndPort } from '../../../common/config/listeners.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+import { sleep } from '../../../common/runtime/waits.ts';
+import type { KubernetesApi, Pod, StatefulSet } from './kubernetes-api.ts';
+import { nextRolloutStep, type RolloutPod } from './rollout-step.ts';
+
+/** The port at which all pods of the chart answer `/readyz`. */
+export const PROBE_PORT = 9404;
+
+const CHECKSUM_ANNOTATION = 'checksum/nodes';
+/** The name of the container of a node. A service mesh may add others. */
+const NODE_CONTAINER = 'node';
+const BUSY_PERIOD_MS = 2_000;
+const IDLE_PERIOD_MS = 10_000;
+const PROBE_TIMEOUT_MS = 5_000;
+const PROBE_BYTES_MAX = 64 * 1024;
+
+interface SeenPod extends RolloutPod {
+  /** `undefined` if the pod does not exist. */
+  readonly resource: Pod | undefined;
+}
+
+/** The StatefulSets of one version of a release. */
+export interface RolloutTarget {
+  /** In the order of their replacement. */
+  readonly sets: readonly string[];
+  /** The chart gives it to the sets as an annotation. While they have another one, another process is in charge. */
+  readonly checksum: string;
+}
+
+/**
+ * Replaces the outdated pods of the Helm chart, one at a time. Kubernetes' own rolling update does not look at pods
+ * with a lower index, nor at another StatefulSet, so it would stop a second node. A rollout keeps its state in
+ * Kubernetes, and can be restarted at any time.
+ */
+export class Rollout {
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly api: KubernetesApi;
+  private readonly target: RolloutTarget;
+  private lacking: readonly string[] = ['the pods have not been read yet'];
+  private logged = '';
+  /** The uid of the pod that the previous look has chosen for eviction. */
+  private chosen: string | undefined;
+
+  constructor(runtime: Runtime, logger: Logger, api: KubernetesApi, target: RolloutTarget) {
+    this.runtime = runtime;
+    this.logger = logger;
+    this.api = api;
+    this.target = target;
+  }
+
+  /** Empty from the moment when all pods are up to date and ready, until the next change. `helm --wait` waits for it. */
+  problems(): readonly string[] {
+    return this.lacking;
+  }
+
+  /** Never ends. */
+  async run(): Promise<never> {
+    for (;;) {
+      await this.look().catch((error: Error) =>
+        this.report('warn', `the rollout tries again: ${error.message}`),
+      );
+      await sleep(this.runtime.timers, this.lacking.length === 0 ? IDLE_PERIOD_MS : BUSY_PERIOD_MS);
+    }
+  }
+
+  private async look(): Promise<void> {
+    const { chosen } = this;
+    this.chosen = undefined;
+    const sets = await Promise.all(this.target.sets.map(name => this.api.statefulSet(name)));
+    const unsettled = sets.flatMap(set => this.whyUnsettled(set) ?? []);
+    if (unsettled.length > 0) return this.waitFor(unsettled);
+
+    let pods = (await Promise.all(sets.map(async set => seenPods(set, await this.api.podsOf(set))))).flat();
+    if (pods.some(pod => pod.isOutdated)) {
+      this.lacking = ['pods are being replaced'];
+      pods = await Promise.all(pods.map(pod => this.withOwnAnswer(pod)));
+    } else if (this.lacking.length === 0) return;
+
+    const step = nextRolloutStep(pods);
+    if (step.kind === 'wait') return this.waitFor(step.reasons);
+    if (step.kind === 'done') {
+      this.lacking = [];
+      return this.report('info', 'all pods are up to date and ready');
+    }
+    const resource = step.pod.resource!;
+    this.chosen = resource.metadata.uid;
+    // A node that has just returned from a pause has old metadata, so two looks in a row must agree.
+    if (step.kind === 'evict' && chosen !== this.chosen) return;
+    await this.api.remove(resource, step.kind);
+    this.report('info', `the rollout replaces ${step.pod.name}`);
+  }
+
+  private whyUnsettled({ metadata, status }: StatefulSet): string | undefined {
+    if (metadata.annotations?.[CHECKSUM_ANNOTATION] !== this.target.checksum)
+      return `${metadata.name}: the StatefulSet belongs to another revision of the release`;
+    if (status?.observedGeneration !== metadata.generation)
+      return `${metadata.name}: Kubernetes has not seen the change of the StatefulSet yet`;
+    return undefined;
+  }
+
+  /** Asks the node itself: its pod's status lags, and stays ready while replicas fall behind. */
+  private async withOwnAnswer(pod: SeenPod): Promise<SeenPod> {
+    const host = pod.resource?.status?.podIP;
+    if (pod.problem !== undefined || host === undefined) return pod;
+    const url = `http://${formatHostAndPort({ host, port: PROBE_PORT })}/readyz?strict`;
+    const limits = { timeoutMs: PROBE_TIMEOUT_MS, maxBytes: PROBE_BYTES_MAX };
+    const problem = await this.runtime.http!.ask({ url, method: 'GET', headers: {}, ...limits }).then(
+      ({ status, body }) => (status === 200 ? undefined : body.toString().trim().replaceAll('\n', ', ')),
+      (error: Error) => `${url} does not answer: ${error.message}`,
+    );
+    return { ...pod, problem };
+  }
+
+  private waitFor(reasons: readonly string[]): void {
+    this.lacking = reasons;
+    this.report('info', `the rollout waits for ${reasons.join('; ')}`);
+  }
+
+  /** Logs a line unless it repeats the previous one. */
+  private report(level: 'info' | 'warn', line: string): void {
+    if (line !== this.logged) this.logger[level](line);
+    this.logged = line;
+  }
+}
+
+/** The pods that `set` should have, the highest index first, and the surplus pods that have not ended yet. */
+function seenPods(set: StatefulSet, existing: readonly Pod[]): SeenPod[] {
+  const wanted = Array.from(
+    { length: set.spec.replicas },
+    (_, index) => `${set.metadata.name}-${index}`,
+  ).reverse();
+  const byName = new Map(existing.map(pod => [pod.metadata.name, pod]));
+  return [...new Set([...wanted, ...byName.keys()])].map(name => {
+    const resource = byName.get(name);
+    const gone = { name, resource, isOutdated: false, isRunning: false };
+    if (resource === undefined) return { ...gone, problem: 'the pod does not exist' };
+    const { metadata, status = {} } = resource;
+    if (metadata.deletionTimestamp !== undefined || !wanted.includes(name))
+      return { ...gone, problem: 'the pod is ending' };
+    const isReady =
+      status.podIP !== undefined && status.conditions?.find(each => each.type === 'Ready')?.status === 'True';
+    const node = status.containerStatuses?.find(each => each.name === NODE_CONTAINER);
+    return {
+      name,
+      resource,
+      isOutdated: metadata.labels['controller-revision-hash'] !== set.status?.updateRevision,
+      isRunning: isReady || node?.state?.running !== undefined,
+      problem: isReady ? undefined : 'the pod is not ready',
+    };
+  });
+}
