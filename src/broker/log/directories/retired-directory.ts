@@ -65,3 +65,15 @@ export async function remainingDirectories(disk: Disk, logDir: string): Promise<
   }
   return remaining.sort();
 }
+
+/**
+ * Lists the stray directories of `logDir`, also that of the metadata log, and the directories that are not named like a
+ * partition, other than hidden ones and Apache Kafka's own. Rejects with `DiskError`.
+ */
+export async function unusedDirectories(disk: Disk, logDir: string): Promise<string[]> {
+  return (await listDirectory(disk, logDir))
+    .filter(({ name, isDirectory }) => isDirectory && name !== KAFKA_INDEX_CACHE && !name.startsWith('.'))
+    .filter(({ name }) => (parseLogDirectoryName(name)?.kind ?? 'stray') === 'stray')
+    .map(({ name }) => `${logDir}/${name}`)
+    .sort();
+}

@@ -1,5 +1,5 @@
 import type { LogDirDescription, LogManager } from '../../log/directories/log-manager.ts';
-import { remainingDirectories } from '../../log/directories/retired-directory.ts';
+import { remainingDirectories, unusedDirectories } from '../../log/directories/retired-directory.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
   DescribeLogDirsRequest,
@@ -16,10 +16,11 @@ export const describeLogDirs = defineHandler({
   request: DescribeLogDirsRequest,
   response: DescribeLogDirsResponse,
   authorize: ['Describe Cluster'],
-  async handle(_context, { topics, withHolds, withDirectories, withKept }, broker) {
+  async handle(_context, { topics, withHolds, withDirectories, withKept, withUnusedDirectories }, broker) {
     await broker.replicaManager.whenApplied();
     // The listing comes first, so that a log directory which it has left out is described as offline.
-    const listed = withDirectories ? await listDirectories(broker.logManager) : null;
+    const listed = withDirectories ? await listDirectories(broker.logManager, remainingDirectories) : null;
+    const unused = withUnusedDirectories ? await listDirectories(broker.logManager, unusedDirectories) : null;
     const kept = withKept ? await describeKept(broker.logManager) : undefined;
     const directories = await broker.logManager.describeLogDirs(
       topics === null ? undefined : distinct(topics),
@@ -36,17 +37,24 @@ export const describeLogDirs = defineHandler({
       isCordoned: directory.directoryId !== undefined && cordoned.includes(directory.directoryId),
       kept: kept?.get(directory.logDir) ?? null,
     }));
-    return { errorCode: Errors.NONE, results, holdReasons: withHolds ? reasons : null, directories: listed };
+    return {
+      errorCode: Errors.NONE,
+      results,
+      holdReasons: withHolds ? reasons : null,
+      directories: listed,
+      unusedDirectories: unused,
+    };
   },
   // Versions before 3 have no error code, so a refused request gets an answer without directories.
   failure: (_request, errorCode) => ({ errorCode, results: [] }),
 });
 
-async function listDirectories({ environment, onlineLogDirs }: LogManager): Promise<string[]> {
+async function listDirectories(
+  { environment, onlineLogDirs }: LogManager,
+  list: typeof remainingDirectories,
+): Promise<string[]> {
   try {
-    return (
-      await Promise.all(onlineLogDirs.map(logDir => remainingDirectories(environment.disk, logDir)))
-    ).flat();
+    return (await Promise.all(onlineLogDirs.map(logDir => list(environment.disk, logDir)))).flat();
   } catch (error) {
     throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, (error as Error).message);
   }

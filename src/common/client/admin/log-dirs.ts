@@ -54,7 +54,7 @@ type Broker = Pick<BrokerDescription, 'id' | 'host' | 'port'>;
 export async function askForLogDirs(
   client: ClusterClient,
   { id, host, port }: Broker,
-  extras: { withDirectories?: boolean; withKept?: boolean } = {},
+  extras: { withDirectories?: boolean; withKept?: boolean; withUnusedDirectories?: boolean } = {},
 ): Promise<DescribeLogDirsResponse> {
   const what = `ask broker ${id} for its log directories`;
   const answer = await client.send(

@@ -20,6 +20,8 @@ export const DescribeLogDirsRequest = message(
     withDirectories: f('bool', '2+', { tag: 30_001, tagged: '2+', ignorable: true }),
     /** Odradek's own field: the answer also has the stray replicas and set-aside files. */
     withKept: f('bool', '2+', { tag: 30_002, tagged: '2+', ignorable: true }),
+    /** Odradek's own field: the broker also lists the directories that hold no log of a partition. */
+    withUnusedDirectories: f('bool', '2+', { tag: 30_010, tagged: '2+', ignorable: true }),
   },
 );
 export type DescribeLogDirsRequest = Infer<typeof DescribeLogDirsRequest>;
@@ -111,6 +113,17 @@ export const DescribeLogDirsResponse = message(
      */
     directories: f(array('string'), '2+', {
       tag: 30_001,
+      tagged: '2+',
+      nullable: '2+',
+      default: null,
+      ignorable: true,
+    }),
+    /**
+     * Odradek's own field, for `withUnusedDirectories`: the stray directories in the online log directories, and those
+     * that are not named like a partition. Null if the broker has not looked.
+     */
+    unusedDirectories: f(array('string'), '2+', {
+      tag: 30_010,
       tagged: '2+',
       nullable: '2+',
       default: null,

@@ -26,14 +26,23 @@ export interface MigrationStatus {
   readonly obstacles: readonly Obstacle[];
 }
 
-/** Decides which node moves next, and whether it may be stopped now. */
-export function migrationStatus(survey: ClusterSurvey, question: StatusQuestion): MigrationStatus {
+/** Returns the node that the question is about; `null` if no node is known to be left. */
+export function nodeInQuestion({ nodes }: ClusterSurvey, { node, target }: StatusQuestion): number | null {
+  return node ?? nextNode(nodes, target);
+}
+
+/** Decides which node moves next, and whether it may be stopped now. `ofFiles` are the obstacles on its disks. */
+export function migrationStatus(
+  survey: ClusterSurvey,
+  question: StatusQuestion,
+  ofFiles: readonly Obstacle[] = [],
+): MigrationStatus {
   const { clusterId, nodes } = survey;
-  const next = question.node ?? nextNode(nodes, question.target);
+  const next = nodeInQuestion(survey, question);
   const obstacles =
     next === null
       ? [...survey.gaps, ...unsettled(survey), ...unidentified(nodes)]
-      : [...obstaclesToStop(survey, next), ...unlisted(nodes, next)];
+      : [...obstaclesToStop(survey, next), ...unlisted(nodes, next), ...ofFiles];
   if (question.node === undefined && nodes.some(each => each.id === next && each.controller !== null))
     obstacles.push(...silentVoters(nodes));
   const deciding = (['unknown', 'wait', 'pause'] as const).find(

@@ -3,10 +3,12 @@ import { surveyCluster } from '../../../findings/migration/cluster-survey.ts';
 import {
   type MigrationStatus,
   migrationStatus,
+  nodeInQuestion,
   type StatusQuestion,
 } from '../../../findings/migration/migration-status.ts';
 import { PRODUCT_NAMES, softwareText } from '../../../findings/migration/node-software.ts';
 import { isLasting } from '../../../findings/migration/obstacle.ts';
+import { obstaclesToGoBack } from '../../../findings/migration/way-back.ts';
 import { KafkaError } from '../../../../common/protocol/errors.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
@@ -42,9 +44,12 @@ export async function showStatus(context: ToolContext, args: StatusArguments): P
   const question: StatusQuestion = { target: args.back ? 'apache-kafka' : 'odradek', node, allowPause };
   const status = await withCluster(context, args, client => {
     const ask = (controllers: ClusterClient): Promise<MigrationStatus> =>
-      awaitAnswer(context, client, wait, async () =>
-        migrationStatus(await surveyCluster(client, controllers), question),
-      );
+      awaitAnswer(context, client, wait, async () => {
+        const survey = await surveyCluster(client, controllers);
+        const next = nodeInQuestion(survey, question);
+        const ofFiles = args.back && next !== null ? await obstaclesToGoBack(client, survey.nodes, next) : [];
+        return migrationStatus(survey, question, ofFiles);
+      });
     if (controllerConfig === undefined) return ask(client);
     return withCluster(context, { ...args, commandConfig: controllerConfig }, ask);
   });

@@ -1,0 +1,78 @@
+import { FeatureName } from '../../../broker/metadata/features.ts';
+import { askApiVersions } from '../../../common/client/admin/features.ts';
+import { askForLogDirs } from '../../../common/client/admin/log-dirs.ts';
+import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
+import { someOf } from '../some-of.ts';
+import type { SurveyedNode } from './cluster-survey.ts';
+import { releaseOf } from './node-software.ts';
+import { type Obstacle, obstacleOf } from './obstacle.ts';
+
+/** Apache Kafka 3.6.1 is the first to know `-stray`. Feature levels do not tell it from 3.6.0. */
+const WITHOUT_STRAYS = /^3\.[0-6]$/;
+
+/**
+ * Lists the directories of node `id` at which Apache Kafka would fail to start. It parses the name of every directory
+ * in `log.dirs`. A broker that is down cannot be asked, and may go back at once.
+ */
+export async function obstaclesToGoBack(
+  client: ClusterClient,
+  nodes: readonly SurveyedNode[],
+  id: number,
+): Promise<Obstacle[]> {
+  const node = nodes.find(each => each.id === id);
+  if (node?.broker !== 'running' || node.software?.product !== 'odradek') return [];
+  try {
+    const broker = (await describeCluster(client)).brokers.find(each => each.id === id);
+    if (broker === undefined)
+      return [{ kind: 'wait', reason: `broker ${id} is no longer listed`, names: [] }];
+    const { unusedDirectories } = await askForLogDirs(client, broker, { withUnusedDirectories: true });
+    // An earlier release lists its stray replicas among all paths that have records.
+    const paths =
+      unusedDirectories ??
+      (await askForLogDirs(client, broker, { withDirectories: true })).directories?.filter(isStray);
+    const { finalizedFeatures } = await askApiVersions(client);
+    const level = finalizedFeatures.find(
+      ({ name }) => name === FeatureName.METADATA_VERSION,
+    )?.maxVersionLevel;
+    return directoryObstacles(id, paths, mayLackStrays(level ?? 0, nodes));
+  } catch (error) {
+    return [obstacleOf(error)];
+  }
+}
+
+/**
+ * Whether the Apache Kafka of the way back may be older than 3.6.1. It must support `metadata.version` at `level`, and
+ * is taken to be the one that other nodes run.
+ */
+export function mayLackStrays(level: number, nodes: readonly SurveyedNode[]): boolean {
+  const isOld = (release: string | null): boolean => release === null || WITHOUT_STRAYS.test(release);
+  const running = nodes.flatMap(({ software }) =>
+    software?.product === 'apache-kafka' ? [software.version] : [],
+  );
+  return isOld(releaseOf(level)) && (running.length === 0 || running.some(isOld));
+}
+
+function directoryObstacles(id: number, paths: readonly string[] | undefined, isOld: boolean): Obstacle[] {
+  const obstacles: Obstacle[] = [];
+  const failure = `Apache Kafka before 3.6.1 does not start with directories whose names end in -stray`;
+  const strays = paths?.filter(isStray) ?? [];
+  const others = paths?.filter(path => !isStray(path)) ?? [];
+  if (isOld && paths === undefined) {
+    const reason = `${failure}, and broker ${id} does not list its directories. Look for them in its log.dirs`;
+    obstacles.push({ kind: 'unknown', reason, names: [] });
+  }
+  if (isOld && strays.length > 0) {
+    const reason = `${failure}, and broker ${id} has ${someOf(strays)}. Unless you go back to a later version, move them out of log.dirs`;
+    obstacles.push({ kind: 'unknown', reason, names: strays });
+  }
+  if (others.length > 0) {
+    const reason = `Apache Kafka does not start with directories in log.dirs that are no partitions, and broker ${id} has ${someOf(others)}. Move them elsewhere`;
+    obstacles.push({ kind: 'wait', reason, names: others });
+  }
+  return obstacles;
+}
+
+function isStray(path: string): boolean {
+  return /-\d+\.[0-9a-zA-Z]+-stray$/.test(path);
+}
