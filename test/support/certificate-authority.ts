@@ -1,4 +1,4 @@
-import { createHash, createSign, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { createHash, createPublicKey, createSign, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 
 /** A certificate with its key, as PEM. */
@@ -15,7 +15,37 @@ export interface CertificateOptions {
   readonly hosts?: readonly string[];
   readonly notBefore?: Date;
   readonly notAfter?: Date;
+  /** Made by {@link Extension}. */
+  readonly extensions?: readonly Buffer[];
+  readonly keyType?: 'ec' | 'rsa' | 'ed25519';
+  readonly digest?: 'sha256' | 'sha1';
 }
+
+export interface AuthorityOptions extends Pick<CertificateOptions, 'notAfter' | 'extensions'> {
+  /** The authority that signs this one. Default: itself. */
+  readonly parent?: CertificateAuthority;
+  /** The authority whose key this one has. Default: a new key. */
+  readonly keyOf?: CertificateAuthority;
+}
+
+export const Extension = {
+  /** Basic constraints with the most authorities that may follow. */
+  authority: (pathLength?: number): Buffer =>
+    extension(
+      '2.5.29.19',
+      sequence(
+        tagged(0x01, Buffer.from([0xff])),
+        ...(pathLength === undefined ? [] : [tagged(0x02, Buffer.from([pathLength]))]),
+      ),
+    ),
+  noAuthority: (): Buffer => extension('2.5.29.19', sequence()),
+  /** Name constraints that permit only this domain. */
+  onlyDomain: (domain: string): Buffer =>
+    extension('2.5.29.30', sequence(tagged(0xa0, sequence(tagged(0x82, Buffer.from(domain)))))),
+  /** An extended key usage with one purpose. */
+  onlyFor: (role: 'server' | 'client'): Buffer =>
+    extension('2.5.29.37', sequence(objectIdentifier(`1.3.6.1.5.5.7.3.${role === 'server' ? 1 : 2}`))),
+};
 
 const DAY_MS = 86_400_000;
 const ATTRIBUTES: Readonly<Record<string, string>> = {
@@ -40,20 +70,21 @@ export class CertificateAuthority {
   private readonly key: KeyObject;
   private readonly name: Buffer;
 
-  constructor(commonName = 'Test Authority') {
-    const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-    this.key = privateKey;
+  constructor(commonName = 'Test Authority', options: AuthorityOptions = {}) {
+    const { parent = this, keyOf, extensions = [Extension.authority()] } = options;
+    this.key = keyOf?.key ?? newKey('ec');
     this.name = nameOf([['CN', commonName]]);
-    const isAuthority = extension('2.5.29.19', sequence(tagged(0x01, Buffer.from([0xff]))));
-    this.certificate = this.sign(publicKey, this.name, [isAuthority], {});
+    this.certificate = parent.sign(createPublicKey(this.key), this.name, extensions, options);
   }
 
   issue(options: CertificateOptions): Issued {
-    const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+    const privateKey = newKey(options.keyType ?? 'ec');
+    const publicKey = createPublicKey(privateKey);
     const hosts = (options.hosts ?? []).map(host =>
       isIPv4(host) ? tagged(0x87, Buffer.from(host.split('.').map(Number))) : tagged(0x82, Buffer.from(host)),
     );
     const extensions = hosts.length === 0 ? [] : [extension('2.5.29.17', sequence(...hosts))];
+    extensions.push(...(options.extensions ?? []));
     return {
       certificate: this.sign(publicKey, nameOf(options.subject), extensions, options),
       privateKey: privateKey.export({ format: 'pem', type: 'pkcs8' }) as string,
@@ -64,9 +95,11 @@ export class CertificateAuthority {
     publicKey: KeyObject,
     subject: Buffer,
     extensions: readonly Buffer[],
-    { notBefore, notAfter }: Pick<CertificateOptions, 'notBefore' | 'notAfter'>,
+    { notBefore, notAfter, digest = 'sha256' }: Pick<CertificateOptions, 'notBefore' | 'notAfter' | 'digest'>,
   ): string {
-    const algorithm = sequence(objectIdentifier('1.2.840.10045.4.3.2'));
+    const algorithm = sequence(
+      objectIdentifier(digest === 'sha1' ? '1.2.840.10045.4.1' : '1.2.840.10045.4.3.2'),
+    );
     const subjectKey = publicKey.export({ format: 'der', type: 'spki' });
     const serial = createHash('sha256').update(subjectKey).digest().subarray(0, 8);
     serial[0] = 0x01;
@@ -83,11 +116,17 @@ export class CertificateAuthority {
       subjectKey,
       ...(extensions.length === 0 ? [] : [tagged(0xa3, sequence(...extensions))]),
     );
-    const signature = createSign('sha256').update(content).sign(this.key);
+    const signature = createSign(digest).update(content).sign(this.key);
     const der = sequence(content, algorithm, tagged(0x03, Buffer.concat([Buffer.from([0]), signature])));
     const lines = der.toString('base64').replace(/.{64}(?!$)/g, '$&\n');
     return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`;
   }
+}
+
+function newKey(type: NonNullable<CertificateOptions['keyType']>): KeyObject {
+  if (type === 'ec') return generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
+  if (type === 'rsa') return generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
+  return generateKeyPairSync('ed25519').privateKey;
 }
 
 function nameOf(attributes: CertificateOptions['subject']): Buffer {

@@ -1,4 +1,5 @@
 import type { Kerberos } from './kerberos.ts';
+import type { UntrustedPeerError } from './tls-failure.ts';
 import type { TurnBudget } from './turn-budget.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 
@@ -249,6 +250,18 @@ export interface TlsSettings {
   readonly checksServerName: boolean;
 }
 
+/** The outcome of a handshake of settings with themselves. It is empty if all went well, or if they have no key. */
+export interface TlsTrial {
+  /** Why the handshake has failed before the certificates were judged. */
+  readonly failure?: string | undefined;
+  /** Why the certificate is refused as that of a server. */
+  readonly asServer?: UntrustedPeerError | undefined;
+  /** Why the certificate is refused as that of a client. */
+  readonly asClient?: UntrustedPeerError | undefined;
+  /** Why the certificate is not valid for the name of the server. */
+  readonly otherHost?: string | undefined;
+}
+
 /** The peer of a TLS connection. */
 export interface TlsPeer {
   /** Its certificate, X.509 in DER; `undefined` if it has none. */
@@ -336,8 +349,11 @@ export interface Network {
    * where hosts have no other names.
    */
   lookUp?(host: string): Promise<readonly string[]>;
-  /** Rejects with the reason if the settings cannot be used. A network without TLS does not have this method. */
-  checkTls?(settings: TlsSettings): Promise<void>;
+  /**
+   * Tries a handshake in which both ends have these settings, and the server is called `serverName`. Rejects with the
+   * reason if the settings cannot be used at all. A network without TLS does not have this method.
+   */
+  checkTls?(settings: TlsSettings, serverName?: string): Promise<TlsTrial | undefined>;
 }
 
 export interface HttpProxy {

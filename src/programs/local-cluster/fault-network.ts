@@ -119,7 +119,7 @@ export class FaultNetwork {
     return {
       listen: (options, onConnection) => this.listen(nodeId, options, onConnection),
       connect: options => this.connect(nodeId, options),
-      checkTls: async settings => this.runtime.network.checkTls?.(settings),
+      checkTls: async (settings, serverName) => this.runtime.network.checkTls?.(settings, serverName),
     };
   }
 

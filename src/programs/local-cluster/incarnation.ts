@@ -23,6 +23,7 @@ import type {
   Timers,
   TlsPeer,
   TlsSettings,
+  TlsTrial,
 } from '../../common/runtime/runtime.ts';
 import { TurnBudget } from '../../common/runtime/turn-budget.ts';
 import { nextTurn } from '../../common/runtime/waits.ts';
@@ -270,8 +271,8 @@ class MortalNetwork implements Network {
     return mortalServer(life, listening);
   }
 
-  async checkTls(settings: TlsSettings): Promise<void> {
-    await this.network.checkTls?.(settings);
+  async checkTls(settings: TlsSettings, serverName?: string): Promise<TlsTrial | undefined> {
+    return this.network.checkTls?.(settings, serverName);
   }
 
   async connect(options: ConnectOptions): Promise<Socket> {

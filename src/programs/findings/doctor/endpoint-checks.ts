@@ -19,6 +19,7 @@ import {
   ApiVersionsResponse,
 } from '../../../common/protocol/messages/18-api-versions.ts';
 import type { Runtime, TlsSettings } from '../../../common/runtime/runtime.ts';
+import { UntrustedPeerError } from '../../../common/runtime/tls-failure.ts';
 import { type Finding, messageOf } from './finding.ts';
 
 const TIMEOUT_MS = 5_000;
@@ -121,6 +122,8 @@ const checkTls: Step = async ({ network }, { host, port }, { tls }) => {
     socket.destroy();
     return { check: 'tls', result: 'ok', detail: 'the certificate is trusted, and is for this name' };
   } catch (error) {
+    if (error instanceof UntrustedPeerError)
+      return { check: 'tls', result: 'failed', detail: error.fault, advice: `${error.advice}.` };
     const detail = messageOf(error);
     return { check: 'tls', result: 'failed', detail, advice: tlsAdvice(detail, host) };
   }
@@ -129,11 +132,6 @@ const checkTls: Step = async ({ network }, { host, port }, { tls }) => {
 function tlsAdvice(problem: string, host: string): string {
   if (/altnames/.test(problem)) {
     return `Connect by a name that the certificate is for, or issue one for ${host} (subjectAltName).`;
-  }
-  if (/has expired|not yet valid/.test(problem))
-    return 'Renew the certificate of the broker, or correct the clock of this machine.';
-  if (/self[- ]signed|unable to (verify|get)/.test(problem)) {
-    return 'Set ssl.truststore.location to the certificate of the authority that has issued that of the broker.';
   }
   if (/alert (certificate|unknown ca|bad certificate)|certificate required/.test(problem)) {
     return 'The broker wants a certificate from clients that it trusts: set ssl.keystore.location.';

@@ -1,10 +1,10 @@
 import * as http from 'node:http';
 import * as https from 'node:https';
-import { checkServerIdentity } from 'node:tls';
+import { checkServerIdentity, TLSSocket } from 'node:tls';
 import type { HttpAnswer, HttpClient, HttpRequest, TlsSettings } from '../../runtime.ts';
 import { freeBuffer } from './free-buffer.ts';
-import { contextOptions } from '../network/node-tls.ts';
 import { sharedLookup } from '../network/shared-lookup.ts';
+import { contextOptions, TlsContext } from '../network/tls-context.ts';
 import { askProxy, TunnelAgent, type TunnelOptions } from './proxy-tunnel.ts';
 import { StallTimer } from './stall-timer.ts';
 import { TransferTurns, TURN_BYTES } from './transfer-turns.ts';
@@ -44,6 +44,8 @@ export class NodeHttpClient implements HttpClient {
         giveUp = reject;
         request.on('error', reject);
         request.on('socket', socket => {
+          if (question.tls !== undefined && socket instanceof TLSSocket && !request.reusedSocket)
+            TlsContext.of(question.tls).verifyServerOf(socket);
           const onOpen = (): void => stall.restart(stallMs + unseenMs);
           if (socket.connecting) socket.once('connect', onOpen);
           else onOpen();

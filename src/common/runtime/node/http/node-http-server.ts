@@ -26,7 +26,7 @@ export class NodeHttpServer implements HttpServer {
       https: await import('node:https'),
       options: {
         ...options,
-        ...(await import('../network/node-tls.ts')).contextOptions(tls),
+        ...(await import('../network/tls-context.ts')).contextOptions(tls),
         handshakeTimeout: limits.headersMs,
       },
     };

@@ -7,6 +7,7 @@ import type {
   ServerSocket,
   Socket,
   TlsSettings,
+  TlsTrial,
 } from '../../runtime.ts';
 import { acceptHandles } from './accept-handles.ts';
 import { NodeSocket } from './node-socket.ts';
@@ -41,8 +42,8 @@ export class NodeNetwork implements Network {
     return addressesOf(host);
   }
 
-  async checkTls(settings: TlsSettings): Promise<void> {
-    (await this.loadTls()).check(settings);
+  async checkTls(settings: TlsSettings, serverName?: string): Promise<TlsTrial> {
+    return (await this.loadTls()).check(settings, serverName);
   }
 
   async listen(options: ListenOptions, onConnection: (socket: Socket) => void): Promise<ServerSocket> {

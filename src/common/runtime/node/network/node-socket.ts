@@ -22,7 +22,8 @@ export class NodeSocket implements Socket {
     this.localAddress = plainAddress(socket.localAddress);
     this.localPort = socket.localPort ?? 0;
     socket.on('error', error => {
-      this.error = error;
+      // The first error is the cause: a reset may follow a TLS alert.
+      this.error ??= error;
     });
   }
 

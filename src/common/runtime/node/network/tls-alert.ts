@@ -5,10 +5,12 @@ import { clearTimeout, setTimeout } from '../real-time.ts';
 
 /** The alerts that refuse a certificate (RFC 8446, section 6.2). */
 export const Alert = {
+  HANDSHAKE_FAILURE: 40,
   BAD_CERTIFICATE: 42,
   UNSUPPORTED_CERTIFICATE: 43,
   CERTIFICATE_EXPIRED: 45,
   UNKNOWN_CA: 48,
+  CERTIFICATE_REQUIRED: 116,
 } as const;
 
 const ALERT_RECORD = 21;
@@ -28,7 +30,7 @@ const SUITES: ReadonlyMap<string, { cipher: string; keyBytes: number; hash: stri
 
 /**
  * Ends a server's handshake with a fatal alert, and closes the connection. Call it during the event
- * `secureConnection`. `secret` is the SERVER_TRAFFIC_SECRET_0 of TLS 1.3.
+ * `secure`. `secret` is the SERVER_TRAFFIC_SECRET_0 of TLS 1.3.
  *
  * Node lets OpenSSL complete the handshake with any certificate, and has no function that sends an alert. During that
  * event the server's last messages (Finished in TLS 1.2, the session tickets in TLS 1.3) are not sent yet. The alert

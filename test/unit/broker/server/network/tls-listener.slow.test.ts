@@ -266,7 +266,7 @@ describe('a broker whose listeners have TLS', () => {
     const [refusal] = refusals();
     expect(refusal!.fields).toMatchObject({ listener: 'SSL', address: '127.0.0.1' });
     expect(refusal!.fields.reason).toMatch(
-      /UNABLE_TO_GET_ISSUER_CERT_LOCALLY\): add .*ssl\.truststore\.location/,
+      /UNABLE_TO_GET_ISSUER_CERT_LOCALLY\): .*CN=Retired Authority, .*ssl\.truststore\.location/,
     );
     expect(await principalOf(client)).toBe('User:CN=Billing,OU=Services,O=Example');
   });

@@ -1,7 +1,11 @@
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import * as net from 'node:net';
+import { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as tls from 'node:tls';
+import { promisify } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -221,10 +225,14 @@ describe('a listener with TLS', () => {
       [
         'of another authority',
         stranger,
-        /UNABLE_TO_GET_ISSUER_CERT_LOCALLY\): add .* to ssl\.truststore\.location/,
+        /UNABLE_TO_GET_ISSUER_CERT_LOCALLY\): CN=client comes from the authority CN=Stranger, .* to ssl\.truststore\.location/,
       ],
-      ['that has expired', expired, /CERT_HAS_EXPIRED\): renew it/],
-      ['that is not valid yet', future, /CERT_NOT_YET_VALID\): check the clocks/],
+      [
+        'that has expired',
+        expired,
+        /CERT_HAS_EXPIRED\): the certificate of CN=late has expired on .*\. Renew/,
+      ],
+      ['that is not valid yet', future, /CERT_NOT_YET_VALID\): .* is not valid before .*\. Check the clocks/],
     ])('refuses one %s, and says what to do', async (_which, issued, reason) => {
       const { port, next } = await listen(() => settings({ clientAuthentication }));
       const own = { privateKey: issued.privateKey, certificateChain: issued.certificate };
@@ -282,6 +290,58 @@ describe('a listener with TLS', () => {
     const { port, next } = await listen(() => settings({ clientAuthentication: 'required' }));
     connect(port, settings({ privateKey: undefined, certificateChain: undefined })).catch(() => {});
     await expect(next()).rejects.toThrow(/peer did not return a certificate/);
+  });
+
+  describe.each(['TLSv1.2', 'TLSv1.3'] as const)(
+    'with %s, if the client answers within the same turn',
+    maxVersion => {
+      /** The client runs in another process while this event loop stands still, right after the server's first write. */
+      async function endOf(own: object): Promise<string> {
+        const { port, next } = await listen(() => {
+          process.nextTick(() =>
+            process.nextTick(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300)),
+          );
+          return settings({ clientAuthentication: 'required' });
+        });
+        const options = { host: '127.0.0.1', port, rejectUnauthorized: false, maxVersion, ...own };
+        const script = `const socket = tls.connect(${JSON.stringify(options)});
+        socket.on('error', error => console.log(error.message)).resume();`;
+        const [{ stdout }] = await Promise.all([
+          promisify(execFile)(process.execPath, ['-e', script]),
+          expect(next()).rejects.toThrow(),
+        ]);
+        return stdout;
+      }
+
+      test('sends an alert to a client without a certificate', async () => {
+        expect(await endOf({})).toMatch(/alert (certificate required|handshake failure)/);
+      });
+
+      test('sends an alert to a client of another authority', async () => {
+        expect(await endOf({ key: stranger.privateKey, cert: stranger.certificate })).toContain(
+          'alert unknown ca',
+        );
+      });
+    },
+  );
+
+  test("sends OpenSSL's own alert, also for a message that comes within the turn of its first answer", async () => {
+    let late = (): unknown => undefined;
+    const { port, next } = await listen(() => {
+      late();
+      return settings({ maxVersion: 'TLSv1.2' });
+    });
+    const hello = await new Promise<Buffer>(write => {
+      opened.push(tls.connect({ socket: new Duplex({ read() {}, write }) }).on('error', () => {}));
+    });
+    // A Finished where the key exchange must come. The server reads it before it has completed its write.
+    const raw = net.connect(port, '127.0.0.1');
+    raw.write(hello);
+    late = () => raw.write(Buffer.from('160303000414000000', 'hex'));
+    const chunks: Buffer[] = [];
+    raw.on('data', chunk => chunks.push(chunk));
+    await Promise.all([once(raw, 'close'), expect(next()).rejects.toThrow(/unexpected message/)]);
+    expect(Buffer.concat(chunks).subarray(-7).toString('hex')).toBe('1503030002020a');
   });
 
   test('says that a client spoke no TLS', async () => {
@@ -344,13 +404,13 @@ describe('a connection with TLS', () => {
     const { port } = await listen(() => settings());
     const trustedCertificates = new CertificateAuthority('Other').certificate;
     await expect(connect(port, settings({ trustedCertificates }))).rejects.toThrow(
-      /self-signed certificate|unable to verify/,
+      /CN=broker comes from the authority CN=Test Authority, which is not in the trust store/,
     );
   });
 
   test.each([
-    ['has expired', expired, /certificate has expired/],
-    ['is not valid yet', future, /certificate is not yet valid/],
+    ['has expired', expired, /CN=late has expired/],
+    ['is not valid yet', future, /CN=late is not valid before/],
   ])('does not trust a listener whose certificate %s', async (_which, issued, reason) => {
     const own = { privateKey: issued.privateKey, certificateChain: issued.certificate };
     const { port } = await listen(() => settings(own));
