@@ -27,6 +27,7 @@ import { SharedServer } from './shared-server.ts';
 import { StartupWatch } from './startup-watch.ts';
 import type { SecurityModules } from './modules/security-modules.ts';
 import { checkKerberos } from './network/check-kerberos.ts';
+import { requireQuorumTls } from './network/quorum-tls.ts';
 import { TlsStores } from './network/tls-stores.ts';
 
 export interface KafkaRaftServerOptions {
@@ -267,7 +268,11 @@ export class KafkaRaftServer {
       onFatal: error => this.rejectStart(error),
     });
     this.watch.start();
-    await Promise.all([controllerServer?.whenCaughtUp, brokerServer?.start(shared, controllerServer)]);
+    await Promise.all([
+      controllerServer?.whenCaughtUp,
+      brokerServer?.start(shared, controllerServer),
+      requireQuorumTls(tls, config, shared.quorum.voterEndpoints(), controllerServer?.whenCaughtUp),
+    ]);
   }
 
   /**

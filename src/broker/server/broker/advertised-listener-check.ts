@@ -1,4 +1,4 @@
-import type { Logger } from '../../../common/base/logger.ts';
+import { type Logger, silentLogger } from '../../../common/base/logger.ts';
 import { SOFTWARE } from '../../../common/client/connection/client-connection.ts';
 import { NetworkClient } from '../../../common/client/connection/network-client.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
@@ -39,7 +39,7 @@ export async function checkAdvertisedListeners(
     addresses.map(async ({ listenerName, host, port, tls }) => {
       // The listener may not trust the certificate of its own broker.
       if (tls?.clientAuthentication === 'required') return;
-      const client = new NetworkClient(runtime, logger, {
+      const client = new NetworkClient(runtime, silentLogger, {
         clientId: `broker-${nodeId}-self-check`,
         connectTimeoutMs: TIMEOUT_MS,
         maxFrameBytes: MAX_FRAME_BYTES,

@@ -56,7 +56,11 @@ export function connectionMetrics(
     );
     for (const { labels, counts } of listeners) page.add(counts.blockedMs * 1e6, labels);
     yield* writeOpenConnections(page, servers);
-    page.open('odradek_certificate_days_left', 'gauge', 'Days until a certificate of this node expires.');
+    page.open(
+      'odradek_certificate_days_left',
+      'gauge',
+      'Days until a certificate of this node, or of its authorities, expires.',
+    );
     for (const { listener, subject, expiresMs } of tls.certificates()) {
       page.add((expiresMs - clock.wallMs()) / DAY_MS, metricLabels({ listener, subject }));
     }

@@ -6,8 +6,16 @@ import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/err
 import type { Runtime, Timer, TlsSettings } from '../../../common/runtime/runtime.ts';
 import { subjectName } from '../../../common/security/tls/distinguished-name.ts';
 import {
+  checkHandshake,
+  type HandshakeFinding,
+  trustsNobody,
+} from '../../../common/security/tls/handshake-check.ts';
+import {
+  EXPIRY_NOTICE_MS,
+  type Expiry,
   type ListenerTls,
   type OwnCertificate,
+  TlsProblem,
   tlsFilesOf,
   tlsValuesOf,
 } from '../../../common/security/tls/listener-tls.ts';
@@ -20,8 +28,6 @@ import { ReferencedValues } from './referenced-values.ts';
 export const ANONYMOUS = 'User:ANONYMOUS';
 
 const DAY_MS = 86_400_000;
-/** The time before the end of a certificate's validity in which the log warns of it once a day. */
-const EXPIRY_NOTICE_MS = 30 * DAY_MS;
 /** The interval at which the files are checked. A changed file is read when it has not changed since the last check. */
 const LOOK_MS = 5_000;
 
@@ -38,6 +44,7 @@ export interface ListenerSecurity {
 interface Loaded {
   readonly tls: ListenerTls;
   readonly principals: PrincipalMapping;
+  readonly finding: HandshakeFinding | undefined;
 }
 
 /** The state of one listener with TLS. */
@@ -61,8 +68,8 @@ interface Listener {
  * As in Kafka, a node uses its configuration of a listener in both directions.
  *
  * The stores are read again when a file or the configuration changes. New connections use the new certificates; open
- * connections are not affected. If the new stores cannot be used, the error is logged and the previous ones stay in
- * use.
+ * connections are not affected. If the new stores cannot be used, or new files would separate nodes that the previous
+ * ones connect, the error is logged and the previous ones stay in use.
  */
 export class TlsStores {
   private readonly runtime: Runtime;
@@ -129,8 +136,8 @@ export class TlsStores {
   }
 
   /**
-   * Rejects with `KafkaError` INVALID_REQUEST if a store that `config` names cannot be used, or if its certificate
-   * changes the names that clients verify. Changes nothing.
+   * Rejects with `KafkaError` INVALID_REQUEST if a store that `config` names cannot be used, would separate the
+   * nodes, or has a certificate that changes the names that clients verify. Changes nothing.
    */
   async check(config: KafkaConfig): Promise<void> {
     for (const name of tlsListenersOf(config)) {
@@ -138,8 +145,9 @@ export class TlsStores {
       const values = tlsValuesOf(config, name);
       if (current !== undefined && isSame(values, current)) continue;
       try {
-        const { tls } = await this.read(config, name);
-        refuseOtherNames(values, loaded?.tls.certificate, tls.certificate);
+        const next = await this.read(config, name);
+        refuseOtherNames(values, loaded?.tls.certificate, next.tls.certificate);
+        await this.refuseSeparation(config, name, loaded, next);
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
         const key = quotableReferenceOf(config);
@@ -194,6 +202,18 @@ export class TlsStores {
     return listenerName === undefined ? undefined : this.listener(listenerName)?.settings;
   }
 
+  /** Returns why the listener's stores fail in a handshake with themselves, once all changes so far have been read. */
+  async refusesItself(listenerName: string): Promise<string | undefined> {
+    await this.reading;
+    return this.listeners.get(listenerName)?.loaded?.finding?.message;
+  }
+
+  /** Returns a message if all certificates that the listener trusts have expired. */
+  trustsNobody(listenerName: string): string | undefined {
+    const tls = this.listeners.get(listenerName)?.loaded?.tls;
+    return tls && trustsNobody(listenerName, tls);
+  }
+
   private lookLater(): void {
     this.timer = this.runtime.timers.after(LOOK_MS, () => {
       for (const listener of this.listeners.values()) this.look(listener);
@@ -207,7 +227,7 @@ export class TlsStores {
     const isSettled = files === listener.seenFiles;
     listener.seenFiles = files;
     // Files may be replaced one after the other. Wait until all of them are complete.
-    if (isSettled && files !== listener.readFiles) this.reload(listener);
+    if (isSettled && files !== listener.readFiles) this.reload(listener, true);
   }
 
   private currentValuesOf(config: KafkaConfig, listenerName: string): Map<string, string> {
@@ -234,13 +254,16 @@ export class TlsStores {
       .join();
   }
 
-  private reload(listener: Listener): void {
+  /** A change of the configuration has passed {@link check} before it was stored. Renewed files have not. */
+  private reload(listener: Listener, isRenewal = false): void {
     this.reading = this.reading.then(async () => {
       if (this.closed) return;
       const { name, config, loaded: before } = listener;
       listener.readFiles = this.versionsOf(config, name);
       try {
-        listener.loaded = await this.read(config, name);
+        const next = await this.read(config, name);
+        if (isRenewal) await this.refuseSeparation(config, name, before, next);
+        listener.loaded = next;
       } catch (error) {
         listener.problem = error;
         const reason = error instanceof Error ? error.message : String(error);
@@ -251,7 +274,15 @@ export class TlsStores {
         this.logger.error(message, { listener: name, reason });
         return;
       }
-      const { certificate } = listener.loaded.tls;
+      const { finding, tls } = listener.loaded;
+      const { certificate } = tls;
+      if (finding !== undefined) {
+        const fields = { listener: name, reason: finding.message };
+        this.logger[finding.isError ? 'error' : 'warn'](
+          'a TLS handshake of this node with itself fails',
+          fields,
+        );
+      }
       if (before !== undefined) {
         this.logger.info('new connections use new keys and certificates', {
           listener: name,
@@ -264,29 +295,33 @@ export class TlsStores {
     });
   }
 
+  /** Throws `KafkaError` INVALID_CONFIG if nodes can connect to each other with `before`, and not with `next`. */
+  private async refuseSeparation(
+    config: KafkaConfig,
+    listenerName: string,
+    before: Loaded | undefined,
+    { finding }: Loaded,
+  ): Promise<void> {
+    if (before === undefined || finding?.separatesNodes !== true) return;
+    // The previous certificates may have expired since they were read.
+    if ((await this.handshake(config, listenerName, before.tls)) === undefined)
+      throw new KafkaError(Errors.INVALID_CONFIG, finding.message);
+  }
+
+  private handshake(config: KafkaConfig, listenerName: string, tls: ListenerTls) {
+    return checkHandshake(this.runtime.network, config, listenerName, tls).catch((error: unknown) => {
+      throw error instanceof TlsProblem ? new KafkaError(Errors.INVALID_CONFIG, error.message) : error;
+    });
+  }
+
   private async read(config: KafkaConfig, listenerName: string): Promise<Loaded> {
-    const { executor, network, clock } = this.runtime;
+    const { executor, clock } = this.runtime;
     const values = this.currentValuesOf(config, listenerName);
     const input = { ...tlsInputOf(config, listenerName, clock.wallMs()), values };
     const read = (await executor.run(READ_TLS_TASK, input)) as ReadTls;
     if ('problem' in read) throw new KafkaError(Errors.INVALID_CONFIG, read.problem);
     const { tls } = read;
-    if (network.checkTls === undefined) {
-      throw new KafkaError(
-        Errors.INVALID_CONFIG,
-        `the listener ${listenerName} has TLS, which this network lacks`,
-      );
-    }
-    try {
-      await network.checkTls(tls.settings);
-    } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
-      const from = tls.certificate === undefined ? 'its stores' : tls.certificate.origin;
-      throw new KafkaError(
-        Errors.INVALID_CONFIG,
-        `the listener ${listenerName} cannot use ${from}: ${reason}`,
-      );
-    }
+    const finding = await this.handshake(config, listenerName, tls);
     for (const reason of tls.warnings) {
       this.logger.warn('a TLS setting is ignored', { listener: listenerName, reason });
     }
@@ -304,36 +339,33 @@ export class TlsStores {
       );
     }
     const rules = values.get('ssl.principal.mapping.rules') ?? 'DEFAULT';
-    return { tls, principals: new PrincipalMapping(rules) };
+    return { tls, principals: new PrincipalMapping(rules), finding };
   }
 
-  /** The certificates of this node, with the end of their validity, ms since the epoch. */
-  *certificates(): Iterable<{
-    readonly listener: string;
-    readonly subject: string;
-    readonly expiresMs: number;
-  }> {
-    for (const { name: listener, loaded } of this.listeners.values()) {
-      const certificate = loaded?.tls.certificate;
-      if (certificate === undefined) continue;
-      yield { listener, subject: certificate.subject, expiresMs: certificate.expiresMs };
-    }
+  /** The certificates of this node and of their authorities. */
+  *certificates(): Iterable<Expiry & { readonly listener: string }> {
+    for (const { name: listener, loaded } of this.listeners.values())
+      for (const expiry of loaded?.tls.certificate?.chain ?? []) yield { listener, ...expiry };
   }
 
   private noticeExpiry(listener: Listener): void {
     const certificate = listener.loaded?.tls.certificate;
     const nowMs = this.runtime.clock.wallMs();
-    if (certificate === undefined || certificate.expiresMs - nowMs > EXPIRY_NOTICE_MS) return;
-    if (nowMs - listener.noticedMs < DAY_MS) return;
-    listener.noticedMs = nowMs;
-    const fields = {
-      listener: listener.name,
-      certificate: certificate.subject,
-      from: certificate.origin,
-      days: Math.floor((certificate.expiresMs - nowMs) / DAY_MS),
-    };
-    if (fields.days < 0) this.logger.error('a certificate has expired: clients refuse it', fields);
-    else this.logger.warn('a certificate expires soon: clients refuse it from then on', fields);
+    if (certificate === undefined || nowMs - listener.noticedMs < DAY_MS) return;
+    for (const { subject, expiresMs } of certificate.chain) {
+      if (expiresMs - nowMs > EXPIRY_NOTICE_MS) continue;
+      listener.noticedMs = nowMs;
+      const fields = {
+        listener: listener.name,
+        certificate: subject,
+        ...(subject === certificate.subject
+          ? { from: certificate.origin }
+          : { authorityOf: certificate.subject }),
+        days: Math.floor((expiresMs - nowMs) / DAY_MS),
+      };
+      if (fields.days < 0) this.logger.error('a certificate has expired: clients refuse it', fields);
+      else this.logger.warn('a certificate expires soon: clients refuse it from then on', fields);
+    }
   }
 }
 

@@ -13,7 +13,15 @@ import { STAMPS_LEVEL, StampedRequestHeader } from '../../protocol/request-stamp
 import { inVersions, type Message } from '../../protocol/schema.ts';
 import { isConnectionRefused } from '../../runtime/connection-refused.ts';
 import type { Runtime, Socket, Timer, TlsSettings } from '../../runtime/runtime.ts';
+import { tlsFailureOf } from '../../runtime/tls-failure.ts';
 import type { AskOnConnection, SaslLogin } from './sasl-login.ts';
+
+/** NETWORK_EXCEPTION: one end has refused the other in TLS. The next attempt will fail too. */
+export class TlsFailedError extends KafkaError {
+  constructor(message: string) {
+    super(Errors.NETWORK_EXCEPTION, message);
+  }
+}
 
 /** NETWORK_EXCEPTION: the peer's host has refused the connection, so nothing listens on the port. */
 export class ConnectionRefusedError extends KafkaError {
@@ -109,7 +117,7 @@ export class ClientConnection {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: ClientConnectionOptions;
-  private readonly onClosed: (connection: ClientConnection) => void;
+  private readonly onClosed: (connection: ClientConnection, error: KafkaError) => void;
   private readonly decoder: FrameDecoder;
 
   private state: 'connecting' | 'negotiating' | 'ready' | 'renewing' | 'closed' = 'connecting';
@@ -136,7 +144,7 @@ export class ClientConnection {
     to: HostAndPort,
     number: number,
     options: ClientConnectionOptions,
-    onClosed: (connection: ClientConnection) => void,
+    onClosed: (connection: ClientConnection, error: KafkaError) => void,
   ) {
     this.runtime = runtime;
     this.logger = logger;
@@ -151,14 +159,7 @@ export class ClientConnection {
     const tls = options.tls?.();
     runtime.network.connect({ host, port, timeoutMs: connectTimeoutMs, tls, serverName }).then(
       socket => this.connected(socket),
-      (error: unknown) => {
-        const reason = `cannot be reached: ${messageOf(error)}`;
-        this.closeWith(
-          isConnectionRefused(error)
-            ? new ConnectionRefusedError(this.sentence(reason))
-            : new KafkaError(Errors.NETWORK_EXCEPTION, this.sentence(reason)),
-        );
-      },
+      (error: unknown) => this.failed('cannot be reached', error),
     );
   }
 
@@ -192,6 +193,14 @@ export class ClientConnection {
     this.closeWith(new KafkaError(errorCode, this.sentence(reason)));
   }
 
+  private failed(what: string, error: unknown): void {
+    const inTls = tlsFailureOf(error);
+    const message = this.sentence(`${what}: ${inTls ?? messageOf(error)}`);
+    if (inTls !== undefined) this.closeWith(new TlsFailedError(message));
+    else if (isConnectionRefused(error)) this.closeWith(new ConnectionRefusedError(message));
+    else this.closeWith(new KafkaError(Errors.NETWORK_EXCEPTION, message));
+  }
+
   private sentence(reason: string): string {
     return `${this.to.host}:${this.to.port} ${reason}`;
   }
@@ -201,7 +210,7 @@ export class ClientConnection {
     this.state = 'closed';
     this.timer?.cancel();
     this.socket?.destroy();
-    this.onClosed(this);
+    this.onClosed(this, error);
     const { waiting, head } = this;
     const unanswered = this.inFlight.slice(head).map(({ pending }) => pending);
     this.waiting = [];
@@ -222,10 +231,9 @@ export class ClientConnection {
       onData: chunk => this.onData(chunk),
       onDrain: () => {},
       onClose: error =>
-        this.close(
-          Errors.NETWORK_EXCEPTION,
-          error === undefined ? 'closed the connection' : `broke off: ${messageOf(error)}`,
-        ),
+        error === undefined
+          ? this.close(Errors.NETWORK_EXCEPTION, 'closed the connection')
+          : this.failed('broke off', error),
     });
     this.askVersions();
   }

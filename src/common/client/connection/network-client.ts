@@ -1,12 +1,17 @@
 import type { MemoryReference } from '../../base/bytes/counted-memory.ts';
-import type { Logger } from '../../base/logger.ts';
+import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import { randomUuid, type Uuid } from '../../base/uuid.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { encodeStamp, type Leadership } from '../../protocol/request-stamp.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { ClientConnection, type ClientConnectionOptions, type VersionRange } from './client-connection.ts';
+import {
+  ClientConnection,
+  type ClientConnectionOptions,
+  TlsFailedError,
+  type VersionRange,
+} from './client-connection.ts';
 
 export type { HostAndPort } from '../../config/listeners.ts';
 export { ConnectionRefusedError, type VersionRange } from './client-connection.ts';
@@ -33,6 +38,9 @@ export interface SendOptions {
   readonly leaderships?: readonly Leadership[] | undefined;
 }
 
+/** The shortest time between two log lines about the TLS failures of one address. */
+const TLS_LOG_PERIOD_MS = 60_000;
+
 export type NetworkClientOptions = ClientConnectionOptions;
 
 /**
@@ -47,6 +55,7 @@ export class NetworkClient {
   private readonly logger: Logger;
   private readonly options: NetworkClientOptions;
   private readonly connections = new Map<string, ClientConnection>();
+  private readonly limitedLogger: LimitedLogger;
   private connectionsOpened = 0;
   /** The id of this client in its stamps. */
   private sender: Uuid | undefined;
@@ -56,6 +65,7 @@ export class NetworkClient {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
+    this.limitedLogger = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), TLS_LOG_PERIOD_MS);
   }
 
   /**
@@ -131,9 +141,19 @@ export class NetworkClient {
     let connection = this.connections.get(key);
     if (connection === undefined) {
       const number = this.connectionsOpened++;
-      connection = new ClientConnection(this.runtime, this.logger, to, number, this.options, gone => {
-        if (this.connections.get(key) === gone) this.connections.delete(key);
-      });
+      connection = new ClientConnection(
+        this.runtime,
+        this.logger,
+        to,
+        number,
+        this.options,
+        (gone, error) => {
+          if (this.connections.get(key) === gone) this.connections.delete(key);
+          // Callers retry a failed connection quietly, but this kind of failure does not pass by itself.
+          if (error instanceof TlsFailedError)
+            this.limitedLogger.warn(key, 'a TLS connection to another node fails', { reason: error.message });
+        },
+      );
       this.connections.set(key, connection);
     }
     return connection;

@@ -7,6 +7,7 @@ import {
 } from '../../config/keys/broker-keys.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { hasKeyMaterial, withoutSecrets } from '../../config/values/secret-text.ts';
+import { pathOf } from '../../runtime/certificate-path.ts';
 import type { TlsSettings, TlsVersion } from '../../runtime/runtime.ts';
 import { isUndeclaredAuthority, validityOf } from './certificate.ts';
 import { openSslSuite, versionOfSuite } from './cipher-suites.ts';
@@ -15,13 +16,15 @@ import { subjectName } from './distinguished-name.ts';
 import { isPem, pemOf } from './pem.ts';
 import { MappingRulesError, PrincipalMapping } from './principal-mapping.ts';
 import { readStore, readTrustStore } from './read-store.ts';
-import { type StoredKey, StoreError } from './store-contents.ts';
+import { StoreError } from './store-contents.ts';
 
 /** The TLS settings of one listener and its certificate. It can be cloned, because a worker creates it. */
 export interface ListenerTls {
   readonly settings: TlsSettings;
   /** The certificate of this node; `undefined` if the listener has no key store. */
   readonly certificate: OwnCertificate | undefined;
+  /** The certificates of the trust store that have expired; `undefined` if it has none. */
+  readonly expiredTrust: { readonly isAll: boolean; readonly text: string } | undefined;
   /** Sentences about settings that are ignored. */
   readonly warnings: readonly string[];
 }
@@ -33,10 +36,19 @@ export interface OwnCertificate {
   readonly alternativeNames: readonly string[];
   /** The file or the configuration key that it was read from, for messages. */
   readonly origin: string;
-  /** The end of its validity, in ms since the epoch. */
-  readonly expiresMs: number;
+  /** This certificate and its authorities, up to the trusted one. Each name is listed once, with its earliest end. */
+  readonly chain: readonly Expiry[];
   /** Whether it is valid for {@link ListenerTlsInput.host}. */
   readonly isForHost: boolean;
+}
+
+/** The time before the end of a certificate's validity in which the log and the checks warn of it: 30 days. */
+export const EXPIRY_NOTICE_MS = 30 * 86_400_000;
+
+export interface Expiry {
+  readonly subject: string;
+  /** The end of the certificate's validity, in ms since the epoch. */
+  readonly expiresMs: number;
 }
 
 /** The configuration of TLS for one listener. It can be cloned, as {@link ListenerTls}. */
@@ -54,6 +66,10 @@ export interface ListenerTlsInput {
 }
 
 const IP_ADDRESS = /^[\d.]+$|:/;
+/** The names of the authorities that `odradek security` makes. */
+const OWN_AUTHORITY = /^CN=Kafka (cluster|authority) \S+$/;
+/** The most expired certificates of a trust store that a message names. */
+const NAMED_MAX = 3;
 const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3'];
 
 /** The names of the configuration keys of a store. */
@@ -121,22 +137,62 @@ export function readListenerTls(input: ListenerTlsInput, readFile: (path: string
   const suites = stores.cipherSuites();
   const versions = stores.versions(suites);
   stores.checkPrincipals();
+  const trust = stores.trustStore();
+  const trusted = latestFirst(trust?.certificates ?? []);
+  const path = key === undefined ? [] : pathOf(key.chain[0]!, latestFirst(key.chain.slice(1)), trusted);
+  // OpenSSL completes a lone certificate from the trust store, by the name of its issuer alone.
+  const isAmbiguous =
+    key?.chain.length === 1 && trusted.filter(({ subject }) => subject === path[0]!.issuer).length > 1;
   return {
     settings: {
       privateKey: key === undefined ? undefined : pemOf('PRIVATE KEY', key.privateKey),
-      certificateChain: key?.certificates.map(certificate => pemOf('CERTIFICATE', certificate)).join(''),
-      trustedCertificates: stores
-        .trustStore()
-        ?.map(certificate => pemOf('CERTIFICATE', certificate))
-        .join(''),
+      certificateChain: key && pemOfAll(isAmbiguous ? path : key.chain),
+      trustedCertificates: trust && pemOfAll(trust.certificates),
       minVersion: versions[0]!,
       maxVersion: versions.at(-1)!,
       cipherSuites: suites?.join(':'),
       clientAuthentication: stores.clientAuthentication(),
       checksServerName: stores.checksServerName(),
     },
-    certificate: key?.certificate,
+    certificate: key && { ...key.certificate, chain: expiriesOf(path) },
+    expiredTrust: trust && expiredIn(trust, input.nowMs),
     warnings: stores.warnings,
+  };
+}
+
+function pemOfAll(certificates: readonly X509Certificate[]): string {
+  return certificates.map(({ raw }) => pemOf('CERTIFICATE', raw)).join('');
+}
+
+/** Sorts by the end of validity. The renewed certificate of an authority then comes before the old one. */
+function latestFirst(certificates: readonly X509Certificate[]): X509Certificate[] {
+  const ends = new Map(certificates.map(each => [each, validityOf(each.raw).untilMs]));
+  return certificates.toSorted((a, b) => ends.get(b)! - ends.get(a)!);
+}
+
+function expiriesOf(path: readonly X509Certificate[]): Expiry[] {
+  const ends = new Map<string, number>();
+  for (const { raw } of path) {
+    const subject = subjectName(raw);
+    ends.set(subject, Math.min(validityOf(raw).untilMs, ends.get(subject) ?? Number.POSITIVE_INFINITY));
+  }
+  return Array.from(ends, ([subject, expiresMs]) => ({ subject, expiresMs }));
+}
+
+function expiredIn({ certificates, origin }: TrustStore, nowMs: number): ListenerTls['expiredTrust'] {
+  const valid = certificates.filter(({ raw }) => validityOf(raw).untilMs >= nowMs);
+  const isRenewed = (old: X509Certificate): boolean =>
+    valid.some(each => each.subject === old.subject && each.publicKey.equals(old.publicKey));
+  const expired = certificates.filter(each => !valid.includes(each) && !isRenewed(each));
+  if (expired.length === 0) return undefined;
+  const named = expired
+    .slice(0, NAMED_MAX)
+    .map(({ raw, validTo }) => `${subjectName(raw)} has expired on ${validTo}`);
+  if (expired.length > NAMED_MAX) named.push(`${expired.length - NAMED_MAX} more have expired`);
+  const advice = 'Replace it by a renewed one, or remove it if nobody uses it';
+  return {
+    isAll: valid.length === 0,
+    text: `in ${origin}, the certificate of ${named.join(', and ')}. ${advice}`,
   };
 }
 
@@ -155,6 +211,19 @@ interface FoundStore {
   readonly origin: string;
 }
 
+interface KeyStore {
+  /** PKCS#8 in DER. */
+  readonly privateKey: Buffer;
+  /** The certificate of the key comes first. */
+  readonly chain: readonly X509Certificate[];
+  readonly certificate: Omit<OwnCertificate, 'chain'>;
+}
+
+interface TrustStore {
+  readonly certificates: readonly X509Certificate[];
+  readonly origin: string;
+}
+
 class ListenerStores {
   readonly warnings: string[] = [];
   private readonly input: ListenerTlsInput;
@@ -169,7 +238,7 @@ class ListenerStores {
     return new TlsProblem(this.input.owner, text);
   }
 
-  keyStore(): (StoredKey & { readonly certificate: OwnCertificate }) | undefined {
+  keyStore(): KeyStore | undefined {
     const inlineKey = this.text('ssl.keystore.key');
     const inlineChain = this.text('ssl.keystore.certificate.chain');
     if ((inlineKey === undefined) !== (inlineChain === undefined)) {
@@ -191,29 +260,31 @@ class ListenerStores {
         `needs one private key, but ${origin} contains several: ${aliases}. Remove the others`,
       );
     }
-    return { ...key, certificate: this.checkKey(key, origin) };
+    const chain = key.certificates.map(certificate => this.parsed(certificate, origin));
+    return { privateKey: key.privateKey, chain, certificate: this.checkKey(key.privateKey, chain, origin) };
   }
 
   /** Returns the trusted certificates, or `undefined` if the listener has no trust store. */
-  trustStore(): readonly Buffer[] | undefined {
+  trustStore(): TrustStore | undefined {
     const store = this.store(TRUST_STORE, this.text(TRUST_STORE.inline));
     if (store === undefined) return undefined;
     const { content, password, origin } = store;
-    const certificates = this.reading(origin, () => readTrustStore(content, password));
+    const certificates = this.reading(origin, () => readTrustStore(content, password)).map(certificate =>
+      this.parsed(certificate, origin),
+    );
     if (certificates.length === 0)
       throw this.problem(`needs a trusted certificate, but ${origin} contains none`);
-    for (const certificate of certificates) this.parsed(certificate, origin);
     const ignored = this.input.isServer
-      ? this.reading(origin, () => certificates.filter(isUndeclaredAuthority))
+      ? this.reading(origin, () => certificates.filter(({ raw }) => isUndeclaredAuthority(raw)))
       : [];
-    if (ignored.length === 0) return certificates;
+    if (ignored.length === 0) return { certificates, origin };
     const reason =
-      `does not trust ${ignored.map(subjectName).join(' and ')} in ${origin}: it may sign certificates, and has no ` +
+      `does not trust ${ignored.map(({ raw }) => subjectName(raw)).join(' and ')} in ${origin}: it may sign certificates, and has no ` +
       'basic constraints. Issue it again with basicConstraints CA:true or CA:false';
     if (ignored.length === certificates.length)
       throw this.problem(`needs a trusted certificate, and ${reason}`);
     this.warnings.push(`${this.input.owner} ${reason}`);
-    return certificates.filter(certificate => !ignored.includes(certificate));
+    return { certificates: certificates.filter(certificate => !ignored.includes(certificate)), origin };
   }
 
   /** Returns the enabled versions that have one of `suites`. Node would use its default suites for the others. */
@@ -341,19 +412,20 @@ class ListenerStores {
   }
 
   /** Checks that the first certificate belongs to the private key and is valid now. */
-  private checkKey({ privateKey, certificates }: StoredKey, origin: string): OwnCertificate {
-    const [certificate] = certificates;
-    if (certificate === undefined) throw this.problem(`cannot use ${origin}: its key has no certificate`);
-    const parsed = this.parsed(certificate, origin);
+  private checkKey(privateKey: Buffer, [parsed]: KeyStore['chain'], origin: string): KeyStore['certificate'] {
+    if (parsed === undefined) throw this.problem(`cannot use ${origin}: its key has no certificate`);
     if (!parsed.checkPrivateKey(createPrivateKey({ key: privateKey, format: 'der', type: 'pkcs8' }))) {
       throw this.problem(`cannot use ${origin}: its first certificate does not belong to its private key`);
     }
-    const subject = subjectName(certificate);
-    const { fromMs, untilMs } = validityOf(certificate);
+    const subject = subjectName(parsed.raw);
+    const { fromMs, untilMs } = validityOf(parsed.raw);
     const { nowMs, host } = this.input;
     if (nowMs > untilMs) {
+      const advice = OWN_AUTHORITY.test(parsed.issuer)
+        ? "Make a new one with 'odradek security renew', and bring it to this machine"
+        : 'Replace it by a renewed one';
       throw this.problem(
-        `cannot use ${origin}: the certificate of ${subject} has expired on ${parsed.validTo}`,
+        `cannot use ${origin}: the certificate of ${subject} has expired on ${parsed.validTo}. ${advice}`,
       );
     }
     if (nowMs < fromMs) {
@@ -365,6 +437,6 @@ class ListenerStores {
       host === undefined ||
       (IP_ADDRESS.test(host) ? parsed.checkIP(host) : parsed.checkHost(host)) !== undefined;
     const alternativeNames = parsed.subjectAltName?.split(', ') ?? [];
-    return { subject, alternativeNames, origin, expiresMs: untilMs, isForHost };
+    return { subject, alternativeNames, origin, isForHost };
   }
 }

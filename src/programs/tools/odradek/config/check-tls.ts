@@ -1,11 +1,20 @@
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
 import type { Runtime } from '../../../../common/runtime/runtime.ts';
-import { readListenerTls, TlsProblem } from '../../../../common/security/tls/listener-tls.ts';
+import { checkHandshake, trustsNobody } from '../../../../common/security/tls/handshake-check.ts';
+import {
+  EXPIRY_NOTICE_MS,
+  type ListenerTls,
+  type ListenerTlsInput,
+  readListenerTls,
+  TlsProblem,
+} from '../../../../common/security/tls/listener-tls.ts';
 import { tlsInputOf, tlsListenersOf } from '../../../../common/security/tls/node-listeners.ts';
 
+const DAY_MS = 86_400_000;
+
 /**
- * Opens the key stores and trust stores of all listeners, as a start does. A file that cannot be read is no
- * problem, and is listed in `unchecked`: the configuration may be checked on another machine, or by another user.
+ * Opens the key stores and trust stores of all listeners and tries a handshake, as a start does. A file that cannot be
+ * read is no problem, and is listed in `unchecked`: the check may run on another machine, or as another user.
  */
 export async function checkTls(
   { disk, clock, network }: Runtime,
@@ -28,9 +37,13 @@ export async function checkTls(
     try {
       const tls = readListenerTls(input, readFile);
       warnings.push(...tls.warnings);
-      await network.checkTls?.(tls.settings).catch((error: Error) => {
-        problems.push(`${input.owner} cannot use its stores: ${error.message}`);
-      });
+      const finding = await checkHandshake(network, config, name, tls);
+      if (finding !== undefined) (finding.isError ? problems : warnings).push(finding.message);
+      if (finding?.isError) continue;
+      const isForQuorum = name === config.controllerListenerNames[0];
+      const isolation = isForQuorum ? trustsNobody(name, tls) : undefined;
+      if (isolation !== undefined) problems.push(isolation);
+      else warnings.push(...expiryWarnings(input, tls, isForQuorum));
     } catch (error) {
       if (!(error instanceof TlsProblem)) throw error;
       if (isUnreadable) unchecked.push(`${error.message}. The TLS settings of this listener are not checked`);
@@ -38,4 +51,23 @@ export async function checkTls(
     }
   }
   return { problems, warnings, unchecked };
+}
+
+function expiryWarnings(
+  { owner, nowMs }: ListenerTlsInput,
+  tls: ListenerTls,
+  isForQuorum: boolean,
+): string[] {
+  const { certificate, expiredTrust, settings } = tls;
+  const warnings = (certificate?.chain ?? [])
+    .filter(({ expiresMs }) => expiresMs - nowMs <= EXPIRY_NOTICE_MS)
+    .map(({ subject, expiresMs }) => {
+      const when =
+        expiresMs < nowMs ? 'has expired' : `expires within ${Math.ceil((expiresMs - nowMs) / DAY_MS)} days`;
+      return `${owner} has the certificate of ${subject} in its chain, which ${when}. Renew it`;
+    });
+  // Java does not look at the dates of a trusted certificate.
+  if (expiredTrust !== undefined && (isForQuorum || settings.clientAuthentication !== 'none'))
+    warnings.push(`${owner} does not trust expired certificates, unlike Apache Kafka: ${expiredTrust.text}`);
+  return warnings;
 }

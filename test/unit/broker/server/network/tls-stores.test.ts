@@ -62,9 +62,9 @@ function store(name: string, content: string): string {
 }
 
 function configOf(location: string): KafkaConfig {
-  return brokerConfig(`listeners=SSL://:9092,C://:9093
-listener.security.protocol.map=SSL:SSL,C:PLAINTEXT
-security.inter.broker.protocol=SSL
+  return brokerConfig(`listeners=SSL://:9092,C://:9093,B://:9094
+listener.security.protocol.map=SSL:SSL,C:PLAINTEXT,B:PLAINTEXT
+inter.broker.listener.name=B
 listener.name.ssl.ssl.keystore.location=${location}`);
 }
 
@@ -248,5 +248,93 @@ describe('the certificates of a node', () => {
     expect(notices.slice(0, 3)).toEqual(['warn 29', 'warn 28', 'warn 27']);
     const last = notices.indexOf('warn 0');
     expect(notices.slice(last, last + 2)).toEqual(['warn 0', 'error -1']);
+  });
+});
+
+describe('the chain of a certificate', () => {
+  const day = 86_400_000;
+
+  test('is warned of and measured up to the trusted authority, without those that it does not need', async () => {
+    const root = new CertificateAuthority('root', { notAfter: new Date(wallMs + 10.5 * day) });
+    const team = new CertificateAuthority('team', { parent: root, notAfter: new Date(wallMs + 20.5 * day) });
+    const notAfter = new Date(wallMs - 1_000);
+    const beforeRenewal = new CertificateAuthority('root', { keyOf: root, notAfter });
+    const trusted = [new CertificateAuthority('root', { notAfter }), beforeRenewal, root];
+    const own = team.issue({ subject: [['CN', 'node']], hosts: ['h'] });
+    const keys = store(
+      'a.pem',
+      own.privateKey + own.certificate + team.certificate + beforeRenewal.certificate,
+    );
+    const trust = store('trust.pem', trusted.map(each => each.certificate).join(''));
+    await stores.load(configOf(`${keys}\nssl.truststore.location=${trust}`));
+    const days = Array.from(stores.certificates(), each => [
+      each.subject,
+      Math.round((each.expiresMs - wallMs) / day - 0.3),
+    ]);
+    expect(days).toEqual([
+      ['CN=node', 365],
+      ['CN=team', 20],
+      ['CN=root', 10],
+    ]);
+    expect(
+      logger.entries.map(({ level, fields }) => `${level} ${fields.certificate} ${fields.days}`),
+    ).toEqual(['warn CN=team 20', 'warn CN=root 10']);
+  });
+
+  test('is completed by the authority that has signed it, if two trusted ones have its name', async () => {
+    const trust = store('trust.pem', new CertificateAuthority().certificate + authority.certificate);
+    await stores.load(configOf(`${store('a.pem', issue('node'))}\nssl.truststore.location=${trust}`));
+    expect(stores.listener('SSL')!.settings().certificateChain).toContain(authority.certificate);
+  });
+});
+
+describe('new stores of a listener between nodes', () => {
+  const next = new CertificateAuthority('next');
+  const ofNext = (): string =>
+    Object.values(next.issue({ subject: [['CN', 'first']], hosts: ['h'] })).join('');
+  const nodeConfig = (keys: string): KafkaConfig =>
+    brokerConfig(`listeners=SSL://h:9092,C://:9093
+listener.security.protocol.map=SSL:SSL,C:PLAINTEXT
+security.inter.broker.protocol=SSL
+controller.quorum.voters=1@localhost:9093,2@other:9093
+listener.name.ssl.ssl.keystore.location=${keys}
+ssl.truststore.location=${join(directory, 'trust.pem')}`);
+  const issuer = (): string =>
+    new X509Certificate(stores.listener('SSL')!.settings().certificateChain!).issuer;
+
+  test('are refused as a dynamic change if the node does not trust them', async () => {
+    store('trust.pem', authority.certificate);
+    await stores.load(nodeConfig(store('a.pem', issue('first'))));
+    await expect(stores.check(nodeConfig(store('b.pem', ofNext())))).rejects.toMatchObject({
+      code: Errors.INVALID_REQUEST,
+      message: expect.stringContaining('the authority CN=next, which is not in the trust store'),
+    });
+  });
+
+  test('wait as files until their authority is trusted', async () => {
+    store('trust.pem', authority.certificate);
+    const config = nodeConfig(store('a.pem', issue('first')));
+    await stores.load(config);
+    const replace = async (name: string, content: string): Promise<void> => {
+      store(name, `${content}\n\n\n\n\n\n\n\n\n\n`);
+      look();
+      look();
+      await stores.update(config);
+    };
+    await replace('a.pem', ofNext());
+    expect(issuer()).toBe('CN=Test Authority');
+    expect(logger.entries.at(-1)).toMatchObject({
+      level: 'error',
+      fields: { reason: expect.stringContaining('CN=next') },
+    });
+    await replace('trust.pem', authority.certificate + next.certificate);
+    expect(issuer()).toBe('CN=next');
+  });
+
+  test('are taken if the previous ones did not trust themselves either, as where each node trusts only its peers', async () => {
+    store('trust.pem', new CertificateAuthority('peer').certificate);
+    await stores.load(nodeConfig(store('a.pem', issue('first'))));
+    expect(logger.messages('warn')).toEqual(['a TLS handshake of this node with itself fails']);
+    await stores.check(nodeConfig(store('b.pem', ofNext())));
   });
 });
