@@ -49,15 +49,16 @@ beforeEach(({ onTestFailed }) => {
   onTestFailed(() => {
     for (const [name, log] of kubelet.logs) console.log(`${name}:\n${log.slice(-1500)}`);
   });
-  return () => kubelet.check();
 });
 
-const run = (script: string) => plane.run(script, { cwd: home.path });
+const run = (script: string) => Promise.race([plane.run(script, { cwd: home.path }), kubelet.failure]);
 const inTurn = (...names: string[]) => names.map(name => ({ name, unready: [] }));
 
 async function podsOf(namespace = 'default'): Promise<Pod[]> {
   return (await plane.ask<{ items: Pod[] }>('GET', `/api/v1/namespaces/${namespace}/pods`)).items;
 }
+
+const nodePods = async () => (await podsOf()).filter(pod => pod.spec.subdomain !== undefined);
 
 async function logged(podPrefix: string, pattern: RegExp): Promise<void> {
   const logs = () => [...kubelet.logs].flatMap(([name, log]) => (name.startsWith(podPrefix) ? log : []));
@@ -115,6 +116,54 @@ for (const [name, text] of [
 ] as const)
   writeFileSync(join(home.path, name), text);
 
+// No pod runs in these namespaces.
+describe('Kubernetes accepts', () => {
+  test.for([true, false])(
+    'the way from the earlier chart and back, after --server-side=%s',
+    async isServerSide => {
+      const namespace = `apply-${isServerSide}`;
+      const inNamespace = (script: string) => run(`${script} --namespace ${namespace}`);
+      const strategies = async () =>
+        (await inNamespace('kubectl get statefulsets -o jsonpath={..updateStrategy.type}')).stdout;
+      await plane.openNamespace(namespace);
+      await inNamespace(`helm install kafka ${earlier}/config/helm --server-side=${isServerSide}`);
+      if (isServerSide)
+        await expect(inNamespace(UPGRADE)).rejects.toThrow("only allowed for updateStrategy 'RollingUpdate'");
+      await inNamespace(`${UPGRADE} ${isServerSide ? '--server-side=false' : ''}`);
+      await inNamespace(`${UPGRADE} --set config.num.partitions=2`);
+      expect(await strategies()).toBe('OnDelete OnDelete');
+      await inNamespace('helm rollback kafka 1');
+      expect(await strategies()).toBe('RollingUpdate RollingUpdate');
+    },
+  );
+
+  test.for(['kafka.example.com', '123', 'no', 'k'.repeat(41), 'k'.repeat(53)])(
+    'the pods of the release %s, with odd names in all values',
+    async release => {
+      const namespace = String(1000 + release.length);
+      const values = {
+        secrets: ['a.b', 'a-b', 'a.b', 123, 'true', 's'.repeat(253)],
+        listeners: { A_Long_Name_For_Clients: { port: 9095, protocol: 'SSL' } },
+        brokers: { storageClass: '123' },
+        podAnnotations: { 'prometheus.io/scrape': true, 'prometheus.io/port': 9404 },
+        nodeSelector: { generation: 7 },
+      };
+      writeFileSync(join(home.path, 'odd.json'), JSON.stringify(values));
+      await plane.openNamespace(namespace);
+      await run(`helm install ${release} config/helm --namespace ${namespace} --values odd.json`);
+      await expect.poll(() => podsOf(namespace), PATIENCE).toHaveLength(7);
+    },
+  );
+});
+
+test.for([
+  ['controller.port=9094,listeners.controller.protocol=SSL', 'listeners.controller: a name'],
+  ['a.port=9092,listeners.a.protocol=SSL', 'listeners.a.port: it must'],
+  ['a.port=9094,listeners.a.protocol=TLS', 'listeners.a.protocol: it must'],
+])('the chart refuses listeners.%s', async ([values, message]) => {
+  await expect(run(`helm template config/helm --set listeners.${values}`)).rejects.toThrow(message);
+});
+
 // Each test goes on with the cluster that the test before it has left.
 describe('a release', () => {
   test('is installed, and stops formatting its controllers', async () => {
@@ -134,9 +183,8 @@ describe('a release', () => {
     kubelet.powerless.clear();
     await upgrade;
     expect(kubelet.stops).toEqual(inTurn(...CONTROLLERS, 'kafka-broker-2', 'kafka-broker-1'));
-    expect(new Set((await podsOf()).map(pod => pod.spec.containers[0].image))).toEqual(
-      new Set([`${REPOSITORY}:0.2.0`]),
-    );
+    const images = (await nodePods()).map(pod => pod.spec.containers[0].image);
+    expect(images).toEqual(Array(6).fill(`${REPOSITORY}:0.2.0`));
     expect(await consume('orders')).toBe('kept\nkept\n');
   });
 
@@ -166,7 +214,7 @@ describe('a release', () => {
   });
 
   test('gets larger volumes without a restart', async () => {
-    const uids = async () => (await podsOf()).filter(pod => pod.spec.subdomain).map(pod => pod.metadata.uid);
+    const uids = async () => (await nodePods()).map(pod => pod.metadata.uid);
     const before = await uids();
     await run(snippetWith('^# Enlarge the volumes'));
     const sizes = await run('kubectl get pvc -o jsonpath={..spec.resources.requests.storage}');
@@ -210,47 +258,11 @@ describe('a release', () => {
   });
 
   test('of the earlier chart is upgraded one node at a time, and only with a new image', async () => {
-    await run(UPGRADE);
+    await run(`${UPGRADE} --server-side=false`);
     await logged('kafka-rollout', /\broll\b/);
     expect(kubelet.stops).toEqual([]);
     await run(snippetWith('^# Upgrade the release'));
     expect(kubelet.stops).toEqual(inTurn(...CONTROLLERS, ...BROKERS));
     expect(await consume('orders')).toBe('kept\nkept\n');
   });
-});
-
-// No pod runs in these namespaces.
-describe('Kubernetes accepts', () => {
-  test.for([true, false])(
-    'the way from the earlier chart and back, with --server-side=%s',
-    async isServerSide => {
-      const namespace = `apply-${isServerSide}`;
-      const flags = `--namespace ${namespace} --server-side=${isServerSide}`;
-      const strategies = async () =>
-        (await run(`kubectl get statefulsets -n ${namespace} -o jsonpath={..updateStrategy.type}`)).stdout;
-      await plane.openNamespace(namespace);
-      await run(`helm install kafka ${earlier}/config/helm ${flags}; ${UPGRADE} ${flags}`);
-      expect(await strategies()).toBe('OnDelete OnDelete');
-      await run(`helm rollback kafka ${flags}`);
-      expect(await strategies()).toBe('RollingUpdate RollingUpdate');
-    },
-  );
-
-  test.for(['kafka.example.com', '123', 'no', 'k'.repeat(41), 'k'.repeat(53)])(
-    'the pods of the release %s, with odd names in all values',
-    async release => {
-      const namespace = String(1000 + release.length);
-      const values = {
-        secrets: ['a.b', 'a-b', 'a.b', 123, 'true', 's'.repeat(253)],
-        listeners: { A_Long_Name_For_Clients: { port: 9095, protocol: 'SSL' } },
-        brokers: { storageClass: '123' },
-        podAnnotations: { 'prometheus.io/scrape': true, 'prometheus.io/port': 9404 },
-        nodeSelector: { generation: 7 },
-      };
-      writeFileSync(join(home.path, 'odd.json'), JSON.stringify(values));
-      await plane.openNamespace(namespace);
-      await run(`helm install ${release} config/helm --namespace ${namespace} --values odd.json`);
-      await expect.poll(() => podsOf(namespace), PATIENCE).toHaveLength(7);
-    },
-  );
 });

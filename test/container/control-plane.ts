@@ -56,11 +56,11 @@ export class ControlPlane {
   async send(method: string, path: string, body?: object): Promise<{ status: number; text: string }> {
     if (this.failure !== undefined) throw this.failure;
     const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
-    const options = { socketPath: this.pathOf('socket'), method, path, headers: { 'content-type': type } };
+    const content = body === undefined ? '' : JSON.stringify(body);
+    const headers = { 'content-type': type, 'content-length': Buffer.byteLength(content) };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request(options, resolve)
-        .on('error', reject)
-        .end(body && JSON.stringify(body));
+      const options = { socketPath: this.pathOf('socket'), method, path, headers };
+      request(options, resolve).on('error', reject).end(content);
     });
     return { status: response.statusCode!, text: await text(response) };
   }

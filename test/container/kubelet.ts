@@ -42,11 +42,13 @@ export class Kubelet {
   readonly logs = new Map<string, string>();
   /** The names of the pods whose machines have no power. Their containers are killed, and their deletion waits. */
   readonly powerless = new Set<string>();
+  /** Rejects if this stand-in itself fails. */
+  readonly failure: Promise<never>;
   private readonly engine: Engine;
   private readonly plane: ControlPlane;
   private readonly images: Readonly<Record<string, readonly string[]>>;
   private readonly states = new Map<string, PodState>();
-  private readonly failures: unknown[] = [];
+  private fail!: (error: unknown) => void;
   private isClosed = false;
 
   /** `images` has the words for `podman run` that stand for each image. Other images cannot be pulled. */
@@ -54,6 +56,7 @@ export class Kubelet {
     this.engine = engine;
     this.plane = plane;
     this.images = images;
+    this.failure = new Promise((_, reject) => (this.fail = reject));
   }
 
   async start(): Promise<void> {
@@ -72,18 +75,13 @@ export class Kubelet {
     this.isClosed = true;
   }
 
-  /** Throws if this stand-in itself has failed. */
-  check(): void {
-    if (this.failures.length > 0) throw this.failures[0];
-  }
-
   /** The status of an HTTP request to a pod. */
   async get(name: string, path: string, port = 9404): Promise<number> {
     return (await this.plane.send('GET', `${NAMESPACE}/pods/${name}:${port}/proxy${path}`)).status;
   }
 
   private watch(work: Promise<void>): void {
-    work.catch(error => this.isClosed || this.failures.push(error));
+    work.catch(error => this.isClosed || this.fail(error));
   }
 
   private async followPods(): Promise<void> {
