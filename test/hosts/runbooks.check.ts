@@ -86,9 +86,9 @@ test('the cluster is restored on new machines, whose bundles begin no empty clus
   await expect.poll(() => follow(nodes[0], rehearsal), PATIENCE).toContain('passed');
   await Promise.all(nodes.map(machine => machine.wipe()));
   await Promise.all(nodes.map(provide));
-  await install(nodes[0]);
-  await install(nodes[1]);
-  await expect(install(nodes[2])).rejects.toThrow('the store has a backup');
+  for (const machine of nodes)
+    expect(await install(machine).catch(String)).toContain('the store has a backup of this cluster');
+  for (const machine of nodes) expect(await machine.output('ls /var/lib/odradek')).toBe('lost+found');
 
   const block = snippetWith('# Restore a machine\n');
   await Promise.all(

@@ -34,6 +34,10 @@ import { backupsInStore } from './store-access.ts';
  * | some are silent, and none has run   | not yet                                                                  |
  */
 
+export const BACKUP_FOUND =
+  'the store has a backup of this cluster, so its bundles begin no empty one. If all its disks are lost, restore it as ' +
+  "RESTORE.md says, or make a new cluster with 'odradek cluster init' and another --directory";
+
 function clusterIdOf(bundle: Bundle | undefined): string | undefined {
   return bundle && parseFormatArguments(bundle.files.get(FORMAT_ARGUMENTS_FILE)!.split(/\r?\n/)).clusterId;
 }
@@ -110,13 +114,8 @@ export function identityOf(
   first: { clusterId: string | undefined; voters: readonly ListedVoter[]; hasBackup: boolean },
 ): Identity {
   const isNew = kind === 'alone' || kind === 'new-quorum';
-  if (isNew && first.hasBackup) {
-    throw new ToolError(
-      'no controller of this cluster has its data any more, but the store has a backup of it, so nothing is ' +
-        "formatted. Mount the old disks, or restore the cluster as RESTORE.md says. For an empty cluster, run 'odradek " +
-        "cluster init' with another --directory",
-    );
-  }
+  if (isNew && first.hasBackup)
+    throw new ToolError(`no controller has its data any more, and ${BACKUP_FOUND}`);
   // The peers have shown certificates of the bundle's authority, so theirs is the id that the cluster has now.
   const ids = new Set(
     peers.flatMap(peer => ('clusterId' in peer && peer.clusterId !== '' ? peer.clusterId : [])),

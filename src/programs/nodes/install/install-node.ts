@@ -8,6 +8,7 @@ import type { NodeContext } from '../node-context.ts';
 import { CONFIGURATION_FILE, KEY_DIRECTORY, readBundle } from '../security/bundle.ts';
 import {
   askControllers,
+  BACKUP_FOUND,
   firstStartOf,
   formatDirectories,
   hasBackup,
@@ -211,15 +212,14 @@ async function formatIfDecided(
     waitingLog ? Number.POSITIVE_INFINITY : SURVEY_MS,
     waitingLog,
   );
-  if (verdict.kind === 'undecided') return verdict.peers.flatMap(obstacleOf);
+  const mayBeNew = ['undecided', 'alone', 'new-quorum'].includes(verdict.kind);
+  const hasRun = mayBeNew && !ignored.includes('store') && (await hasBackup(installation));
+  if (verdict.kind === 'undecided')
+    return [...verdict.peers.flatMap(obstacleOf), ...(hasRun ? [BACKUP_FOUND] : [])];
   // The wait may have been long.
   const problems = checkMounts(installation).filter(({ isWarning }) => !isWarning);
   judge(context, problems, ignored);
-  const isNew = verdict.kind === 'alone' || verdict.kind === 'new-quorum';
-  const first = {
-    ...firstStartOf(installation),
-    hasBackup: isNew && !ignored.includes('store') && (await hasBackup(installation)),
-  };
+  const first = { ...firstStartOf(installation), hasBackup: hasRun };
   await formatDirectories(installation, identityOf(config, verdict, first));
   return undefined;
 }
