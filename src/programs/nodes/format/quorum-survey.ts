@@ -67,6 +67,8 @@ export function verdictOf(peers: readonly PeerState[]): Verdict['kind'] | undefi
 export interface SurveyOptions {
   /** The survey resolves to `undecided` after this time, or after one round if it is 0. Default: it never does. */
   readonly limitMs?: number;
+  /** Replaces `limitMs` once each controller has answered: an empty one is silent between its survey and its start. */
+  readonly limitIfAllSeenMs?: number;
   /** Whether the first voters are named. If not, a node that the addresses leave out waits for a leader. */
   readonly hasFirstVoters?: boolean;
   /** Whether any controller that has run before means `known`, which suits a node that joins without a vote. */
@@ -86,6 +88,7 @@ export async function surveyQuorum(
   addresses: readonly HostAndPort[],
   {
     limitMs = Number.POSITIVE_INFINITY,
+    limitIfAllSeenMs = limitMs,
     hasFirstVoters = true,
     acceptsAnyHistory,
     advice,
@@ -93,11 +96,13 @@ export async function surveyQuorum(
 ): Promise<Verdict> {
   const listenerName = config.controllerListenerNames[0]!;
   const own = config.controllerListeners.find(each => each.listenerName === listenerName);
-  const announcement = own && (await announceEmptyVoter(runtime, own));
+  let announcement: Awaited<ReturnType<typeof announceEmptyVoter>> | undefined;
   const tls = new TlsStores(runtime, silentLogger);
   let client: NetworkClient | undefined;
   try {
     if (config.protocolOf(listenerName)?.endsWith('SSL')) await tls.load(config);
+    // The others may end their surveys as soon as they see this node, so it must be able to ask them by then.
+    announcement = own && (await announceEmptyVoter(runtime, own));
     const network = new NetworkClient(runtime, silentLogger, {
       clientId: `node-${config.nodeId}-format`,
       connectTimeoutMs: TIMEOUT_MS,
@@ -121,8 +126,10 @@ export async function surveyQuorum(
     const limited = new LimitedLogger(logger, now, LOG_PERIOD_MS);
     const startMs = now();
     let before: Verdict['kind'] | undefined;
+    const seen = new Set<HostAndPort>();
     for (let round = 0; ; round++) {
       const peers = await Promise.all(addresses.map(stateOf));
+      for (const [index, peer] of peers.entries()) if (peer.kind !== 'silent') seen.add(addresses[index]!);
       const hasHistory = acceptsAnyHistory && peers.some(({ kind }) => kind === 'used');
       const verdict = verdictOf(peers) ?? (hasHistory ? 'known' : undefined);
       // One of the others may be about to begin the quorum alone.
@@ -132,12 +139,16 @@ export async function surveyQuorum(
       // A new leader answers from an old snapshot for a moment, so its word must hold twice.
       if (kind !== undefined && (kind !== 'newcomer' || before === kind || limitMs === 0))
         return { kind, peers };
-      if (kind === undefined && now() - startMs >= limitMs) return { kind: 'undecided', peers };
+      if (
+        kind === undefined &&
+        now() - startMs >= (seen.size < addresses.length ? limitMs : limitIfAllSeenMs)
+      )
+        return { kind: 'undecided', peers };
       before = kind;
       if (kind === undefined && now() - startMs >= QUIET_MS) {
         limited.warn(
           'survey',
-          'the volume is empty, and is formatted only when the other controllers show that this one is new',
+          'the storage is empty, and is formatted only when the other controllers show whether this node is new',
           {
             waitsFor: isLeftOut
               ? ['all of them are new, and none begins the quorum']
@@ -156,7 +167,12 @@ export async function surveyQuorum(
 }
 
 export function obstacleOf(peer: PeerState): string[] {
-  if (peer.kind === 'silent') return [`${peer.address} does not answer: ${peer.problem}`];
+  if (peer.kind === 'silent')
+    return [
+      peer.problem.startsWith(peer.address)
+        ? peer.problem
+        : `${peer.address} does not answer: ${peer.problem}`,
+    ];
   return peer.kind === 'used' ? [`${peer.address} has run before, and does not lead`] : [];
 }
 

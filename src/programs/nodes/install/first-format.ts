@@ -34,6 +34,9 @@ import { backupsInStore } from './store-access.ts';
  * | some are silent, and none has run   | not yet                                                                  |
  */
 
+/** The time for another machine to format its disk and to start its node. */
+const START_MS = 60_000;
+
 export const BACKUP_FOUND =
   'the store has a backup of this cluster, so its bundles begin no empty one. If all its disks are lost, restore it as ' +
   "RESTORE.md says, or make a new cluster with 'odradek cluster init' and another --directory";
@@ -76,7 +79,7 @@ function listedVotersOf({ context }: Installation): ListedVoter[] {
   return voters === undefined ? [] : parseListedVoters(voters);
 }
 
-/** Asks the other controllers about this node, for at most `limitMs`. */
+/** Asks the other controllers about this node. It gives up after `limitMs` if one of them has never answered. */
 export function askControllers(
   installation: Installation,
   limitMs: number,
@@ -88,11 +91,10 @@ export function askControllers(
     ...listedVotersOf(installation).filter(({ id }) => id !== config.nodeId),
   ];
   const addresses = [...new Map(others.map(each => [formatHostAndPort(each), each])).values()];
-  const advice = "Run 'odradek node install' on these machines, or start their services";
   return surveyQuorum(context.runtime, logger, config, addresses, {
     limitMs,
+    limitIfAllSeenMs: Math.max(limitMs, START_MS),
     acceptsAnyHistory: true,
-    advice,
   });
 }
 

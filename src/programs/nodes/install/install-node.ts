@@ -111,7 +111,7 @@ export async function installNode(
   await enableService(installation);
   if (!options.starts) return result('placed');
   if (options.waitingLog !== undefined) return result('started');
-  const missing = await awaitReadiness(installation, options.timeoutMs);
+  const missing = await awaitReadiness(installation, options.timeoutMs, !isFormatted);
   return result(
     missing.length === 0 ? 'ready' : 'waiting',
     missing.map(address => `${address} does not answer`),

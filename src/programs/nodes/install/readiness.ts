@@ -2,6 +2,7 @@ import { readMetaProperties } from '../../../broker/log/directories/meta-propert
 import { silentLogger } from '../../../common/base/logger.ts';
 import { describeQuorum } from '../../../common/client/admin/quorum.ts';
 import { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { formatHostAndPort, type HostAndPort, isWildcardHost } from '../../../common/config/listeners.ts';
@@ -21,8 +22,13 @@ const ANSWER_BYTES_MAX = 64 * 1024;
 /**
  * Waits until the node is ready, and reports what it lacks. Resolves to no addresses then, or earlier to those of the
  * controllers without which it cannot get ready. Throws {@link ToolError} if the service ends, and after `limitMs`.
+ * `isNew`: the node was formatted just now.
  */
-export async function awaitReadiness(installation: Installation, limitMs: number): Promise<string[]> {
+export async function awaitReadiness(
+  installation: Installation,
+  limitMs: number,
+  isNew: boolean,
+): Promise<string[]> {
   const { context, admin, config } = installation;
   const { runtime } = context;
   const listener = config.metricsListener;
@@ -31,7 +37,7 @@ export async function awaitReadiness(installation: Installation, limitMs: number
   const startMs = runtime.clock.monotonicMs();
   let reportedMs = startMs;
   for (;;) {
-    const lack = (await lackOf(runtime, listener)) ?? (await missingVote(installation));
+    const lack = (await lackOf(runtime, listener)) ?? (await lackInCluster(installation, isNew));
     if (lack === undefined) return [];
     const nowMs = runtime.clock.monotonicMs();
     if (nowMs - startMs >= limitMs) {
@@ -60,8 +66,11 @@ async function lackOf({ http }: Runtime, { host, port }: HostAndPort): Promise<s
   return answer.status === 200 ? undefined : answer.body.toString().trim().replaceAll('\n', '; ');
 }
 
-/** `undefined` unless the node is a controller that is still adding itself to the voters. */
-async function missingVote({ context, config }: Installation): Promise<string | undefined> {
+/**
+ * `undefined` when the node has added itself to the voters. A new node also waits for the brokers that a topic needs,
+ * because the other machines of a new cluster start at the same time.
+ */
+async function lackInCluster({ context, config }: Installation, isNew: boolean): Promise<string | undefined> {
   if (!config.boolean(AUTO_JOIN) || !config.processRoles.has('broker')) return undefined;
   const { runtime } = context;
   const own = readMetaProperties(runtime.disk, config.metadataLogDir)?.directoryId;
@@ -73,9 +82,11 @@ async function missingVote({ context, config }: Installation): Promise<string | 
   );
   try {
     const { voters } = await describeQuorum(client);
-    return voters.some(({ replicaDirectoryId }) => replicaDirectoryId === own)
-      ? undefined
-      : 'the node is no voter yet';
+    if (!voters.some(({ replicaDirectoryId }) => replicaDirectoryId === own))
+      return 'the node is no voter yet';
+    const needed = isNew ? Math.min(voters.length, config.int('default.replication.factor')) : 0;
+    const { length } = (await describeCluster(client)).brokers;
+    return length < needed ? `${length} of ${needed} brokers have registered` : undefined;
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
     return error.message;

@@ -4,7 +4,7 @@ import { NodeRuntime } from '../../../../common/runtime/node/node-runtime.ts';
 import { READ_TLS_TASK, READ_TLS_TASK_LOCATION } from '../../../../common/security/tls/read-tls-task.ts';
 import { NodeAdministration } from '../../../../common/runtime/node/platform/node-administration.ts';
 import { LockedError } from '../../../../common/runtime/runtime.ts';
-import { silentLogger } from '../../../../common/base/logger.ts';
+import { type LogFields, silentLogger } from '../../../../common/base/logger.ts';
 import { inUseError } from '../../../nodes/format/storage-errors.ts';
 import { FormatError } from '../../../nodes/format/storage-formatter.ts';
 import {
@@ -46,8 +46,8 @@ const install = command({
     if (!(args.timeout >= 0)) throw new ToolError('--timeout: it must be a number of seconds');
     const waitingLog = {
       ...silentLogger,
-      warn: (message: string, fields?: object) =>
-        context.print([message, ...Object.values(fields ?? {}).flat()].join('. ')),
+      warn: (_: string, { waitsFor }: LogFields = {}) =>
+        context.print(`Waiting: ${[waitsFor].flat().join('; ')}`),
     };
     const runtime = new NodeRuntime({ tasks: new Map([[READ_TLS_TASK, READ_TLS_TASK_LOCATION]]) });
     const result = await installNode(
