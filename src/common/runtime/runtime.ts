@@ -250,6 +250,11 @@ export interface TlsSettings {
   readonly checksServerName: boolean;
 }
 
+export interface TlsTrialOptions {
+  /** The host by which the server is called; `undefined` if it is not known. */
+  readonly serverName: string | undefined;
+}
+
 /** The outcome of a handshake of settings with themselves. It is empty if all went well, or if they have no key. */
 export interface TlsTrial {
   /** Why the handshake has failed before the certificates were judged. */
@@ -350,10 +355,10 @@ export interface Network {
    */
   lookUp?(host: string): Promise<readonly string[]>;
   /**
-   * Tries a handshake in which both ends have these settings, and the server is called `serverName`. Rejects with the
-   * reason if the settings cannot be used at all. A network without TLS does not have this method.
+   * Rejects with the reason if the settings cannot be used. With `trial`, it also tries a handshake in which both ends
+   * have these settings. A network without TLS does not have this method.
    */
-  checkTls?(settings: TlsSettings, serverName?: string): Promise<TlsTrial | undefined>;
+  checkTls?(settings: TlsSettings, trial?: TlsTrialOptions): Promise<TlsTrial | undefined>;
 }
 
 export interface HttpProxy {

@@ -119,7 +119,7 @@ export class FaultNetwork {
     return {
       listen: (options, onConnection) => this.listen(nodeId, options, onConnection),
       connect: options => this.connect(nodeId, options),
-      checkTls: async (settings, serverName) => this.runtime.network.checkTls?.(settings, serverName),
+      checkTls: async (settings, trial) => this.runtime.network.checkTls?.(settings, trial),
     };
   }
 

@@ -24,6 +24,7 @@ import type {
   TlsPeer,
   TlsSettings,
   TlsTrial,
+  TlsTrialOptions,
 } from '../../common/runtime/runtime.ts';
 import { TurnBudget } from '../../common/runtime/turn-budget.ts';
 import { nextTurn } from '../../common/runtime/waits.ts';
@@ -271,8 +272,8 @@ class MortalNetwork implements Network {
     return mortalServer(life, listening);
   }
 
-  async checkTls(settings: TlsSettings, serverName?: string): Promise<TlsTrial | undefined> {
-    return this.network.checkTls?.(settings, serverName);
+  async checkTls(settings: TlsSettings, trial?: TlsTrialOptions): Promise<TlsTrial | undefined> {
+    return this.network.checkTls?.(settings, trial);
   }
 
   async connect(options: ConnectOptions): Promise<Socket> {

@@ -3,8 +3,8 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { TlsStores } from './tls-stores.ts';
 
 /**
- * Rejects with `KafkaError` INVALID_CONFIG if TLS keeps a starting node from its quorum, whatever the other nodes do.
- * Any other failed handshake is only logged, because the other nodes may have other stores.
+ * Tries the stores of a starting node. Rejects with `KafkaError` INVALID_CONFIG if TLS keeps it from its quorum,
+ * whatever the other nodes do. Any other failed handshake is only logged: the other nodes may have other stores.
  *
  * `voters` are the voters that the node knows. `whenCaughtUp` resolves when its controller has read the metadata.
  */
@@ -14,6 +14,7 @@ export async function requireQuorumTls(
   voters: readonly { readonly id: number }[],
   whenCaughtUp: Promise<void> | undefined,
 ): Promise<void> {
+  tls.tryHandshakes();
   const listenerName = config.controllerListenerNames[0];
   if (listenerName === undefined || tls.listener(listenerName) === undefined) return;
   let problem: string | undefined;

@@ -7,7 +7,9 @@ import type { Runtime, Timer, TlsSettings } from '../../../common/runtime/runtim
 import { subjectName } from '../../../common/security/tls/distinguished-name.ts';
 import {
   checkHandshake,
+  checkStores,
   type HandshakeFinding,
+  isBetweenNodes,
   trustsNobody,
 } from '../../../common/security/tls/handshake-check.ts';
 import {
@@ -15,7 +17,6 @@ import {
   type Expiry,
   type ListenerTls,
   type OwnCertificate,
-  TlsProblem,
   tlsFilesOf,
   tlsValuesOf,
 } from '../../../common/security/tls/listener-tls.ts';
@@ -44,7 +45,6 @@ export interface ListenerSecurity {
 interface Loaded {
   readonly tls: ListenerTls;
   readonly principals: PrincipalMapping;
-  readonly finding: HandshakeFinding | undefined;
 }
 
 /** The state of one listener with TLS. */
@@ -61,6 +61,8 @@ interface Listener {
   /** The versions of the files at the last check. */
   seenFiles: string;
   noticedMs: number;
+  /** The outcome of the handshake with the stores in use, if it has been tried and has failed. */
+  finding?: HandshakeFinding | undefined;
 }
 
 /**
@@ -81,6 +83,7 @@ export class TlsStores {
   /** Resolves when all changes so far have been read. They are read in sequence, so that the last one wins. */
   private reading: Promise<void> = Promise.resolve();
   private closed = false;
+  private triesHandshakes = false;
 
   constructor(runtime: Runtime, logger: Logger) {
     this.runtime = runtime;
@@ -202,10 +205,32 @@ export class TlsStores {
     return listenerName === undefined ? undefined : this.listener(listenerName)?.settings;
   }
 
+  /**
+   * Tries a handshake with the stores of each listener between nodes, and from now on with all new stores. Logs the
+   * failures. A start calls it while it waits for its quorum, because a handshake takes several milliseconds.
+   */
+  tryHandshakes(): void {
+    this.reading = this.reading.then(async () => {
+      this.triesHandshakes = true;
+      for (const listener of this.listeners.values())
+        if (isBetweenNodes(listener.config, listener.name)) await this.tryHandshake(listener);
+    });
+  }
+
+  private async tryHandshake(listener: Listener): Promise<void> {
+    const { name, config, loaded } = listener;
+    if (loaded === undefined || this.closed) return;
+    const finding = await checkHandshake(this.runtime.network, config, name, loaded.tls);
+    listener.finding = finding;
+    if (finding === undefined) return;
+    const fields = { listener: name, reason: finding.message };
+    this.logger[finding.isError ? 'error' : 'warn']('a TLS handshake of this node with itself fails', fields);
+  }
+
   /** Returns why the listener's stores fail in a handshake with themselves, once all changes so far have been read. */
   async refusesItself(listenerName: string): Promise<string | undefined> {
     await this.reading;
-    return this.listeners.get(listenerName)?.loaded?.finding?.message;
+    return this.listeners.get(listenerName)?.finding?.message;
   }
 
   /** Returns a message if all certificates that the listener trusts have expired. */
@@ -274,15 +299,7 @@ export class TlsStores {
         this.logger.error(message, { listener: name, reason });
         return;
       }
-      const { finding, tls } = listener.loaded;
-      const { certificate } = tls;
-      if (finding !== undefined) {
-        const fields = { listener: name, reason: finding.message };
-        this.logger[finding.isError ? 'error' : 'warn'](
-          'a TLS handshake of this node with itself fails',
-          fields,
-        );
-      }
+      const { certificate } = listener.loaded.tls;
       if (before !== undefined) {
         this.logger.info('new connections use new keys and certificates', {
           listener: name,
@@ -292,6 +309,7 @@ export class TlsStores {
       }
       listener.noticedMs = Number.NEGATIVE_INFINITY;
       this.noticeExpiry(listener);
+      if (this.triesHandshakes) await this.tryHandshake(listener);
     });
   }
 
@@ -300,28 +318,26 @@ export class TlsStores {
     config: KafkaConfig,
     listenerName: string,
     before: Loaded | undefined,
-    { finding }: Loaded,
+    next: Loaded,
   ): Promise<void> {
-    if (before === undefined || finding?.separatesNodes !== true) return;
-    // The previous certificates may have expired since they were read.
-    if ((await this.handshake(config, listenerName, before.tls)) === undefined)
+    if (before === undefined || !isBetweenNodes(config, listenerName)) return;
+    const findingOf = ({ tls }: Loaded) => checkHandshake(this.runtime.network, config, listenerName, tls);
+    const finding = await findingOf(next);
+    // The previous stores are tried again, because their certificates may have expired since they were read.
+    if (finding?.separatesNodes && (await findingOf(before)) === undefined)
       throw new KafkaError(Errors.INVALID_CONFIG, finding.message);
   }
 
-  private handshake(config: KafkaConfig, listenerName: string, tls: ListenerTls) {
-    return checkHandshake(this.runtime.network, config, listenerName, tls).catch((error: unknown) => {
-      throw error instanceof TlsProblem ? new KafkaError(Errors.INVALID_CONFIG, error.message) : error;
-    });
-  }
-
   private async read(config: KafkaConfig, listenerName: string): Promise<Loaded> {
-    const { executor, clock } = this.runtime;
+    const { executor, network, clock } = this.runtime;
     const values = this.currentValuesOf(config, listenerName);
     const input = { ...tlsInputOf(config, listenerName, clock.wallMs()), values };
     const read = (await executor.run(READ_TLS_TASK, input)) as ReadTls;
     if ('problem' in read) throw new KafkaError(Errors.INVALID_CONFIG, read.problem);
     const { tls } = read;
-    const finding = await this.handshake(config, listenerName, tls);
+    await checkStores(network, input.owner, tls).catch((error: Error) => {
+      throw new KafkaError(Errors.INVALID_CONFIG, error.message);
+    });
     for (const reason of tls.warnings) {
       this.logger.warn('a TLS setting is ignored', { listener: listenerName, reason });
     }
@@ -339,7 +355,7 @@ export class TlsStores {
       );
     }
     const rules = values.get('ssl.principal.mapping.rules') ?? 'DEFAULT';
-    return { tls, principals: new PrincipalMapping(rules), finding };
+    return { tls, principals: new PrincipalMapping(rules) };
   }
 
   /** The certificates of this node and of their authorities. */

@@ -1,6 +1,6 @@
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
-import type { Network, TlsTrial } from '../../runtime/runtime.ts';
+import type { Network, TlsTrial, TlsTrialOptions } from '../../runtime/runtime.ts';
 import { type ListenerTls, TlsProblem } from './listener-tls.ts';
 import { tlsInputOf } from './node-listeners.ts';
 
@@ -14,6 +14,25 @@ export interface HandshakeFinding {
   readonly isError: boolean;
 }
 
+/** Whether this node connects to the listener of that name at other nodes. */
+export function isBetweenNodes(config: KafkaConfig, listenerName: string): boolean {
+  if (listenerName === config.controllerListenerNames[0]) return true;
+  return config.processRoles.has('broker') && listenerName === config.interBrokerListenerName;
+}
+
+/** Hands the stores to the network. Throws {@link TlsProblem} if they cannot be used at all. */
+export async function checkStores(
+  network: Network,
+  owner: string,
+  { settings, certificate }: ListenerTls,
+  trial?: TlsTrialOptions,
+): Promise<TlsTrial | undefined> {
+  if (network.checkTls === undefined) throw new TlsProblem(owner, 'has TLS, which this network lacks');
+  return network.checkTls(settings, trial).catch((error: Error) => {
+    throw new TlsProblem(owner, `cannot use ${certificate?.origin ?? 'its stores'}: ${error.message}`);
+  });
+}
+
 /**
  * Tries a handshake of a listener's stores with themselves, and judges the outcome by the use of the listener. Trust
  * counts only where nodes connect to each other: a listener for clients need not trust its own certificate. Throws
@@ -23,7 +42,7 @@ export async function checkHandshake(
   network: Network,
   config: KafkaConfig,
   listenerName: string,
-  { settings, certificate }: ListenerTls,
+  tls: ListenerTls,
 ): Promise<HandshakeFinding | undefined> {
   const { owner, isServer, host: advertised } = tlsInputOf(config, listenerName, 0);
   const isBroker = config.processRoles.has('broker');
@@ -31,12 +50,9 @@ export async function checkHandshake(
   // A broker reaches its own controller by the advertised host, and other nodes by the list of voters.
   const asVoter = config.quorumVoters.find(({ nodeId }) => nodeId === config.nodeId);
   const host = isForQuorum && !isBroker ? (asVoter?.host ?? advertised) : advertised;
-  const origin = certificate?.origin ?? 'its stores';
-  if (network.checkTls === undefined) throw new TlsProblem(owner, 'has TLS, which this network lacks');
-  const trial = await network.checkTls(settings, host).catch((error: Error) => {
-    throw new TlsProblem(owner, `cannot use ${origin}: ${error.message}`);
-  });
-  const isForNodes = isForQuorum || (isBroker && listenerName === config.interBrokerListenerName);
+  const origin = tls.certificate?.origin;
+  const trial = await checkStores(network, owner, tls, { serverName: host });
+  const isForNodes = isBetweenNodes(config, listenerName);
   // A broker only connects to the listener of the controllers.
   const { failure, asServer, asClient, otherHost }: TlsTrial = isServer
     ? { ...trial }

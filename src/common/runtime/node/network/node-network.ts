@@ -8,6 +8,7 @@ import type {
   Socket,
   TlsSettings,
   TlsTrial,
+  TlsTrialOptions,
 } from '../../runtime.ts';
 import { acceptHandles } from './accept-handles.ts';
 import { NodeSocket } from './node-socket.ts';
@@ -42,8 +43,8 @@ export class NodeNetwork implements Network {
     return addressesOf(host);
   }
 
-  async checkTls(settings: TlsSettings, serverName?: string): Promise<TlsTrial> {
-    return (await this.loadTls()).check(settings, serverName);
+  async checkTls(settings: TlsSettings, trial?: TlsTrialOptions): Promise<TlsTrial> {
+    return (await this.loadTls()).check(settings, trial);
   }
 
   async listen(options: ListenOptions, onConnection: (socket: Socket) => void): Promise<ServerSocket> {

@@ -1,7 +1,14 @@
 import { isIP, type LookupFunction, type Socket as TcpSocket } from 'node:net';
 import * as tls from 'node:tls';
 import { ClosedByPeerError } from '../../closed-by-peer.ts';
-import type { ConnectOptions, SocketHandlers, TlsPeer, TlsSettings, TlsTrial } from '../../runtime.ts';
+import type {
+  ConnectOptions,
+  SocketHandlers,
+  TlsPeer,
+  TlsSettings,
+  TlsTrial,
+  TlsTrialOptions,
+} from '../../runtime.ts';
 import { NodeSocket } from './node-socket.ts';
 import { receiveDecrypted } from './receive-decrypted.ts';
 import { type Secured, serverHandshake } from './server-handshake.ts';
@@ -17,8 +24,8 @@ export class NodeTls {
   private isPacing = false;
 
   /** See `Network.checkTls`. */
-  check(settings: TlsSettings, serverName: string | undefined): Promise<TlsTrial> {
-    return tryHandshake(settings, serverName);
+  check(settings: TlsSettings, trial: TlsTrialOptions | undefined): Promise<TlsTrial> {
+    return tryHandshake(settings, trial);
   }
 
   accept(socket: TcpSocket, receiveBuffer: Buffer, settings: () => TlsSettings): NodeSocket {

@@ -334,6 +334,8 @@ ssl.truststore.location=${join(directory, 'trust.pem')}`);
   test('are taken if the previous ones did not trust themselves either, as where each node trusts only its peers', async () => {
     store('trust.pem', new CertificateAuthority('peer').certificate);
     await stores.load(nodeConfig(store('a.pem', issue('first'))));
+    stores.tryHandshakes();
+    await stores.refusesItself('SSL');
     expect(logger.messages('warn')).toEqual(['a TLS handshake of this node with itself fails']);
     await stores.check(nodeConfig(store('b.pem', ofNext())));
   });
