@@ -16,7 +16,14 @@ function explained(holdReasons: string[] | null, ofTopics: Holds[], errorCode = 
   const results = [
     { errorCode, logDir: '/a', topics, totalBytes: 1, usableBytes: 1, isCordoned: false, kept: null },
   ];
-  const answer = { throttleTimeMs: 0, errorCode: 0, results, holdReasons, directories: null };
+  const answer = {
+    throttleTimeMs: 0,
+    errorCode: 0,
+    results,
+    holdReasons,
+    directories: null,
+    unusedDirectories: null,
+  };
   return explainHolds([[1, answer]], (command, operands) => [command, ...operands].join(' '));
 }
 
