@@ -163,11 +163,14 @@ const FULL = [
   },
   {
     name: 'installs',
-    summary: 'all addons, the executable, Yarn 1, a git URL without scripts, fake timers, Bun and Deno',
+    summary:
+      'all addons, the executable, Yarn 1, a git URL without scripts, old Nodes, fake timers, Bun and Deno',
     limitMinutes: 20,
     concerns: [...PROGRAMS, ...common('runtime'), 'bin/', 'config/', ...tests('released')],
     ...checks({
-      paths: ['git-url', 'release', 'test-runners'].map(name => `test/released/${name}.check.ts`),
+      paths: ['git-url', 'node-versions', 'release', 'test-runners'].map(
+        name => `test/released/${name}.check.ts`,
+      ),
     }),
   },
   {

@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 
 // An `import` of a built-in module loads all of its exports, which would delay every command.
 const require = createRequire(import.meta.url);
+// biome-ignore-start lint/style/useNodejsImportProtocol: Node 12 must reach the check of its version.
 const {
   copyFileSync,
   existsSync,
@@ -19,7 +20,8 @@ const {
   rmSync,
   statSync,
   writeFileSync,
-} = require('node:fs');
+} = require('fs');
+// biome-ignore-end lint/style/useNodejsImportProtocol: see above.
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const dist = join(root, 'dist');
@@ -37,6 +39,11 @@ const commonjs = join(dist, 'commonjs');
 
 /** @param {{ dev?: boolean, install?: boolean }} [options] */
 export function ensureBuilt({ dev = false, install = true } = {}) {
+  const refusal = require('./node-version.cjs').unsupportedNode();
+  if (refusal !== undefined) {
+    say(refusal);
+    process.exit(1);
+  }
   const source = join(root, 'src');
   // A package from the registry brings dist/ and may lack what is needed to build it.
   const canBuild = existsSync(source) && existsSync(join(root, 'package-lock.json'));
@@ -109,7 +116,7 @@ function isInstalled(withDev) {
   const wanted = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')).packages;
   return Object.entries(wanted).every(([path, { version, optional, dev, devOptional, link }]) => {
     if (path === '' || optional || devOptional || link || (dev && !withDev)) return true;
-    return installed[path]?.version === version;
+    return path in installed && installed[path].version === version;
   });
 }
 

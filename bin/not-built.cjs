@@ -1,5 +1,4 @@
-const { existsSync } = require('node:fs');
-const { join } = require('node:path');
+const { unsupportedNode } = require('./node-version.cjs');
 
 const NOT_BUILT = `this installation of odradek is not built.
 A package from a git URL is built by a script, and scripts were turned off (--ignore-scripts).
@@ -11,12 +10,18 @@ Or make a tarball, which needs no scripts when it is installed:
 In a clone of the repository, run 'npm run build'.`;
 
 function isBuilt() {
-  return existsSync(join(__dirname, '..', 'dist', 'cluster', 'create-cluster.js'));
+  return require('node:fs').existsSync(`${__dirname}/../dist/cluster/create-cluster.js`);
 }
 
-/** Throws an error that says what to do if the package lacks dist/. It has no stack, which would hide the advice. */
+/**
+ * Throws an error that says what to do if this Node is not supported or the package lacks dist/. It has no stack, which
+ * would hide the advice.
+ */
 function requireBuilt() {
-  if (!isBuilt()) throw Object.assign(new Error(NOT_BUILT), { stack: `Error: ${NOT_BUILT}` });
+  const refusal = unsupportedNode();
+  if (refusal === undefined && isBuilt()) return;
+  const message = refusal === undefined ? NOT_BUILT : `odradek: ${refusal}`;
+  throw Object.assign(new Error(message), { stack: `Error: ${message}` });
 }
 
 module.exports = { isBuilt, NOT_BUILT, requireBuilt };

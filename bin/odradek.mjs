@@ -2,11 +2,9 @@
 import { ensureBuilt } from './ensure-built.mjs';
 
 ensureBuilt();
-try {
-  await import('../dist/programs/tools/odradek.js');
-} catch (error) {
+import('../dist/programs/tools/odradek.js').catch(async error => {
   const { isBuilt, NOT_BUILT } = await import('./not-built.cjs');
   if (isBuilt()) throw error;
   process.stderr.write(`odradek: ${NOT_BUILT}\n`);
   process.exit(1);
-}
+});
