@@ -1,4 +1,13 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -32,6 +41,7 @@ const TOOLS = ['typescript@5.9.3', 'jest@30.5.2', 'vitest@4.1.12', '@types/node@
 
 let root: string;
 let clone: string;
+let tarball: string;
 let packed: string;
 let fromGit: string;
 let env: NodeJS.ProcessEnv;
@@ -64,8 +74,8 @@ beforeAll(async () => {
     await run(clone, 'npm', 'ci', '--ignore-scripts', '--prefer-offline');
     expect(existsSync(join(clone, 'dist'))).toBe(false);
     await run(clone, 'npm', 'pack');
-    const tarball = readdirSync(clone).find(name => name.endsWith('.tgz'))!;
-    await install(packed, join(clone, tarball), ...TOOLS);
+    tarball = join(clone, readdirSync(clone).find(name => name.endsWith('.tgz'))!);
+    await install(packed, tarball, ...TOOLS);
   };
   await Promise.all([pack(), install(fromGit, `git+file://${clone}`)]);
 });
@@ -98,6 +108,22 @@ describe('the package', { timeout: 300_000 }, () => {
       const { stdout } = await run(folder, 'npx', '--no-install', 'odradek', '--version');
       expect(stdout).toBe('0.1.0\n');
     }
+  });
+
+  test('installs and runs without a registry, with the versions of package-lock.json', async () => {
+    const prefix = join(root, 'offline');
+    const flags = ['--offline', '--cache', join(root, 'empty-cache'), '--global', '--prefix', prefix];
+    await run(root, 'npm', 'install', ...flags, tarball);
+    const folder = join(prefix, 'lib/node_modules/odradek');
+    const read = (...path: string[]) => JSON.parse(readFileSync(join(...path), 'utf8'));
+    const locked = read(clone, 'package-lock.json').packages as Record<string, Record<string, unknown>>;
+    for (const [path, { version, dev, optional }] of Object.entries(locked))
+      if (!dev && !optional) expect(read(folder, path, 'package.json').version, path).toBe(version);
+    for (const [name, range] of Object.entries(read(folder, 'package.json').optionalDependencies))
+      expect(range).toBe(locked[`node_modules/${name}`]!['version']);
+    const produce = 'odradek produce orders one -z snappy -b "$KAFKA_BOOTSTRAP_SERVERS"';
+    const dev = ['dev', '--brokers', '1', '--topic', 'orders', '--', 'sh', '-c', `${prefix}/bin/${produce}`];
+    await run(root, join(prefix, 'bin/odradek'), ...dev);
   });
 
   test('works for import and require, and both give the same', async () => {
