@@ -17,7 +17,8 @@ export async function lint(run) {
   await run('python3', ['-m', 'venv', python]);
   const requirements = ['-r', '.ci/linters/requirements.txt'];
   await run(join(python, 'bin/pip'), ['install', '-q', '--disable-pip-version-check', ...requirements]);
-  await run(join(python, 'bin/shellcheck'), ['.ci/run', ...filesIn('bin', '.sh'), ...filesIn('docs', '.sh')]);
+  const scripts = ['bin', 'config/packages', 'docs'].flatMap(folder => filesIn(folder, '.sh'));
+  await run(join(python, 'bin/shellcheck'), ['.ci/run', ...scripts]);
   await run(join(python, 'bin/ruff'), [
     'check',
     '--no-cache',

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { fetchNfpm, fetchNode, programFiles, read, root, run } from './release-parts.mjs';
+import { fetchNfpm, fetchNode, filesIn, programFiles, read, root, run } from './release-parts.mjs';
 
 /** The long-term release that the image runs too. It needs glibc 2.28, as RHEL 8 has, and no libatomic. */
 const NODE_VERSION = '24.24.0';
@@ -14,8 +14,8 @@ const COMMAND_IN_SCRIPT = '"$(dirname "$(readlink -f "$0")")/odradek.mjs"';
 const source = name => String(read(`config/packages/${name}`));
 
 /** The files of /usr/bin. */
-function commands(packed) {
-  const scripts = packed
+function commands() {
+  const scripts = filesIn('bin')
     .filter(name => /^bin\/kafka-.*\.sh$/.test(name))
     .map(name => [basename(name), String(read(name)).replace(COMMAND_IN_SCRIPT, '/usr/bin/odradek')]);
   const own = [
@@ -44,24 +44,21 @@ function copyright(files) {
 }
 
 /** The files of /usr/lib/odradek, except for Node's binary. */
-function library(packed, arch, version, node) {
+function library(arch, version, node) {
   const manifest = { ...JSON.parse(read('package.json')), version };
   const files = new Map([
     ['LICENSE', read('LICENSE')],
     ['LICENSE-node', fs.readFileSync(node.license)],
-    ...programFiles(packed, arch),
-    ...packed.filter(name => name.startsWith('docs/')).map(name => [name, read(name)]),
+    ...programFiles(arch),
+    ...filesIn('docs').map(name => [name, read(name)]),
     ['bin/odradek.mjs', source('odradek.mjs')],
     ['package.json', `${JSON.stringify(manifest, null, 2)}\n`],
   ]);
   return [...files];
 }
 
-/**
- * Writes the packages for the processor `arch` to `output`, and returns their names. `formats` has 'deb', 'rpm' or both,
- * and `packed` lists the files of the tarball.
- */
-export function buildLinuxPackages({ output, packed, version, arch, formats }) {
+/** Writes the packages for the processor `arch` to `output`, and returns their names. A format is 'deb' or 'rpm'. */
+export function buildLinuxPackages({ output, version, arch, formats }) {
   const [nfpm, node] = [fetchNfpm(), fetchNode(NODE_VERSION, arch)];
   const work = fs.mkdtempSync(join(tmpdir(), 'odradek-package-'));
   const write = (folder, files, mode = 0o644) => {
@@ -73,10 +70,10 @@ export function buildLinuxPackages({ output, packed, version, arch, formats }) {
   // The packages take the modes of these files.
   const umask = process.umask(0o022);
   try {
-    const files = library(packed, arch, version, node);
+    const files = library(arch, version, node);
     write('lib', files);
     write('lib', [['node', fs.readFileSync(node.binary)]], 0o755);
-    write('commands', commands(packed), 0o755);
+    write('commands', commands(), 0o755);
     write('completions', completions());
     write('.', [['copyright', copyright(files)]]);
     const functions = source('scripts.sh').replace('@VERSION@', version);

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -13,6 +13,15 @@ const UNREAD = /\.([cm]?ts|map|h|hh|cc|c)$|(^|\/)(readme|changelog)\.md$|\/musl_
 
 export const read = path => fs.readFileSync(join(root, path));
 export const sha256 = bytes => createHash('sha256').update(bytes).digest('hex');
+
+/** The files below a folder. All paths are relative to `base`. */
+export function filesIn(folder, base = root) {
+  return fs.readdirSync(join(base, folder), { withFileTypes: true }).flatMap(entry => {
+    const name = `${folder}/${entry.name}`;
+    if (entry.isDirectory()) return filesIn(name, base);
+    return entry.isFile() ? [name] : [];
+  });
+}
 
 /** Returns the standard output. */
 export function run(file, args, cwd = root, variables = {}) {
@@ -67,12 +76,7 @@ function dependencyFiles(arch) {
     run('npm', ['ci', '--prefix', '.', '--prefer-offline', ...platform, ...flags], cwd);
     requireNativePackages(cwd, arch);
   });
-  const filesIn = path =>
-    fs.readdirSync(path, { withFileTypes: true }).flatMap(entry => {
-      if (entry.isDirectory()) return filesIn(join(path, entry.name));
-      return entry.isFile() ? [join(path, entry.name)] : [];
-    });
-  return filesIn(join(folder, 'node_modules')).map(path => [relative(folder, path), path]);
+  return filesIn('node_modules', folder).map(name => [name, join(folder, name)]);
 }
 
 /** npm leaves out an optional package that it cannot download, and reports success. */
@@ -86,14 +90,13 @@ function requireNativePackages(folder, arch) {
   }
 }
 
-/**
- * The files that run on Linux with the processor `arch`, as pairs of a path in the installation and its contents.
- * `packed` lists the files of the tarball.
- */
-export function programFiles(packed, arch) {
+/** The files that run on Linux with the processor `arch`, as pairs of a path in the installation and its contents. */
+export function programFiles(arch) {
   const own = [
-    ...packed.filter(name => /^(package\.json|LICENSE|bin\/load-program\.mjs|dist\/.*)$/.test(name)),
-    ...packed.filter(name => /^config\/(?!codecs|docker|helm|logrotate|packages)/.test(name)),
+    ...['package.json', 'LICENSE', 'bin/load-program.mjs', 'dist/programs/tools/odradek.js'],
+    ...filesIn('dist/bundle').filter(name => name.endsWith('.cjs')),
+    ...filesIn('dist/programs/console/page'),
+    ...filesIn('config').filter(name => !/^config\/(codecs|docker|helm|logrotate|packages)\//.test(name)),
     ...[`linux-${arch}.node`, 'licenses.txt'].map(name => `config/codecs/build/${name}`),
   ];
   return [...own.map(name => [name, join(root, name)]), ...dependencyFiles(arch)]

@@ -28,18 +28,19 @@ function fail(message) {
   process.exit(1);
 }
 
-/** Returns the tarball's name and the paths of its files. */
-function pack(output, isWritten) {
-  const target = isWritten ? ['--pack-destination', output] : ['--dry-run'];
-  const [{ filename, files }] = Object.values(JSON.parse(run('npm', ['pack', '--json', ...target])));
-  return { tarball: filename, packed: files.map(({ path }) => path) };
+/** Returns the name of the tarball. */
+function pack(output) {
+  const [{ filename }] = Object.values(
+    JSON.parse(run('npm', ['pack', '--json', '--pack-destination', output])),
+  );
+  return filename;
 }
 
 /** Returns the name of the executable. */
-function buildExecutable(output, version, packed) {
+function buildExecutable(output, version) {
   const name = `odradek-${version}-linux-${process.arch}`;
   const node = fetchNode(NODE_VERSION, process.arch);
-  const files = [...programFiles(packed, process.arch), ['LICENSE-node', readFileSync(node.license)]];
+  const files = [...programFiles(process.arch), ['LICENSE-node', readFileSync(node.license)]];
   const contents = gzipSync(Buffer.concat(files.map(([, bytes]) => bytes)));
   const sizes = files.map(([path, bytes]) => [path, bytes.length]);
   const folder = `${version}-${sha256(sha256(contents) + JSON.stringify(sizes)).slice(0, 16)}`;
@@ -87,11 +88,10 @@ const addons =
 run(process.execPath, ['bin/install-codecs.mjs', ...addons]);
 const output = resolve(positionals[0] ?? join(root, 'release'));
 mkdirSync(output, { recursive: true });
-const { tarball, packed } = pack(output, kinds.includes('tarball'));
-const names = kinds.includes('tarball') ? [tarball] : [];
-if (kinds.includes('executable')) names.push(buildExecutable(output, version, packed));
+const names = kinds.includes('tarball') ? [pack(output)] : [];
+if (kinds.includes('executable')) names.push(buildExecutable(output, version));
 for (const arch of formats.length > 0 ? processors : [])
-  names.push(...buildLinuxPackages({ output, packed, version, arch, formats }));
+  names.push(...buildLinuxPackages({ output, version, arch, formats }));
 const sums = names.map(name => `${sha256(readFileSync(join(output, name)))}  ${name}\n`).join('');
 writeFileSync(join(output, 'SHA256SUMS'), sums);
 process.stdout.write(`In ${output}:\n${sums}`);

@@ -71,6 +71,10 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+          cache: false
       - run: npm ci
       - run: npm run release
       - uses: actions/upload-artifact@v4

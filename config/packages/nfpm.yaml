@@ -18,6 +18,7 @@ contents:
   - { src: completions/zsh, dst: /usr/share/zsh/vendor-completions/_odradek, packager: deb }
   - { src: completions/zsh, dst: /usr/share/zsh/site-functions/_odradek, packager: rpm }
   - { src: copyright, dst: /usr/share/doc/odradek/copyright, packager: deb }
+  - { dst: /usr/share/licenses/odradek, packager: rpm, type: dir }
   - { src: copyright, dst: /usr/share/licenses/odradek/copyright, packager: rpm, type: license }
 
 # test/hosts/packages.check.ts compares the libraries and their versions with the ELF files.

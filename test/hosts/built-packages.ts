@@ -13,15 +13,27 @@ const SOURCES = ['src', 'bin', 'config', 'package.json', 'package-lock.json'];
  * another `version`, which `odradek --version` then prints, the same code serves as an upgrade.
  */
 export async function builtPackage(format: 'deb' | 'rpm', version = VERSION): Promise<string> {
-  const build = async (path: string) => {
-    const args = ['bin/release.mjs', '--host', '--only', format, '--version', version, path];
-    await runCommand(process.execPath, args, { cwd: projectRoot, timeoutMs: 800_000 });
-  };
-  const place = join(projectRoot, 'release', 'checks', `${format}-${version}`);
-  const folder = await preparedFolder(place, build, await digestOfSources());
+  const folder = await releasedFiles(`${format}-${version}`, [
+    '--host',
+    '--only',
+    format,
+    '--version',
+    version,
+  ]);
   const name = readdirSync(folder).find(each => each.endsWith(`.${format}`));
   if (name === undefined) throw new Error(`the release has no .${format} file`);
   return join(folder, name);
+}
+
+/** Returns the folder with the files of `npm run release -- FLAGS`, which are built once for each state of the sources. */
+export async function releasedFiles(name: string, flags: readonly string[]): Promise<string> {
+  const build = async (path: string) => {
+    await runCommand(process.execPath, ['bin/release.mjs', ...flags, path], {
+      cwd: projectRoot,
+      timeoutMs: 800_000,
+    });
+  };
+  return preparedFolder(join(projectRoot, 'release', 'checks', name), build, await digestOfSources());
 }
 
 async function digestOfSources(): Promise<string> {

@@ -43,9 +43,16 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-test('the checksums cover the tarball and the executable', async () => {
+test('the checksums cover the tarball, the executable and the packages', async () => {
   const { stdout } = await runCommand('sha256sum', ['--check', 'SHA256SUMS'], { cwd: release });
-  expect(stdout).toBe(`${TARBALL}: OK\n${EXECUTABLE}: OK\n`);
+  const packages = [
+    `_${VERSION}_amd64.deb`,
+    `-${VERSION}-1.x86_64.rpm`,
+    `_${VERSION}_arm64.deb`,
+    `-${VERSION}-1.aarch64.rpm`,
+  ];
+  const names = [TARBALL, EXECUTABLE, ...packages.map(ending => `odradek${ending}`)];
+  expect(stdout).toBe(names.map(name => `${name}: OK\n`).join(''));
 });
 
 test('the tarball has the addon for each platform, and the code only once', async () => {
@@ -55,7 +62,7 @@ test('the tarball has the addon for each platform, and the code only once', asyn
       ['arm64', 'x64'].map(processor => `package/config/codecs/build/${system}-${processor}.node`),
     ),
   );
-  expect(files.filter(name => /^package\/(src|dist\/(broker|common))\/|\.map$/.test(name))).toEqual([]);
+  expect(files.filter(name => /^package\/(src\/|dist\/(broker\/|common\/|.*\.map$))/.test(name))).toEqual([]);
 });
 
 test('Yarn 1 installs the tarball, and compiles no codec', { timeout: 600_000 }, async () => {
