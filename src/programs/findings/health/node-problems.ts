@@ -40,6 +40,17 @@ export function* brokerProblems(
   { brokers, reports, partitions }: Survey,
   suggest: Suggest,
 ): Iterable<Problem> {
+  // Apache Kafka before 4.0 does not list fenced brokers.
+  for (const id of new Set(given(partitions)?.flatMap(({ replicas }) => replicas))) {
+    if (brokers.some(each => each.id === id)) continue;
+    const effect = 'New records of its partitions have one copy fewer.';
+    yield problem(
+      'broker-down',
+      `Broker ${id} is not running, or is not registered`,
+      effect,
+      startAdvice([]),
+    );
+  }
   for (const { id, host, port, fenced } of brokers) {
     const name = `Broker ${id} at ${formatHostAndPort({ host, port })}`;
     const report = reports.find(({ broker }) => broker.id === id);
@@ -60,7 +71,7 @@ export function* brokerProblems(
         `Ask again: ${suggest('odradek cluster status', [])}`,
       );
     } else if (report.silence !== undefined) {
-      const reason = report.silence.message.replace(/^cannot [^:]*: /, '');
+      const reason = report.silence.message.replace(/^cannot [^:]*: /, '').replace(`${host}:${port} `, 'it ');
       yield EXPIRED.test(reason)
         ? expiredCertificates(`${name} has an expired certificate`)
         : problem(

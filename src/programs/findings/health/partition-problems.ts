@@ -31,12 +31,19 @@ export function* partitionProblems(survey: Survey, suggest: Suggest): Iterable<P
     next = (first: PartitionDescription): string =>
       `See which replicas are missing, and why: ${suggest('odradek why isr', [first.topic])}`,
   ): Iterable<Problem> {
-    const affected = rest.filter(isAffected);
+    // Low numbers come first, so that the few names show many topics, and internal topics come last.
+    const isInternal = ({ topic }: PartitionDescription): number => Number(topic.startsWith('__'));
+    const affected = rest
+      .filter(isAffected)
+      .sort((a, b) => isInternal(a) - isInternal(b) || a.partition - b.partition);
     const [first] = affected;
     if (first === undefined) return;
     rest = rest.filter(each => !isAffected(each));
     const message = `${counted(affected.length, 'partition')} ${affected.length === 1 ? 'has' : 'have'} ${state}`;
-    yield { ...problem(kind, `${message}: ${namesOf(affected)}`, effect, next(first)), topic: first.topic };
+    yield {
+      ...problem(kind, `${message}: ${someOf(affected.map(keyOf))}`, effect, next(first)),
+      topic: first.topic,
+    };
   }
   yield* report(
     'no-leader',
@@ -73,11 +80,6 @@ export function* partitionProblems(survey: Survey, suggest: Suggest): Iterable<P
       `Spread the replicas: ${suggest('odradek cluster rebalance', [])}`,
     );
   }
-}
-
-/** Low numbers come first, so that the few names show many topics. */
-function namesOf(partitions: readonly PartitionDescription[]): string {
-  return someOf(partitions.toSorted((a, b) => a.partition - b.partition).map(keyOf));
 }
 
 function keyOf({ topic, partition }: { readonly topic: string; readonly partition: number }): string {
