@@ -1,3 +1,4 @@
+import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 import type { LogDirDescription } from '../../../common/client/admin/log-dirs.ts';
 import { isSilent, type QuorumHealth } from '../../../common/client/admin/quorum-health.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
@@ -7,16 +8,15 @@ import { problemsOf } from '../../findings/health/verdict.ts';
 import type { BrokerRow, Cluster, Disk, Quorum, Trouble } from '../api.ts';
 import { absentFor } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { topicsOf } from './inventory.ts';
 
 /** Each part that the cluster denies or cannot give is absent alone. */
 export async function clusterOverview(session: UserSession): Promise<Cluster> {
-  const [survey, topics] = await Promise.all([
-    session.cached('survey', () => surveyCluster(session.client)),
-    topicsOf(session),
-  ]);
+  const survey = await session.cached('survey', () => surveyCluster(session.client));
   if ('failures' in survey) throw survey.failures[0];
-  const partitions = topics.flatMap(topic => topic.partitions);
+  const { partitions } = survey;
+  if (partitions instanceof KafkaError) throw partitions;
+  const topics = new Set(partitions.map(({ topic }) => topic));
+  for (const name of Object.values(InternalTopic)) topics.delete(name);
   const brokers = survey.brokers.map((broker): BrokerRow => {
     const report = survey.reports.find(each => each.broker.id === broker.id);
     return {
@@ -36,7 +36,7 @@ export async function clusterOverview(session: UserSession): Promise<Cluster> {
     clusterId: survey.clusterId,
     brokers,
     quorum: survey.quorum instanceof KafkaError ? absentFor(survey.quorum) : quorumOf(survey.quorum),
-    topics: topics.filter(({ isInternal }) => !isInternal).length,
+    topics: topics.size,
     partitions: {
       total: partitions.length,
       offline: partitions.filter(({ leader }) => leader < 0).length,
