@@ -68,9 +68,10 @@ async function logged(podPrefix: string, pattern: RegExp): Promise<void> {
 async function untilReady(): Promise<void> {
   for (const name of [...CONTROLLERS, ...BROKERS])
     await expect.poll(() => kubelet.get(name, '/readyz'), PATIENCE).toBe(200);
+  await expect.poll(bootstrap, PATIENCE).toHaveLength(3);
 }
 
-/** The ready endpoints of `kafka:port`, as Kubernetes has computed them. */
+/** The addresses of the ready endpoints of `kafka:port`, as Kubernetes has computed them. */
 async function bootstrap(port = 9092): Promise<string[]> {
   const path = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';
   const { items } = await plane.ask<{
@@ -82,7 +83,7 @@ async function bootstrap(port = 9092): Promise<string[]> {
   return items
     .filter(({ ports }) => ports?.some(each => each.port === port))
     .flatMap(({ endpoints }) => endpoints.filter(each => each.conditions.ready))
-    .map(({ addresses }) => `${addresses[0]}:${port}`);
+    .map(({ addresses }) => addresses[0]!);
 }
 
 /** Runs a container beside the pods. */
@@ -97,7 +98,8 @@ async function client(words: readonly string[], input = ''): Promise<string> {
 }
 
 async function kcat(args: readonly string[], input = '', port = 9092): Promise<string> {
-  return await client([CLIENT_IMAGE, 'kcat', '-b', (await bootstrap(port)).join(), ...args], input);
+  const hosts = (await bootstrap(port)).map(address => `--add-host=kafka:${address}`);
+  return await client([...hosts, CLIENT_IMAGE, 'kcat', '-b', `kafka:${port}`, ...args], input);
 }
 
 const produce = (topic: string) => kcat(['-P', '-t', topic, '-X', 'acks=all'], 'kept\n');
@@ -205,7 +207,13 @@ describe('a release', () => {
       '--entity-name=alice',
       '--add-config=SCRAM-SHA-512=[password=secret]',
     ];
-    await client([IMAGE, 'kafka-configs.sh', `--bootstrap-server=${await bootstrap()}`, '--alter', ...scram]);
+    await client([
+      IMAGE,
+      'kafka-configs.sh',
+      `--bootstrap-server=${(await bootstrap())[0]}:9092`,
+      '--alter',
+      ...scram,
+    ]);
     const login = ['security.protocol=SASL_SSL', 'sasl.mechanism=SCRAM-SHA-512', 'ssl.ca.location=/ca.crt'];
     const flags = [...login, 'sasl.username=alice', 'sasl.password=secret'].flatMap(each => ['-X', each]);
     const metadata = () => kcat([...flags, '-L'], '', 9094);

@@ -9,7 +9,7 @@ import { fetchCondaProgram } from '../support/conda.ts';
 import type { CommandOptions, CommandResult } from '../support/run-command.ts';
 import type { Engine } from './engine.ts';
 
-/** The address of the API server. It exists only in the engine's network, where containers reach it by their gateway. */
+/** The address of the API server. It exists only in the engine's network. Containers reach it by their gateway. */
 export const API_SERVER = { host: '10.200.0.1', port: 6443 };
 /** Longer than the check. The programs end with the engine. */
 export const LIFE = { timeoutMs: 1_800_000 };

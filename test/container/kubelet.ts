@@ -135,6 +135,7 @@ export class Kubelet {
 
     const { startupProbe, readinessProbe } = container;
     let [hasStarted, isSignalled, probedMs] = [startupProbe === undefined, false, 0];
+    let failures = readinessProbe?.failureThreshold ?? 0;
     if (isMain) await this.report(state, 'running', false);
     for (; hasSucceeded === undefined && !this.isClosed; await sleep(PERIOD_MS)) {
       if (isSignalled) continue;
@@ -144,9 +145,10 @@ export class Kubelet {
         hasStarted = false;
         isSignalled = await this.signal(uid, 'TERM');
       } else if (isMain && !hasStarted) hasStarted = await this.passes(name, container, startupProbe!);
-      else if (isMain && Date.now() - probedMs >= readinessProbe.periodSeconds * 1000) {
+      else if (readinessProbe && Date.now() - probedMs >= readinessProbe.periodSeconds * 1000) {
         probedMs = Date.now();
-        await this.report(state, 'running', await this.passes(name, container, readinessProbe));
+        failures = (await this.passes(name, container, readinessProbe)) ? 0 : failures + 1;
+        await this.report(state, 'running', failures < readinessProbe.failureThreshold);
       }
     }
     // A machine without power reports nothing. Kubernetes then takes only the readiness away.

@@ -10,6 +10,7 @@ export const NAMESPACE = '/api/v1/namespaces/default';
 export interface Probe {
   readonly httpGet: { readonly path: string; readonly port: string | number };
   readonly periodSeconds: number;
+  readonly failureThreshold: number;
 }
 
 export interface PodContainer {
@@ -21,7 +22,7 @@ export interface PodContainer {
   readonly volumeMounts: readonly { name: string; mountPath: string; subPath?: string; readOnly?: boolean }[];
   readonly securityContext: { readonly readOnlyRootFilesystem: boolean };
   readonly startupProbe?: Probe;
-  readonly readinessProbe: Probe;
+  readonly readinessProbe?: Probe;
 }
 
 interface Volume {

@@ -11,19 +11,16 @@ export interface MachineLimits {
 /** Returns the text of a file, or an empty text if it cannot be read. */
 type ReadText = (path: string) => string;
 
-let ofProcess: MachineLimits | undefined;
-
-/** The limits of this process: those of its machine, its cgroup and all parents of that cgroup. They are read once. */
+/** The limits of this process: those of its machine, its cgroup and all parents of that cgroup. */
 export function machineLimits(): MachineLimits {
   // Node itself sees only the process's own cgroup, and Node 20 sees no CPU quota.
-  ofProcess ??= withinCgroups(
+  return withinCgroups(
     { memoryBytes: least(totalmem(), process.constrainedMemory()), cores: availableParallelism() },
     process.platform === 'linux' ? readOrEmpty : () => '',
   );
-  return ofProcess;
 }
 
-/** Lowers the limits of `machine` to those of the process's cgroups, of version 1 and 2. Ignores files that make no sense. */
+/** Lowers the limits of `machine` to those of the process's cgroups, of version 1 and 2. Ignores odd files. */
 export function withinCgroups(machine: MachineLimits, read: ReadText): MachineLimits {
   const [cgroups, mounts] = [read('/proc/self/cgroup'), read('/proc/self/mountinfo')];
   const each = (controller: string, limitsOf: (file: ReadText) => number[]): number[] =>

@@ -9,7 +9,7 @@ const BACKGROUND_WORKER_BYTES = 128 * MIB;
 
 /** The most worker threads of each kind. */
 export interface WorkerCounts {
-  /** 0 on a single core, where short tasks gain nothing from a worker. One still starts for tasks that must have one. */
+  /** 0 on a single core, where short tasks gain nothing from a worker. A task that needs one still gets one. */
   readonly urgent: number;
   /** At least 1. */
   readonly background: number;

@@ -26,7 +26,7 @@ export class WorkerPool {
   private readonly workersMax: () => number;
   private readonly priority: WorkerPriority;
   private readonly tasksPerWorker: number;
-  /** The workers that take tasks, oldest first. A worker leaves this set before it ends, so it gets no task too late. */
+  /** The workers that take tasks, oldest first. A worker leaves before it ends, so it gets no task too late. */
   private readonly members = new Set<Member>();
   /** All threads that have not ended yet. */
   private readonly threads = new Set<Worker>();
