@@ -233,7 +233,7 @@ test('the unit also starts the executable and an installation of npm', async () 
 }, 900_000);
 
 describe.each([
-  { deb: 'amd64', rpm: 'x86_64', processor: 'X86-64', arch: 'x64' },
+  { deb: 'amd64', rpm: 'x86_64', processor: 'x86-64', arch: 'x64' },
   { deb: 'arm64', rpm: 'aarch64', processor: 'AArch64', arch: 'arm64' },
 ])('the packages for $arch', ({ deb, rpm, processor, arch }) => {
   let folder: string;
@@ -268,7 +268,9 @@ describe.each([
     ]);
     const digests = await queryRpm('--queryformat', '[%{FILENAMES} %{FILEDIGESTS}\\n]');
     for (const path of binaries) {
-      expect(await output('readelf', '--file-header', path)).toMatch(new RegExp(`Machine:.*${processor}`));
+      expect(await output('readelf', '--file-header', path)).toMatch(
+        new RegExp(`Machine:.*${processor}`, 'i'),
+      );
       const digest = createHash('sha256').update(readFileSync(path)).digest('hex');
       expect(digests.split('\n')).toContain(`${path.slice(unpacked.length)} ${digest}`);
     }
