@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { OPERATOR } from './base-system.ts';
 import { builtPackage } from './built-packages.ts';
 import type { Machine } from './machine.ts';
 import { Machines } from './machines.ts';
@@ -19,12 +20,18 @@ beforeAll(async () => {
 
 afterAll(() => machines?.close());
 
+async function bootWithPackage(name: string): Promise<Machine> {
+  const machine = await machines.boot(name);
+  // The sandbox of the service has the host's boot id, and would count as another system than the commands.
+  await machine.run(`umount /proc/sys/kernel/random/boot_id || true; dpkg -i ${machine.upload(deb)}`);
+  return machine;
+}
+
 /** Boots a machine with the package, and formats a voter whose id is 100 times the number in its name. */
 async function install(name: string, voters: readonly string[] = [name]): Promise<Machine> {
   const idOf = (each: string): number => 100 * Number(each.at(-1));
-  const machine = await machines.boot(name);
-  await machine.run(`dpkg -i ${machine.upload(deb)}
-mkdir /etc/odradek
+  const machine = await bootWithPackage(name);
+  await machine.run(`mkdir /etc/odradek
 cat >${FILE} <<END
 process.roles=broker,controller
 node.id=${idOf(name)}
@@ -37,6 +44,12 @@ END
 chown odradek: /var/lib/odradek
 cd /; sudo -u odradek odradek storage format -t ${CLUSTER_ID} -c ${FILE}`);
   return machine;
+}
+
+async function makeHost(machine: Machine, options: string): Promise<void> {
+  await machine.run(`mkdir -p /etc/systemd/system/odradek.service.d
+    sed 's/ host start /&${options} /' /usr/lib/odradek/config/systemd/host.conf >/etc/systemd/system/odradek.service.d/host.conf
+    systemctl daemon-reload`);
 }
 
 function property(machine: Machine, name: string): Promise<string> {
@@ -149,21 +162,16 @@ describe('a single node', () => {
     await machine.run(`kill -9 ${before}`);
     await expect.poll(() => property(machine, 'MainPID'), POLL).not.toMatch(new RegExp(`^(0|${before})$`));
     await status(machine).toBe('serving');
-    console.log(
-      await machine.output(
-        `ls -la ${DATA}; cat ${DATA}/.lock* /proc/locks; ps -ef; cat /proc/$(systemctl show odradek --value -p MainPID)/stat; ls -l /proc/self/ns /proc/$(systemctl show odradek --value -p MainPID)/ns; cat /proc/sys/kernel/random/boot_id`,
-      ),
-    );
     await machine.run(`odradek server stop ${FILE}`);
     await expect.poll(() => property(machine, 'ActiveState'), POLL).toBe('inactive');
   });
 
   test('outlasts the timeout of its start while it works', async () => {
-    await machine.run(`echo 'await new Promise(end => setTimeout(end, 9500)); export default { validate() {} }' >/etc/odradek/slow.mjs
+    await machine.run(`echo 'await new Promise(end => setTimeout(end, 8000)); export default { validate() {} }' >/etc/odradek/slow.mjs
       mkdir -p /etc/systemd/system/odradek.service.d
-      printf '[Service]\\nTimeoutStartSec=9\\n' >/etc/systemd/system/odradek.service.d/short.conf
+      printf '[Service]\\nTimeoutStartSec=8\\n' >/etc/systemd/system/odradek.service.d/short.conf
       echo create.topic.policy=/etc/odradek/slow.mjs >>${FILE}
-      systemctl daemon-reload; systemctl start odradek
+      systemctl daemon-reload; systemctl restart odradek
       sed -i '$d' ${FILE}; rm /etc/systemd/system/odradek.service.d/short.conf; systemctl daemon-reload`);
   });
 
@@ -224,9 +232,7 @@ describe('a host', () => {
     machine.output(`grep -oEm1 '^[0-9]+' ${directory}/.lock`);
   beforeAll(async () => {
     machine = await install('kafka-5');
-    await machine.run(`mkdir /etc/systemd/system/odradek.service.d
-      sed 's/host start/& --brokers 3/' /usr/lib/odradek/config/systemd/host.conf >/etc/systemd/system/odradek.service.d/host.conf
-      systemctl daemon-reload`);
+    await makeHost(machine, '--brokers 3');
   });
   afterAll(() => machine.powerOff());
 
@@ -277,4 +283,58 @@ describe('a host', () => {
       /broker 502 cannot start: .*EACCES/,
       `chown -R odradek: ${DATA}-502`,
     ));
+});
+
+describe('a machine of cluster init', () => {
+  let machine: Machine;
+  beforeAll(async () => {
+    machine = await bootWithPackage('kafka-6');
+    await machine.run(`odradek cluster init kafka-6; odradek node install secure/kafka-6.bundle
+      odradek topic create orders -p 6 -b kafka-6:9092 --command-config secure/admin.conf`);
+  });
+  afterAll(() => machine.powerOff());
+
+  test('stays failed with an expired certificate, until it is renewed', () =>
+    expectFinalFailure(
+      machine,
+      `pem=$(sed -n 's/^ssl.keystore.location=//p' ${FILE})
+      openssl req -new -key $pem -subj /CN=node |
+        openssl x509 -req -CA secure/authority.pem -CAkey secure/authority.key -days -1 >expired
+      key=$(openssl pkey -in $pem); echo "$key" | cat - expired >$pem`,
+      /has expired/,
+      'odradek security renew; odradek node install secure/kafka-6.bundle',
+    ));
+
+  test('becomes a host, whose commands need no further file', async () => {
+    await makeHost(machine, '--brokers 3 --resize');
+    await machine.run('systemctl restart odradek');
+    await expect.poll(() => journal(machine), POLL).toContain('The host has its new size');
+    const run = (line: string): Promise<string> => machine.output(`${line} -c ${FILE}`, { user: OPERATOR });
+    expect((await run('sudo odradek host restart --rolling')).match(/\d+(?= is in sync again)/g)).toEqual([
+      '102',
+      '101',
+      '100',
+    ]);
+    expect((await run('sudo -u odradek odradek host status')).match(/ in sync /g)).toHaveLength(3);
+    await status(machine).toBe('brokers 100, 101, 102: serving');
+    expect(await machine.output('find /var/lib/odradek -user root -not -name lost+found')).toBe('');
+  });
+
+  test('is resized by hand only as the user of the service', async () => {
+    await machine.run('systemctl stop odradek');
+    const resize = `odradek host start -c ${FILE} --brokers 2 --resize`;
+    const { stderr } = await machine.run(resize, { allowedExitCodes: [1] });
+    machine
+      .start(`${/'(sudo .*)' in front/.exec(stderr)![1]} ${resize} >resize.log 2>&1`)
+      .result.catch(() => {});
+    await expect.poll(() => machine.output('cat resize.log'), POLL).toContain('The host has its new size');
+    await machine.run(`cd /; odradek host stop -c ${FILE}`);
+  });
+
+  test('finds paths that are relative to the directory of the service', async () => {
+    await makeHost(machine, '--brokers 2');
+    await machine.run(`sed -i 's|^log.dirs=.*|log.dirs=data|' ${FILE}; systemctl start odradek`);
+    await status(machine).toBe('brokers 100, 101: serving');
+    await machine.run(`odradek host status -c ${FILE}`);
+  });
 });

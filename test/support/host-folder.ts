@@ -19,7 +19,7 @@ export class RunningNodes {
   output = '';
 
   constructor(line: string, cwd: string, env: NodeJS.ProcessEnv) {
-    const options = { cwd, env, allowedExitCodes: [1, 128] };
+    const options = { cwd, env, allowedExitCodes: [1, 78, 128] };
     ({ child: this.child, result: this.result } = startCommand('sh', ['-c', `exec ${line}`], options));
     for (const stream of [this.child.stdout!, this.child.stderr!]) {
       stream.on('data', (chunk: Buffer) => {

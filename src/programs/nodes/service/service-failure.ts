@@ -1,9 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { SERVICE } from '../install/layout.ts';
+import { Mounts } from '../install/mounts.ts';
 import type { NodeContext } from '../node-context.ts';
 import { SUPERVISED_VARIABLE } from '../supervised-node.ts';
 import { statusChannel } from './service-reporter.ts';
-import { isPermanent, missingMount, PERMANENT_EXIT_CODE } from './start-failures.ts';
+import { isPermanent, PERMANENT_EXIT_CODE } from './start-failures.ts';
 
 const SYSTEMCTL_MS_MAX = 5_000;
 
@@ -19,7 +21,7 @@ export async function reportFailure(context: NodeContext, error: unknown): Promi
   if (!isPermanent(error)) return 1;
   if (context.environment[SUPERVISED_VARIABLE] === '1') return PERMANENT_EXIT_CODE;
   const late = lateCause(text);
-  const unit = /[^/]+\.service$/m.exec(textOf('/proc/self/cgroup'))?.[0] ?? 'odradek';
+  const unit = /[^/]+\.service$/m.exec(textOf('/proc/self/cgroup'))?.[0] ?? SERVICE;
   context.complain(
     late === undefined
       ? `The service is not started again by itself. Correct this, then run: systemctl start ${unit}`
@@ -31,8 +33,9 @@ export async function reportFailure(context: NodeContext, error: unknown): Promi
 /** A disk that is not mounted yet looks like a missing file or an unformatted directory. */
 function lateCause(message: string): string | undefined {
   // The sandbox of the service has further mounts of its own.
-  const mountInfo = textOf('/proc/1/mountinfo') || textOf('/proc/self/mountinfo');
-  const mount = missingMount(message, textOf('/etc/fstab'), mountInfo);
+  const mounts = new Mounts(textOf('/proc/1/mounts') || textOf('/proc/self/mounts'), textOf('/etc/fstab'));
+  const paths = message.match(/(?<=^|[\s'])\/[^\s:,']+/g) ?? [];
+  const [mount] = paths.flatMap(path => mounts.missingAbove(path) ?? []);
   if (mount !== undefined) return `${mount} of /etc/fstab is not mounted`;
   const { stdout } = spawnSync('systemctl', ['is-system-running'], { timeout: SYSTEMCTL_MS_MAX });
   return /^(initializing|starting)/.test(String(stdout)) ? 'the machine is still booting' : undefined;

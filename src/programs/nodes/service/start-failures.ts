@@ -47,22 +47,3 @@ export function isPermanent(error: unknown): boolean {
     !TEMPORARY_CAUSE.test(failure.message)
   );
 }
-
-/**
- * Returns a mount point of `fstab` that is missing in `mountInfo`, if `message` names it or a path below it. Both are
- * the texts of Linux's files.
- */
-export function missingMount(message: string, fstab: string, mountInfo: string): string | undefined {
-  const column = (text: string, index: number): string[] =>
-    text
-      .split('\n')
-      .filter(line => !/^\s*#/.test(line))
-      .flatMap(line => line.trim().split(/\s+/)[index] ?? [])
-      .map(path => path.replaceAll('\\040', ' ').replace(/\/+$/, ''));
-  const mounted = new Set(column(mountInfo, 4));
-  const isNamed = (path: string): boolean =>
-    ['/', ':', ',', ' ', "'"].some(after =>
-      [' ', "'"].some(before => ` ${message} `.includes(before + path + after)),
-    );
-  return column(fstab, 1).find(path => path.startsWith('/') && !mounted.has(path) && isNamed(path));
-}

@@ -37,6 +37,16 @@ describe('what a start without a quorum says', () => {
     expect(quorumText(all, 'x', 2)).toContain('controller 2, the leader, is being read');
   });
 
+  test('names a leader that cannot be reached, and does not claim to read its log', () => {
+    const [self, leader] = [controller(1, { isSelf: true }), controller(2, { problem: 'EAI_AGAIN' })];
+    expect(quorumText([self, leader, controller(3, { clusterId: 'x' })], 'x', 2)).toBe(
+      'controller 2 is the leader: cannot reach controller 2 at c:9092 (EAI_AGAIN)',
+    );
+    expect(quorumText([self, leader, controller(3, { problem: 'EAI_AGAIN' })], 'x', 2)).toMatch(
+      /^no quorum: cannot reach controller 2 .* controller 3 /,
+    );
+  });
+
   test('counts a controller of another cluster as missing', () => {
     const text = quorumText(
       [controller(1, { isSelf: true }), controller(2, { clusterId: 'y' })],

@@ -3,13 +3,12 @@ import { dirname, resolve } from 'node:path';
 import { isSystemError } from '../../../../common/runtime/system-error.ts';
 import { tlsFilesOf, tlsValuesOf } from '../../../../common/security/tls/listener-tls.ts';
 import { formattedNodes, type HostFile } from '../../../nodes/host/host-nodes.ts';
+import { STATE_DIRECTORY } from '../../../nodes/install/layout.ts';
+import { KEY_DIRECTORY } from '../../../nodes/security/bundle.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 /* Lets the commands of a host work on the files of the systemd service from any directory. */
-
-const SERVICE_CONFIGURATION = '/etc/odradek';
-const SERVICE_DIRECTORY = '/var/lib/odradek';
 
 /**
  * Changes to the working directory of the service, if the file is the service's and its relative paths lead nowhere from
@@ -20,9 +19,9 @@ export function inHostDirectory<File extends HostFile>(
   file: File,
 ): [ToolContext, File] {
   const config = resolve(context.workingDirectory, file.config);
-  if (dirname(config) !== SERVICE_CONFIGURATION || findsFiles(context, file)) return [context, file];
+  if (dirname(config) !== KEY_DIRECTORY || findsFiles(context, file)) return [context, file];
   const ofService: [ToolContext, File] = [
-    { ...context, workingDirectory: SERVICE_DIRECTORY },
+    { ...context, workingDirectory: STATE_DIRECTORY },
     { ...file, config },
   ];
   return findsFiles(...ofService) ? ofService : [context, file];
@@ -46,7 +45,7 @@ export function refuseRoot(
   { workingDirectory, environment }: ToolContext,
   { path, config }: SupervisedNode,
 ): void {
-  const isOfService = dirname(resolve(workingDirectory, path)) === SERVICE_CONFIGURATION;
+  const isOfService = dirname(resolve(workingDirectory, path)) === KEY_DIRECTORY;
   if (!isOfService || process.geteuid?.() !== 0 || environment['INVOCATION_ID'] !== undefined) return;
   const { uid = 0 } = statSync(config.metadataLogDir, { throwIfNoEntry: false }) ?? {};
   if (uid === 0) return;

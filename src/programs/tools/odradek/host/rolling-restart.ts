@@ -74,6 +74,7 @@ async function waitUntilSpare(
     const found =
       (await partitionThatNeeds(client, config.nodeId, dead)) ??
       (config.processRoles.has('controller') ? await quorumThatNeeds(client, config.nodeId) : undefined);
+    if (found !== undefined && reason === undefined) context.print(`Broker ${config.nodeId} waits: ${found}`);
     reason = found ?? reason;
     return found === undefined;
   });

@@ -28,6 +28,11 @@ function hostOf(text: string, count: number): KafkaConfig[] {
 }
 
 describe('the brokers of a host', () => {
+  test('do not join the quorum with the first one', () => {
+    const key = 'controller.quorum.auto.join.enable';
+    expect(hostOf(`${FILE}${key}=true\n`, 2).map(config => config.boolean(key))).toEqual([true, false]);
+  });
+
   test('are the node of the file, and brokers whose ids, ports and directories count up from its own', () => {
     const brokers = hostOf(FILE, 3);
     expect(brokers.map(({ nodeId }) => nodeId)).toEqual([1, 2, 3]);
