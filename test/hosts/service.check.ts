@@ -1,4 +1,9 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { VERSION } from '../../src/common/base/version.ts';
+import { temporaryFolder } from '../support/broker-target.ts';
+import { projectRoot } from '../support/project.ts';
+import { runCommand } from '../support/run-command.ts';
 import { OPERATOR } from './base-system.ts';
 import { builtPackage } from './built-packages.ts';
 import type { Machine } from './machine.ts';
@@ -175,6 +180,26 @@ describe('a single node', () => {
       sed -i '$d' ${FILE}; rm /etc/systemd/system/odradek.service.d/short.conf; systemctl daemon-reload`);
   });
 
+  test('runs from an installation by npm, and from the executable', async () => {
+    const folder = temporaryFolder('executable');
+    onTestFinished(() => folder.remove());
+    const release = ['bin/release.mjs', '--host', '--only', 'executable', folder.path];
+    await runCommand(process.execPath, release, { cwd: projectRoot, timeoutMs: 800_000 });
+    const executable = machine.upload(join(folder.path, `odradek-${VERSION}-linux-${process.arch}`));
+    const commandLine = 'systemctl restart odradek; ps -o args= $(systemctl show odradek --value -p MainPID)';
+    expect(
+      await machine.output(`ln -s /usr/lib/odradek/versions/*/node /usr/local/bin/node
+      ln -s /usr/lib/odradek/versions/*/bin/odradek.mjs /usr/local/bin/odradek; chmod +x /usr/local/bin/odradek
+      systemctl daemon-reload; ${commandLine}`),
+    ).toMatch(/^node \/usr\/local\/bin\/odradek /);
+    expect(
+      await machine.output(`rm /usr/local/bin/*; install ${executable} /usr/local/bin/odradek
+      ${commandLine}`),
+    ).toMatch(/^odradek server start/);
+    await status(machine).toBe('serving');
+    await machine.run('rm /usr/local/bin/odradek; systemctl daemon-reload');
+  }, 900_000);
+
   test('starts without the optional native packages', async () => {
     await machine.run(`systemctl stop odradek
       koffi=$(find /usr/lib/odradek -name 'koffi*.node'); test -n "$koffi"; rm $koffi
@@ -253,6 +278,14 @@ describe('a host', () => {
     expect([await property(machine, 'MainPID'), await pidOf(DATA)]).toEqual(others);
     // The machines have no memory controller with which to cause such a kill.
     expect(await property(machine, 'OOMPolicy')).toBe('continue');
+  });
+
+  test('says that the brokers have lost their controller', async () => {
+    const pid = await pidOf(DATA);
+    await machine.run(`kill -STOP ${pid}`);
+    await status(machine).toMatch(/brokers 501, 502: no quorum: cannot reach controller 500/);
+    await machine.run(`kill -CONT ${pid}`);
+    await status(machine).toBe(SERVING);
   });
 
   test('stops its brokers one after the other', async () => {

@@ -152,7 +152,7 @@ export class KafkaRaftServer {
   }
 
   status(): NodeStatus {
-    if (this.phase === 'stopping') return { phase: 'stopping', text: `stopping: ${this.stoppingPart}` };
+    if (this.phase === 'stopping') return { phase: 'stopping', text: `stopping the ${this.stoppingPart}` };
     const obstacle = this.watch?.obstacle;
     if (this.phase === 'started') return { phase: 'up', text: obstacle ?? this.servingText() };
     const { brokerServer } = this;

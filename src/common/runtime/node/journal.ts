@@ -5,15 +5,8 @@ import type { LogLevel } from '../../base/logger.ts';
 
 const PRIORITIES: Readonly<Record<LogLevel, number>> = { error: 3, warn: 4, info: 6, debug: 7 };
 const PLAIN_WORD = /^[^\s"=]+$/;
-
-/** A line of the JSON log. Its strings have no control characters. */
-export interface LogRecord {
-  readonly level: LogLevel;
-  readonly msg: string;
-  /** The name of the logger. */
-  readonly name?: string;
-  readonly [field: string]: unknown;
-}
+/** The start of a line of the JSON log. It is read apart from the fields, which can have the same names. */
+const HEAD = /^\{"level":"(debug|info|warn|error)","time":"[^"]*",(?:"name":"([\w.-]+)",)?/;
 
 /**
  * Whether the descriptor leads to the journal. The variable alone does not show that, because a process inherits it
@@ -32,8 +25,14 @@ export function journalLine(level: LogLevel, line: string): string {
   return `<${PRIORITIES[level]}>${line}`;
 }
 
-/** The message with its fields as `key=value`, and a further line for each frame of a stack. Each begins with `prefix`. */
-export function journalLines({ level, time: _time, name, msg, ...fields }: LogRecord, prefix = ''): string[] {
+/**
+ * Converts a line of the JSON log: the message with its fields as `key=value`, and a further line for each frame of a
+ * stack. Each begins with `prefix`. Any other line stays as it is.
+ */
+export function journalLines(json: string, prefix = ''): string[] {
+  const [head, level = 'info', name] = HEAD.exec(json) ?? [];
+  const record = head === undefined ? undefined : parsed(`{${json.slice(head.length)}`);
+  const { msg, ...fields } = record ?? { msg: json };
   const frames: string[] = [];
   const words = Object.entries(fields).map(([key, value]) => {
     const { type, message, stack, cause } = (value ?? {}) as Record<string, unknown>;
@@ -43,7 +42,16 @@ export function journalLines({ level, time: _time, name, msg, ...fields }: LogRe
     return `${key}=${wordOf(`${type}: ${message}`)}`;
   });
   const first = [name === undefined ? msg : `${name}: ${msg}`, ...words].join(' ');
-  return [first, ...frames].map(line => journalLine(level, prefix + line));
+  return [first, ...frames].map(line => journalLine(level as LogLevel, prefix + line));
+}
+
+function parsed(json: string): Record<string, unknown> | undefined {
+  try {
+    return JSON.parse(json);
+  } catch {
+    // A node that is killed can leave a part of a line.
+    return undefined;
+  }
 }
 
 function wordOf(value: unknown): string {

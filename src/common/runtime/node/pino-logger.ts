@@ -75,7 +75,7 @@ export function createPinoLogger(options: PinoLoggerOptions): PinoLogger {
   };
   const destination = pino.destination({ fd: descriptor, sync: true });
   const toJournal = {
-    write: (json: string) => destination.write(`${journalLines(JSON.parse(json)).join('\n')}\n`),
+    write: (json: string) => destination.write(`${journalLines(json).join('\n')}\n`),
   };
   return new PinoLogger(pino(lines, options.journal === true ? toJournal : destination));
 }

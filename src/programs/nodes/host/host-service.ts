@@ -10,7 +10,7 @@ const NO_STATUS: ServiceStatus = { phase: 'starting', text: 'no status yet' };
 /**
  * The status of a host as a service, made of the statuses of its brokers. The host is up when each broker is up or has
  * ended once. Until then the host fails with its first broker, and with any broker that can never start. Afterwards a
- * broker that ends is only started again, so that the others go on serving.
+ * broker that ends is only started again, so that the others go on serving, unless none of them can ever start.
  */
 export class HostService implements NodeObserver {
   /** The reason why the start of the host has failed. */
@@ -20,6 +20,8 @@ export class HostService implements NodeObserver {
   private readonly brokers = new Map<number, ServiceStatus>();
   /** The brokers for which the start of the host still waits. */
   private readonly awaited: Set<number>;
+  /** The brokers whose last start has failed permanently. */
+  private readonly hopeless = new Set<number>();
   private isStopping = false;
 
   constructor(nodeIds: readonly number[], onFailure: () => void) {
@@ -34,7 +36,9 @@ export class HostService implements NodeObserver {
 
   onStatus(nodeId: number, status: ServiceStatus): void {
     this.brokers.set(nodeId, status);
-    if (status.phase === 'up') this.awaited.delete(nodeId);
+    if (status.phase !== 'up') return;
+    this.awaited.delete(nodeId);
+    this.hopeless.delete(nodeId);
   }
 
   onEnd(nodeId: number, code: number | null, how: string): void {
@@ -42,7 +46,9 @@ export class HostService implements NodeObserver {
     const text = last?.phase === 'ended' ? last.text : how;
     this.brokers.set(nodeId, { phase: 'ended', text });
     const isPermanent = code === PERMANENT_EXIT_CODE;
-    if (this.isStopping || this.awaited.size === 0) return;
+    if (isPermanent) this.hopeless.add(nodeId);
+    else this.hopeless.delete(nodeId);
+    if (this.isStopping || (this.awaited.size === 0 && this.hopeless.size < this.brokers.size)) return;
     if (!isPermanent && nodeId !== this.firstId) {
       this.awaited.delete(nodeId);
       return;
@@ -53,6 +59,7 @@ export class HostService implements NodeObserver {
 
   onRetired(nodeId: number): void {
     this.brokers.delete(nodeId);
+    this.hopeless.delete(nodeId);
   }
 
   onStop(): void {

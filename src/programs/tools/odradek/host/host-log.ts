@@ -14,8 +14,9 @@ function jsonOutput(context: ToolContext): NodeOutput {
   return {
     format: 'json',
     log(node, line) {
+      const isJson = line.startsWith('{"level":') && line.endsWith('}');
       context.print(
-        isJson(line) ? `{"node":${node},${line.slice(1)}` : jsonLogLine(context, 'host', 'info', line, node),
+        isJson ? `{"node":${node},${line.slice(1)}` : jsonLogLine(context, 'host', 'info', line, node),
       );
     },
     error: (node, line) => context.complain(jsonLogLine(context, 'host', 'error', line, node)),
@@ -31,23 +32,9 @@ function journalOutput(context: ToolContext): NodeOutput {
   return {
     format: 'json',
     log(node, line) {
-      const prefix = `${node} | `;
-      for (const each of recordLines(line, prefix) ?? [prefix + line]) context.print(each);
+      for (const each of journalLines(line, `${node} | `)) context.print(each);
     },
     error: (node, line) => context.print(journalLine('error', `${node} | ${line}`)),
     event: (node, level, text) => context.print(journalLine(level, `${node} | ${text}`)),
   };
-}
-
-function recordLines(line: string, prefix: string): string[] | undefined {
-  try {
-    return isJson(line) ? journalLines(JSON.parse(line), prefix) : undefined;
-  } catch {
-    // A module of the user has printed the line, or the node was killed within it.
-    return undefined;
-  }
-}
-
-function isJson(line: string): boolean {
-  return line.startsWith('{"level":') && line.endsWith('}');
 }

@@ -23,6 +23,12 @@ test('a host is up when its last broker is, and stays up while a broker restarts
   expect(onFailure).not.toHaveBeenCalled();
 });
 
+test('a host that was up fails when none of its brokers can ever start', () => {
+  const { host } = startedHost(1, 2, 3);
+  for (const id of [1, 2, 3]) host.onEnd(id, 78, 'of another cluster');
+  expect(isPermanent(host.failure)).toBe(true);
+});
+
 test('a further broker with a busy port does not keep the others from serving', () => {
   const { host } = startedHost(1, 2);
   host.onEnd(3, 1, 'ended with exit code 1');

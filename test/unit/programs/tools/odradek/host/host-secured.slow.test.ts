@@ -8,7 +8,7 @@ const FILE = '-c secure/node-1.properties';
 test('the commands of a secured host use its own credentials, or say at once what they lack', async () => {
   const folder = await HostFolder.create();
   await folder.run(`odradek security init server.properties
-    odradek storage format ${FILE} @secure/format.args`);
+    odradek storage format --standalone ${FILE} @secure/format.args`);
   const host = await folder
     .start(`odradek host start ${FILE} --brokers 2 --resize`)
     .printed(/has its new size/);
