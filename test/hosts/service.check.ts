@@ -180,7 +180,7 @@ describe('a single node', () => {
       sed -i '$d' ${FILE}; rm /etc/systemd/system/odradek.service.d/short.conf; systemctl daemon-reload`);
   });
 
-  test('runs from an installation by npm, and from the executable', async () => {
+  test('runs from a script for Node, as npm installs one, and from the executable', async () => {
     const folder = temporaryFolder('executable');
     onTestFinished(() => folder.remove());
     const release = ['bin/release.mjs', '--host', '--only', 'executable', folder.path];
@@ -189,7 +189,8 @@ describe('a single node', () => {
     const commandLine = 'systemctl restart odradek; ps -o args= $(systemctl show odradek --value -p MainPID)';
     expect(
       await machine.output(`ln -s /usr/lib/odradek/versions/*/node /usr/local/bin/node
-      ln -s /usr/lib/odradek/versions/*/bin/odradek.mjs /usr/local/bin/odradek; chmod +x /usr/local/bin/odradek
+      printf '#!/usr/bin/env node\\nimport("/usr/lib/odradek/current/dist/programs/tools/odradek.js")' >/usr/local/bin/odradek
+      chmod +x /usr/local/bin/odradek
       systemctl daemon-reload; ${commandLine}`),
     ).toMatch(/^node \/usr\/local\/bin\/odradek /);
     expect(

@@ -1,6 +1,7 @@
 import type { CauseJournal } from '../../common/base/cause-journal.ts';
 import { min64 } from '../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../common/base/logger.ts';
+import { bytesText } from '../../common/base/text/bytes-text.ts';
 import { prepareCodecs } from '../../common/compression/codecs.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import { BrokerLogManager } from '../log-features/broker-log-manager.ts';
@@ -160,7 +161,11 @@ export class BrokerServer {
   get waitsFor(): string | undefined {
     if (this.parts !== undefined) return this.parts.lifecycle.waitsFor;
     if (this.logState !== 'loading') return "the cluster's metadata is being read";
-    return `logs are being loaded: ${[...this.logManager.allLogs].length} are open`;
+    const { loadProgress } = this.logManager;
+    if (loadProgress === undefined) return 'logs are being loaded';
+    const { logDir, foldersDone, folders, recoveredBytes } = loadProgress;
+    const recovery = recoveredBytes === 0 ? '' : `, recovering ${bytesText(recoveredBytes)} so far`;
+    return `logs are being loaded: ${foldersDone} of ${folders} in ${logDir}${recovery}`;
   }
 
   get logState(): 'closed' | 'loading' | 'loaded' {

@@ -15,6 +15,14 @@ const CLUSTER_METADATA_TOPIC = '__cluster_metadata';
 const FLUSHES_AT_ONCE = 8;
 const PROGRESS_PERIOD_MS = 5_000;
 
+export interface LoadProgress {
+  readonly logDir: string;
+  readonly foldersDone: number;
+  readonly folders: number;
+  /** The size of the segments whose recovery has begun. */
+  readonly recoveredBytes: number;
+}
+
 /** Receives the partitions that {@link loadLogDirectory} finds in a log directory. */
 export interface LoadedLogs {
   onLog(log: UnifiedLog): void;
@@ -23,6 +31,8 @@ export interface LoadedLogs {
   /** Called for the directory of a deleted partition, which still has to be removed. */
   onDeleted(path: string): void;
   onStray(path: string): void;
+  /** Called before each folder of the directory, and before each segment that is recovered. */
+  onProgress(progress: LoadProgress): void;
 }
 
 /** Opens the logs of a log directory, and recovers those that need it. */
@@ -45,7 +55,10 @@ export async function loadLogDirectory(
   const isOver = runtime.turns.loads.begin();
   const entries = disk.readDirectorySync(directory.path).filter(entry => entry.isDirectory);
   const reportProgress = progressReporter(environment);
+  let recoveredBytes = 0;
   for (const [slot, entry] of entries.entries()) {
+    const progress = { logDir: directory.path, foldersDone: slot, folders: entries.length };
+    found.onProgress({ ...progress, recoveredBytes });
     const parsed = parseLogDirectoryName(entry.name);
     const path = `${directory.path}/${entry.name}`;
     if (parsed === undefined) {
@@ -76,7 +89,11 @@ export async function loadLogDirectory(
       remoteStart: environment.hasTier ? (isStartGiven ? 'given' : 'epochs') : undefined,
       isCompacted: cleanerOffsets.has(key) || directory.hasLostCleanerOffsets,
       cleanerCheckpoint: cleanerOffsets.get(key),
-      onRecovery: segment => reportProgress(segment, entries.length - slot),
+      onRecovery: segment => {
+        reportProgress(segment, entries.length - slot, recoveredBytes);
+        recoveredBytes += segment.writtenBytes;
+        found.onProgress({ ...progress, recoveredBytes });
+      },
       suspects: suspects.filter(({ log }) => log === entry.name),
     };
     const content = await loadIfSupported(environment, options, found);
@@ -122,13 +139,11 @@ export async function loadLogDirectory(
 /** Returns the function to call before each segment of a recovery. It logs how far a long recovery has come. */
 function progressReporter({ logger, runtime: { clock } }: UnifiedLogEnvironment) {
   let reportedMs = clock.monotonicMs();
-  let recoveredBytes = 0;
-  return ({ log, writtenBytes }: LogSegment, logsLeft: number): void => {
+  return ({ log }: LogSegment, logsLeft: number, recoveredBytes: number): void => {
     if (clock.monotonicMs() - reportedMs >= PROGRESS_PERIOD_MS) {
       reportedMs = clock.monotonicMs();
       logger.info('recovering logs after an unclean stop', { path: log.path, logsLeft, recoveredBytes });
     }
-    recoveredBytes += writtenBytes;
   };
 }
 

@@ -22,7 +22,7 @@ import {
 } from './log-dir-description.ts';
 import { type CheckpointKind, LogDirectories, type LogDirectoriesOptions } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
-import { loadLogDirectory } from './log-directory-loader.ts';
+import { type LoadProgress, loadLogDirectory } from './log-directory-loader.ts';
 import {
   deleteDirectoryName,
   isAtOrBelow,
@@ -147,6 +147,8 @@ export class LogManager {
   private readonly scheduler: Scheduler;
   private readonly cleaner: LogCleaner | undefined;
   private started = false;
+  /** How far {@link startup} has come. */
+  loadProgress: LoadProgress | undefined;
   protected cleansUp = false;
   protected stopped = false;
 
@@ -263,6 +265,9 @@ export class LogManager {
           onLog: log => this.register(directory, log),
           onRefused: (topicPartition, error) => this.refused.set(topicPartitionKey(topicPartition), error),
           onStray: path => this.keptIn(directory).add(path),
+          onProgress: progress => {
+            this.loadProgress = progress;
+          },
           onDeleted: path =>
             void this.removeLater(path, this.options.defaultConfig.fileDeleteDelayMs, directory),
         });

@@ -29,15 +29,17 @@ const ADVICE = "--command-config can name a file with an administrator's client 
 /** No ACL names this topic, so only a right to all topics covers it. */
 const UNKNOWN_TOPIC = 'zz-rights-of-odradek-host';
 const REFUSALS: ReadonlySet<number> = new Set([
-  Errors.SASL_AUTHENTICATION_FAILED,
-  Errors.UNSUPPORTED_SASL_MECHANISM,
   Errors.CLUSTER_AUTHORIZATION_FAILED,
   Errors.TOPIC_AUTHORIZATION_FAILED,
 ]);
 
 /** Whether waiting cannot help, because a certificate, the login or a right is refused. */
 export function isRefusal(error: unknown): boolean {
-  return hasCode(error, REFUSALS) || (error instanceof KafkaError && /certificate/.test(error.message));
+  // A connection reports a failed handshake or login as a network error.
+  return (
+    hasCode(error, REFUSALS) ||
+    (error instanceof KafkaError && /certificate|refuses the login/.test(error.message))
+  );
 }
 
 /** Without `commandConfig`, a secured host is asked as its brokers ask each other. Throws {@link ToolError}. */

@@ -11,6 +11,20 @@ const ID = '4sYNNVlkRVWWN2t2xZ0lpg';
 const OTHER_ID = '5sYNNVlkRVWWN2t2xZ0lpg';
 
 describe('LogManager', () => {
+  it('tells how far the recovery of its logs has come', async () => {
+    const runtime = new ManualRuntime();
+    const manager = await openManager(runtime);
+    const logs = [manager.getOrCreateLog(TP, ID), manager.getOrCreateLog({ ...TP, partition: 1 }, ID)];
+    for (const log of logs) log.appendAsLeader(batchOf({}), 2);
+    await runtime.settle();
+    await closeManager({ runtime, manager });
+    runtime.disk.removeSync('/data/.kafka_cleanshutdown');
+    runtime.disk.removeSync('/data/recovery-point-offset-checkpoint');
+    const { loadProgress } = await openManager(runtime);
+    expect(loadProgress).toMatchObject({ logDir: '/data', foldersDone: 1, folders: 2 });
+    expect(loadProgress!.recoveredBytes).toBe(2 * batchOf({}).length);
+  });
+
   it('leaves the files that Kafka leaves, and finds everything again without reading a segment', async () => {
     const runtime = new ManualRuntime();
     const manager = await openManager(runtime);

@@ -18,7 +18,7 @@ test('the commands of a secured host use its own credentials, or say at once wha
   const admin = readFileSync(join(folder.path, 'secure/admin.conf'), 'utf8');
   const wrongFiles: [string, RegExp][] = [
     ['', /security\.protocol is PLAINTEXT, but the brokers have only SASL_SSL/],
-    [admin.replace('password="', 'password="x'), /password/],
+    [admin.replace('password="', 'password="x'), /refuses the login/],
     [admin.replace(/^ssl\.truststore\..*$/gm, ''), /certificate/],
   ];
   for (const [text, reason] of wrongFiles) {
