@@ -66,6 +66,7 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['format'],
     ['security', 'recovery', 'container'],
     ['restore', 'install'],
+    ['service'],
   ],
   'src/programs/tools': [['frame'], ['odradek', 'kafka', 'docs'], [OWN_FILES]],
   'src/programs/tools/kafka': [

@@ -44,7 +44,7 @@ export interface KafkaRaftServerOptions {
   readonly securityModules?: SecurityModules | undefined;
   /** Gets each request that has ended, to trace it. */
   readonly spans?: RequestSpans | undefined;
-  /** Whether the node finds out which controllers are missing after its start too, for {@link KafkaRaftServer.status}. */
+  /** Whether {@link KafkaRaftServer.status} names missing controllers after the start too. */
   readonly tracksStatus?: boolean;
 }
 

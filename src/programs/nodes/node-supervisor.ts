@@ -1,9 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Backoff } from '../../common/base/backoff.ts';
 import { Sleepers } from '../../common/runtime/waits.ts';
-import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from './supervised-node.ts';
+import {
+  type LogFormat,
+  type ServiceStatus,
+  SUPERVISED_VARIABLE,
+  type SupervisedNode,
+} from './supervised-node.ts';
 import type { NodeContext } from './node-context.ts';
-import type { ServiceStatus } from './service/service-reporter.ts';
 import { NODES_VARIABLE } from '../../common/runtime/memory-budget.ts';
 import { signalChild } from '../../common/runtime/node/platform/stop-signals.ts';
 

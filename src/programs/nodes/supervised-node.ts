@@ -1,3 +1,4 @@
+import type { NodeStatus } from '../../broker/server/node-status.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 
 /** A node that runs as a process of its own. */
@@ -8,6 +9,9 @@ export interface SupervisedNode {
   readonly overrides: readonly string[];
   readonly config: KafkaConfig;
 }
+
+/** The status of a process that runs nodes. `ended` is its last one, with the reason if it has failed. */
+export type ServiceStatus = NodeStatus | { readonly phase: 'ended'; readonly text: string };
 
 /** The values of `--log-format`. */
 export type LogFormat = 'text' | 'json';

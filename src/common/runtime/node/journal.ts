@@ -1,9 +1,10 @@
 import { fstatSync } from 'node:fs';
-import type { LogLevel } from '../../base/logger.ts';
 
 /* Lines for systemd's journal, which adds the time itself, and takes a prefix such as `<4>` as the priority. */
 
-const PRIORITIES: Readonly<Record<LogLevel, number>> = { error: 3, warn: 4, info: 6, debug: 7 };
+const PRIORITIES = { error: 3, warn: 4, info: 6, debug: 7 } as const;
+type LogLevel = keyof typeof PRIORITIES;
+
 const PLAIN_WORD = /^[^\s"=]+$/;
 /** The start of a line of the JSON log. It is read apart from the fields, which can have the same names. */
 const HEAD = /^\{"level":"(debug|info|warn|error)","time":"[^"]*",(?:"name":"([\w.-]+)",)?/;

@@ -1,5 +1,4 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { SERVICE } from '../install/layout.ts';
 import { Mounts } from '../install/mounts.ts';
 import type { NodeContext } from '../node-context.ts';
@@ -20,8 +19,8 @@ export async function reportFailure(context: NodeContext, error: unknown): Promi
   await channel({ phase: 'ended', text }, false).catch(() => {});
   if (!isPermanent(error)) return 1;
   if (context.environment[SUPERVISED_VARIABLE] === '1') return PERMANENT_EXIT_CODE;
-  const late = lateCause(text);
-  const unit = /[^/]+\.service$/m.exec(textOf('/proc/self/cgroup'))?.[0] ?? SERVICE;
+  const late = lateCause(context, text);
+  const unit = /[^/]+\.service$/m.exec(textOf(context, '/proc/self/cgroup'))?.[0] ?? SERVICE;
   context.complain(
     late === undefined
       ? `The service is not started again by itself. Correct this, then run: systemctl start ${unit}`
@@ -31,9 +30,10 @@ export async function reportFailure(context: NodeContext, error: unknown): Promi
 }
 
 /** A disk that is not mounted yet looks like a missing file or an unformatted directory. */
-function lateCause(message: string): string | undefined {
+function lateCause(context: NodeContext, message: string): string | undefined {
   // The sandbox of the service has further mounts of its own.
-  const mounts = new Mounts(textOf('/proc/1/mounts') || textOf('/proc/self/mounts'), textOf('/etc/fstab'));
+  const mounted = textOf(context, '/proc/1/mounts') || textOf(context, '/proc/self/mounts');
+  const mounts = new Mounts(mounted, textOf(context, '/etc/fstab'));
   const paths = message.match(/(?<=^|[\s'])\/[^\s:,']+/g) ?? [];
   const [mount] = paths.flatMap(path => mounts.missingAbove(path) ?? []);
   if (mount !== undefined) return `${mount} of /etc/fstab is not mounted`;
@@ -42,9 +42,9 @@ function lateCause(message: string): string | undefined {
 }
 
 /** Returns '' for a file that cannot be read. */
-function textOf(path: string): string {
+function textOf({ runtime }: NodeContext, path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return runtime.disk.readFileSync(path).toString();
   } catch {
     return '';
   }

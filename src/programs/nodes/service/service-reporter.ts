@@ -3,10 +3,7 @@ import { escapeControl } from '../../../common/runtime/escape-control.ts';
 import { notifySystemd } from '../../../common/runtime/node/platform/notify-socket.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { NodeContext } from '../node-context.ts';
-import { SUPERVISED_VARIABLE } from '../supervised-node.ts';
-
-/** The status of a process that runs nodes. `ended` is its last one, with the reason if it has failed. */
-export type ServiceStatus = NodeStatus | { readonly phase: 'ended'; readonly text: string };
+import { type ServiceStatus, SUPERVISED_VARIABLE } from '../supervised-node.ts';
 
 /** Sends a status to the manager of this process. `needsTime` asks it to go on waiting for the start or the stop. */
 export type StatusChannel = (status: ServiceStatus, needsTime: boolean) => Promise<void>;

@@ -21,8 +21,12 @@ const PERMANENT_CODES: ReadonlySet<number> = new Set([
 ]);
 // An error that wraps another one keeps only its message, so these patterns look at messages.
 const PERMANENT_CAUSE = /\bE(ACCES|PERM|ROFS|NOTDIR|ISDIR|LOOP|NAMETOOLONG)\b|Run the same command again/;
-const TEMPORARY_CAUSE =
-  /\bE(ADDRINUSE|ADDRNOTAVAIL|NOTFOUND|AI_AGAIN|CONNREFUSED|(HOST|NET)UNREACH|TIMEDOUT|IO|STALE|NOSPC|[MN]FILE|NOMEM)\b|is not valid before|has not loaded within/;
+const TEMPORARY_CAUSES = [
+  /\bE(ADDRINUSE|ADDRNOTAVAIL|NOTFOUND|AI_AGAIN|CONNREFUSED|(HOST|NET)UNREACH|TIMEDOUT)\b/,
+  /\bE(IO|STALE|NOSPC|[MN]FILE|NOMEM)\b/,
+  // The clock may not be set yet, and a module may wait for a server.
+  /is not valid before|has not loaded within/,
+];
 
 /** Failures with a cause outside the program get a message without a stack. */
 export function startFailure(error: unknown): unknown {
@@ -44,6 +48,6 @@ export function isPermanent(error: unknown): boolean {
   return (
     failure instanceof ToolError &&
     !(failure instanceof TemporaryError) &&
-    !TEMPORARY_CAUSE.test(failure.message)
+    !TEMPORARY_CAUSES.some(cause => cause.test(failure.message))
   );
 }

@@ -14,32 +14,22 @@ const AF_UNIX = 1;
 const SOCKET_TYPE = 0x80802;
 const CHILD_MS_MAX = 10_000;
 
-type Call = (...values: unknown[]) => number;
-
 interface Koffi {
-  load(library: null): { func(declaration: string): Call };
-}
-
-let calls: Readonly<Record<'socket' | 'sendto' | 'close', Call>> | undefined;
-
-function loadCalls(): NonNullable<typeof calls> {
-  const library = loadKoffi<Koffi>().load(null);
-  return {
-    socket: library.func('int socket(int, int, int)'),
-    sendto: library.func('long sendto(int, void *, size_t, int, void *, unsigned int)'),
-    close: library.func('int close(int)'),
-  };
+  load(library: null): { func(declaration: string): (...values: unknown[]) => number };
 }
 
 export const notifyWithKoffi: Notifier = async (address, lines) => {
-  calls ??= loadCalls();
+  const library = loadKoffi<Koffi>().load(null);
+  const socket = library.func('int socket(int, int, int)');
+  const sendto = library.func('long sendto(int, void *, size_t, int, void *, unsigned int)');
+  const close = library.func('int close(int)');
   // `struct sockaddr_un` is the family and the path. A leading @ stands for the zero byte of an abstract address.
   const family = Buffer.from(Uint16Array.of(AF_UNIX).buffer);
   const target = Buffer.concat([family, Buffer.from(address.replace(/^@/, '\0'))]);
   const message = Buffer.from(lines.join('\n'));
-  const fd = calls.socket(AF_UNIX, SOCKET_TYPE, 0);
-  const sent = calls.sendto(fd, message, message.length, 0, target, target.length);
-  calls.close(fd);
+  const fd = socket(AF_UNIX, SOCKET_TYPE, 0);
+  const sent = sendto(fd, message, message.length, 0, target, target.length);
+  close(fd);
   if (sent < 0) throw new Error(`${address} does not take the message`);
 };
 

@@ -1,5 +1,5 @@
-import { accessSync, constants, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { NodeAdministration } from '../../../../common/runtime/node/platform/node-administration.ts';
 import { isSystemError } from '../../../../common/runtime/system-error.ts';
 import { tlsFilesOf, tlsValuesOf } from '../../../../common/security/tls/listener-tls.ts';
 import { formattedNodes, type HostFile } from '../../../nodes/host/host-nodes.ts';
@@ -29,7 +29,8 @@ export function inHostDirectory<File extends HostFile>(
 
 function findsFiles(context: ToolContext, file: HostFile): boolean {
   try {
-    accessSync(context.workingDirectory, constants.X_OK);
+    // Brokers cannot start in a directory that their user may not enter, as after `sudo -u` in a home directory.
+    context.runtime.disk.statSync(`${context.workingDirectory}/.`);
     const config = formattedNodes(context, file)[0]?.config;
     if (config === undefined) return false;
     const stores = tlsFilesOf(tlsValuesOf(config, config.interBrokerListenerName));
@@ -46,8 +47,9 @@ export function refuseRoot(
   { path, config }: SupervisedNode,
 ): void {
   const isOfService = dirname(resolve(workingDirectory, path)) === KEY_DIRECTORY;
-  if (!isOfService || process.geteuid?.() !== 0 || environment['INVOCATION_ID'] !== undefined) return;
-  const { uid = 0 } = statSync(config.metadataLogDir, { throwIfNoEntry: false }) ?? {};
+  const admin = new NodeAdministration();
+  if (!isOfService || !admin.isRoot || environment['INVOCATION_ID'] !== undefined) return;
+  const { uid = 0 } = admin.ownershipOf(config.metadataLogDir) ?? {};
   if (uid === 0) return;
   throw new ToolError(
     `${config.metadataLogDir} does not belong to root, and the service could not open the files that root would write ` +

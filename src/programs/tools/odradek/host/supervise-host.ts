@@ -1,4 +1,4 @@
-import { HostService } from '../../../nodes/host/host-service.ts';
+import { HostService } from '../../../nodes/service/host-service.ts';
 import type { NodeSupervisor } from '../../../nodes/node-supervisor.ts';
 import { ServiceReporter, statusChannel } from '../../../nodes/service/service-reporter.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';

@@ -18,8 +18,8 @@ describe('LogManager', () => {
     for (const log of logs) log.appendAsLeader(batchOf({}), 2);
     await runtime.settle();
     await closeManager({ runtime, manager });
-    runtime.disk.removeSync('/data/.kafka_cleanshutdown');
-    runtime.disk.removeSync('/data/recovery-point-offset-checkpoint');
+    runtime.disk.removeFileSync('/data/.kafka_cleanshutdown');
+    runtime.disk.removeFileSync('/data/recovery-point-offset-checkpoint');
     const { loadProgress } = await openManager(runtime);
     expect(loadProgress).toMatchObject({ logDir: '/data', foldersDone: 1, folders: 2 });
     expect(loadProgress!.recoveredBytes).toBe(2 * batchOf({}).length);

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { HostService } from '../../../../../src/programs/nodes/host/host-service.ts';
+import { HostService } from '../../../../../src/programs/nodes/service/host-service.ts';
 import { isPermanent } from '../../../../../src/programs/nodes/service/start-failures.ts';
 
 const SERVING = { phase: 'up', text: 'serving' } as const;

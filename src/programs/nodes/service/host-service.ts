@@ -2,8 +2,8 @@ import type { NodeStatus } from '../../../broker/server/node-status.ts';
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { NodeObserver } from '../node-supervisor.ts';
-import type { ServiceStatus } from '../service/service-reporter.ts';
-import { PERMANENT_EXIT_CODE, TemporaryError } from '../service/start-failures.ts';
+import type { ServiceStatus } from '../supervised-node.ts';
+import { PERMANENT_EXIT_CODE, TemporaryError } from './start-failures.ts';
 
 const NO_STATUS: ServiceStatus = { phase: 'starting', text: 'no status yet' };
 
