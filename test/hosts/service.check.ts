@@ -186,7 +186,8 @@ describe('a single node', () => {
     const release = ['bin/release.mjs', '--host', '--only', 'executable', folder.path];
     await runCommand(process.execPath, release, { cwd: projectRoot, timeoutMs: 800_000 });
     const executable = machine.upload(join(folder.path, `odradek-${VERSION}-linux-${process.arch}`));
-    const commandLine = 'systemctl restart odradek; ps -o args= $(systemctl show odradek --value -p MainPID)';
+    const commandLine =
+      'systemctl restart odradek || journalctl -u odradek -n 20; ps -o args= $(systemctl show odradek --value -p MainPID)';
     expect(
       await machine.output(`ln -s /usr/lib/odradek/versions/*/node /usr/local/bin/node
       printf '#!/usr/bin/env node\\nimport("/usr/lib/odradek/current/dist/programs/tools/odradek.js")' >/usr/local/bin/odradek
@@ -194,7 +195,7 @@ describe('a single node', () => {
       systemctl daemon-reload; ${commandLine}`),
     ).toMatch(/^node \/usr\/local\/bin\/odradek /);
     expect(
-      await machine.output(`rm /usr/local/bin/*; install ${executable} /usr/local/bin/odradek
+      await machine.output(`apt-get install -y libatomic1 >&2; rm /usr/local/bin/*; install ${executable} /usr/local/bin/odradek
       ${commandLine}`),
     ).toMatch(/^odradek server start/);
     await status(machine).toBe('serving');
@@ -336,7 +337,7 @@ describe('a machine of cluster init', () => {
         openssl x509 -req -CA secure/authority.pem -CAkey secure/authority.key -days -1 >expired
       key=$(openssl pkey -in $pem); echo "$key" | cat - expired >$pem`,
       /has expired/,
-      'odradek security renew; odradek node install secure/kafka-6.bundle',
+      'rm /etc/odradek/node-100.pem; odradek security renew; odradek node install secure/kafka-6.bundle',
     ));
 
   test('becomes a host, whose commands need no further file', async () => {
