@@ -5,8 +5,8 @@ export const FOREIGN_PRODUCER_ID_MIN = 2 ** 32;
 export const PRODUCER_MASK_MAX = 2 ** 20 - 1;
 
 /**
- * The id of a producer in a copy of its log. With its own id, a running producer would have its records refused or taken
- * for duplicates. `mask`, from 1 to {@link PRODUCER_MASK_MAX}, flips bits 32 to 51, so each copy has its own ids.
+ * The id of a producer in a copy of its log. With its own id, a running producer would have its records refused or
+ * taken for duplicates. `mask`, from 1 to {@link PRODUCER_MASK_MAX}, flips bits 32 to 51, so each copy has its own ids.
  */
 export function foreignProducerId(producerId: ProducerId, mask: number): ProducerId {
   const masked = toInt64(BigInt(producerId) ^ (BigInt(mask) << 32n));

@@ -59,7 +59,7 @@ const PRODUCE_VERSION = 8;
 
 const records = () => batch({ records: [{ value: 'a' }, { value: 'b' }, { value: 'c' }] });
 
-/** A case that sends a request with each timeout that is not positive. Each has a topic of its own with three records. */
+/** A case that sends a request with each timeout that is not positive. Each gets a topic with three records. */
 function impatient<Request extends Message>(
   api: Request,
   response: Message,

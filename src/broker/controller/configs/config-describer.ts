@@ -71,7 +71,7 @@ export interface DescribedConfig {
   readonly synonyms: readonly DescribedSynonym[];
 }
 
-/** All keys of a topic with `own` values. `broker` gives the rest. CreateTopics shows values `asWritten`, as in Kafka. */
+/** All keys of a topic with `own` values. `broker` gives the rest. CreateTopics shows them `asWritten`. */
 export function describeTopicConfigs(
   broker: KafkaConfig,
   own: ReadonlyMap<string, string>,
@@ -227,7 +227,7 @@ function shownText(config: KafkaConfig, name: string): string | null {
   return isHidden ? (brokerKey(name)?.defaultText ?? null) : config.unchecked.shownText(name);
 }
 
-/** As in Kafka, the values of a broker's keys among the synonyms, and those for all brokers, stay as they were written. */
+/** Kafka does not apply this to a broker's keys among the synonyms, or to the values for all brokers. */
 function normal<None extends null | undefined>(key: KeyDefinition, text: string | None): string | None {
   return typeof text === 'string' ? normalText(key, text) : text;
 }

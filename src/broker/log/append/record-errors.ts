@@ -97,7 +97,7 @@ export function invalidRecord(message: string): KafkaError {
   return new KafkaError(Errors.INVALID_RECORD, message);
 }
 
-/** The error for records that cannot be read. On MESSAGE_TOO_LARGE the Java producer splits its batch, and tries again. */
+/** The error for records that cannot be read. On MESSAGE_TOO_LARGE the Java producer splits its batch. */
 export function unreadableRecords(problem: string, isTooLarge: boolean): KafkaError {
   if (!isTooLarge) return invalidRecord(problem);
   return new KafkaError(

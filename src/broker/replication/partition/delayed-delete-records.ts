@@ -31,7 +31,7 @@ export interface DeleteRecordsOptions {
   readonly persist: (logDirs: ReadonlySet<string>) => Promise<void>;
 }
 
-/** The least time for the work on this broker. A request's own timeout is meant for the other replicas, and may be 0. */
+/** The least time for the work on this broker. A request's timeout is meant for the other replicas, and may be 0. */
 const LOCAL_WORK_MS = 5_000;
 
 /** The new log start offsets, by entry index. */

@@ -50,8 +50,8 @@ export function passGate(log: UnifiedLog, options: WriteOptions): AppendOptions 
 }
 
 /**
- * Call it when the log has refused `records`. The Java producer only estimates the size of a compressed batch, and splits
- * one that is too large. If that is its first batch here, the next one in flight must not overtake the parts.
+ * Call it when the log has refused `records`. The Java producer only estimates the size of a compressed batch, and
+ * splits one that is too large. If that is its first batch here, the next one must not overtake the parts.
  */
 export function noteRefusal(
   log: UnifiedLog,

@@ -5,9 +5,9 @@ import { ClientQuotaFilter, QuotaMatchType } from '../../metadata/image/client-q
 import type { ClientQuotaImage, ClientQuotasImage } from '../../metadata/image/client-quotas-image.ts';
 
 /*
- * Apache Kafka answers DescribeClientQuotas in the order of its hash tables, and programs rely on that order. Each table
- * is filled from the one before, whose order decides between the keys of one bucket. The sizes are those of tables that
- * have only grown: after a removal, Apache Kafka's order can differ until its next change.
+ * Apache Kafka answers DescribeClientQuotas in the order of its hash tables, and programs rely on that order. Each
+ * table is filled from the one before, whose order decides between the keys of one bucket. Apache Kafka's order can
+ * still differ after a removal, and between entities that share a bucket in every table.
  */
 
 /** The entries that a request selects. Throws what {@link ClientQuotaFilter} throws. */

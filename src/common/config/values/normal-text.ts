@@ -1,8 +1,8 @@
 import type { KeyDefinition } from '../keys/key-definition.ts';
 
 /**
- * The text with which Apache Kafka describes a value, whichever way it was written: `true` for `True`, `0.5` for `0.50`,
- * `delete,compact` for `delete, compact`. Tools compare these texts. A text that is no value of the type stays as it is.
+ * The text with which Apache Kafka describes a value: `true` for `True`, `0.5` for `0.50`, `delete,compact` for
+ * `delete, compact`. Tools compare these texts. A text that is no value of the type stays as it is.
  */
 export function normalText({ type }: Pick<KeyDefinition, 'type'>, written: string): string {
   const text = written.trim();

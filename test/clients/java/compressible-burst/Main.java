@@ -33,7 +33,8 @@ public final class Main {
       while (inOrder < sent.size() && sent.get(inOrder).get().offset() == inOrder) inOrder++;
       boolean hasSplit =
           producer.metrics().entrySet().stream()
-              .anyMatch(each -> each.getKey().name().equals("batch-split-total") && (double) each.getValue().metricValue() > 0);
+              .filter(each -> each.getKey().name().equals("batch-split-total"))
+              .anyMatch(each -> (double) each.getValue().metricValue() > 0);
       System.out.println(inOrder + " in order, split: " + hasSplit);
       for (int bytes : new int[] {20_000_000, 1}) {
         var outcome = producer.send(new ProducerRecord<>(args[1], 1, null, new byte[bytes]));

@@ -66,8 +66,8 @@ export function closingMarkers(
 }
 
 /**
- * A copy that no running producer can take for its own. Only a transaction needs a producer id. The registry's id stays,
- * because its readers need the sequences.
+ * A copy that no running producer can take for its own. Only a transaction needs a producer id. The registry's id
+ * stays, because its readers need the sequences.
  */
 function withOtherProducer(batch: RecordBatch, mask: number): RecordBatch {
   const bytes = Buffer.from(batch.bytes);
