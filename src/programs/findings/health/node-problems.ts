@@ -10,7 +10,7 @@ import type { Suggest } from '../suggest.ts';
 import { notChecked, type Problem, problem } from './problem.ts';
 import { given, isPassing, type Survey } from './survey.ts';
 
-/** The same limits as in the alerts. */
+/** KafkaCertificateExpires and KafkaUncleanElection have the same limits. */
 const CERTIFICATE_NOTICE_MS = 14 * 86_400_000;
 const UNCLEAN_NOTICE_MS = 600_000;
 /** A voter that has lacked records of the leader for this long is catching up. */

@@ -10,7 +10,7 @@ import { BACKUP_AGE_MAX_MS } from '../why/why-tier.ts';
 import { type Problem, type ProblemKind, problem } from './problem.ts';
 import { type BrokerReport, given, type Survey } from './survey.ts';
 
-/** The same limits as in the alerts. */
+/** KafkaDiskNearlyFull and KafkaTierReadsFailing have the same limits. */
 const FREE_SHARE_MIN = 0.1;
 const FAILED_READ_NOTICE_MS = 300_000;
 
