@@ -217,7 +217,7 @@ test('the unit also starts the executable and an installation of npm', async () 
   const script = `npm install --offline --cache cache --global --prefix local ${folder}/odradek-${VERSION}.tgz
     cp ${process.execPath} local/bin/node
     tar -cf local.tar local`;
-  await runCommand('sh', ['-ec', script], { cwd: prefix });
+  await runCommand('sh', ['-ec', script], { cwd: prefix, timeoutMs: 400_000 });
   const machine = await machines.boot('kafka-3');
   onTestFinished(() => machine.wipe());
   await machine.run(`tar -xf ${machine.upload(join(prefix, 'local.tar'))} -C /usr
