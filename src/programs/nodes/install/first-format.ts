@@ -153,7 +153,7 @@ export function identityOf(
   };
 }
 
-/** What {@link identityOf} needs of the installed bundle. */
+/** The cluster id and the first voters of the installed bundle. */
 export function firstStartOf(installation: Installation) {
   return { clusterId: clusterIdOf(installation.bundle), voters: listedVotersOf(installation) };
 }
