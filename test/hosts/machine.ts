@@ -13,7 +13,8 @@ import { LIFETIME_MS, type Site } from './site.ts';
 /** The machines of a site. Their names resolve on all of them, also while a machine does not exist. */
 const NAMES = ['workstation', ...Array.from({ length: 9 }, (_, index) => `kafka-${index + 1}`)];
 
-const DISK_BYTES = 600 * 2 ** 20;
+/** The image is sparse. On a much smaller disk, a few copied replicas make the forecast of a full disk fall below a day. */
+const DISK_BYTES = 8 * 2 ** 30;
 const COMMAND_TIMEOUT_MS = 300_000;
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 

@@ -1,0 +1,70 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { OPERATOR } from './base-system.ts';
+import { builtPackage } from './built-packages.ts';
+import type { Machine } from './machine.ts';
+import { Machines } from './machines.ts';
+
+/* `odradek node install` in the situations that the production guide does not show. The tests share one cluster. */
+
+const ADMIN = '-b kafka-1:9092,kafka-2:9092,kafka-3:9092 --command-config secure/admin.conf';
+const PATIENCE = { timeout: 150_000, interval: 2000 };
+
+let machines: Machines;
+let nodes: [Machine, Machine, Machine];
+
+const operate = (script: string) => machines.get('workstation').output(script, { user: OPERATOR });
+const formattedFolders = (machine: Machine) => machine.output('find /var/lib/odradek -name meta.properties');
+
+async function expectFirstRecord(): Promise<void> {
+  await vi.waitFor(() => operate(`odradek cluster status --check ${ADMIN}`), PATIENCE);
+  expect(await operate(`odradek consume orders -e ${ADMIN}`)).toBe('first');
+}
+
+beforeAll(async () => {
+  const file = await builtPackage('deb');
+  machines = await Machines.open();
+  nodes = [machines.get('kafka-1'), machines.get('kafka-2'), machines.get('kafka-3')];
+  await Promise.all(
+    [machines.get('workstation'), ...nodes].map(async machine => {
+      await machine.powerOn();
+      await machine.run(`apt-get install -y ${machine.upload(file)}`);
+    }),
+  );
+}, 900_000);
+
+afterAll(() => machines?.close());
+
+test('three installations at the same time make one cluster', async () => {
+  await operate(`odradek cluster init kafka-1 kafka-2 kafka-3 --backup /mnt/backup/kafka
+    for m in kafka-1 kafka-2 kafka-3; do scp secure/$m.bundle $m:; done`);
+  await Promise.all(nodes.map(({ name }) => operate(`ssh ${name} sudo odradek node install ${name}.bundle`)));
+  await expect.poll(() => operate(`odradek cluster status ${ADMIN}`), PATIENCE).toContain('kafka-3:9092');
+  await operate(`odradek topic create orders ${ADMIN}; odradek produce orders first ${ADMIN}`);
+  await expectFirstRecord();
+});
+
+test('a machine whose data disk is not mounted starts no node on its system disk', async () => {
+  const [machine] = nodes;
+  await machine.run(`echo 'LABEL=data /var/lib/odradek ext4 nofail 0 2' >/etc/fstab`);
+  await machine.reboot({ mountsDisk: false });
+  const refusal = await machine.run('odradek node install', { allowedExitCodes: [1] });
+  expect(refusal).toMatchObject({ exitCode: 1 });
+  expect(refusal.stdout + refusal.stderr).toMatch(/not mounted/);
+  expect(await formattedFolders(machine)).toBe('');
+  await machine.reboot();
+  await expectFirstRecord();
+});
+
+test('an empty disk stays empty while the other machines are off, and joins when they are back', async () => {
+  const [first, second, emptied] = nodes;
+  await Promise.all([first.shutDown(), second.shutDown()]);
+  await emptied.replaceDisk();
+  await emptied.powerOn();
+  await emptied.run('odradek node install');
+  await sleep(10_000);
+  expect(await formattedFolders(emptied)).toBe('');
+  await Promise.all([first.powerOn(), second.powerOn()]);
+  await expectFirstRecord();
+  expect(await formattedFolders(emptied)).not.toBe('');
+});
