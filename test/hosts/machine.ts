@@ -29,8 +29,8 @@ export interface BootOptions {
 }
 
 /**
- * A Debian 12 machine with systemd as PID 1, in systemd-nspawn. It shares the host's kernel, clock, page cache and hard
- * limit of open files. All machines of a site have the same folder at /mnt/backup.
+ * A Debian 12 machine with systemd as PID 1, in systemd-nspawn. It shares the host's kernel, boot id, clock, page cache
+ * and hard limit of open files. All machines of a site have the same folder at /mnt/backup.
  */
 export class Machine {
   readonly name: string;
@@ -103,8 +103,10 @@ export class Machine {
       this.pid = firstProcessOf(join(site.cgroup, name, 'payload/init.scope'));
       return this.pid > 0;
     });
+    // A service with its own /proc sees the host's boot id, so commands must not see the one that systemd-nspawn makes up.
     await this.run(`until test -S /run/dbus/system_bus_socket; do sleep 0.1; done
-      systemctl is-system-running --wait || systemctl is-active ssh`);
+      systemctl is-system-running --wait || systemctl is-active ssh
+      umount /proc/sys/kernel/random/boot_id`);
   }
 
   /** Stops all services in order, and turns the machine off. */

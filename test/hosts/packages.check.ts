@@ -176,8 +176,6 @@ describe('the .deb', () => {
     const machine = await machines.boot('kafka-2');
     onTestFinished(() => machine.wipe());
     const [older, newer] = files.map(file => machine.upload(file));
-    // The sandbox of the service sees the host's boot id, and would count as another machine.
-    await machine.run('umount /proc/sys/kernel/random/boot_id || true');
     await machine.run(`dpkg --install ${older}\n${CONFIGURE}
       mkdir /etc/systemd/system/odradek.service.d
       sed '/^ExecStart=./s/--no-format/--brokers 2/' ${LIB}/config/systemd/host.conf \\

@@ -27,8 +27,7 @@ afterAll(() => machines?.close());
 
 async function bootWithPackage(name: string): Promise<Machine> {
   const machine = await machines.boot(name);
-  // The sandbox of the service has the host's boot id, and would count as another system than the commands.
-  await machine.run(`umount /proc/sys/kernel/random/boot_id || true; dpkg -i ${machine.upload(deb)}`);
+  await machine.run(`dpkg -i ${machine.upload(deb)}`);
   return machine;
 }
 
