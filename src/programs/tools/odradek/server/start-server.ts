@@ -256,6 +256,9 @@ function stopOnSignals(
   if (isSupervised) {
     const onEnd = (): void => stop({ reason: 'the supervisor has ended' });
     process.stdin.on('end', onEnd).on('error', onEnd).resume();
+  } else {
+    // A terminal that closes sends SIGHUP, and so does the restart that turns the service into a host.
+    process.on('SIGHUP', signal => stop({ signal }));
   }
   return () => stopping;
 }

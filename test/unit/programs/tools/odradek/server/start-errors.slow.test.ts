@@ -125,6 +125,13 @@ describe('a node that cannot start as it is', () => {
     expect(await node.ended).toBe(0);
   });
 
+  test('stops cleanly at SIGHUP', async () => {
+    const node = start(await prepare(1, { voters: [1, 2, 3] }));
+    await node.says('no quorum');
+    node.child.kill('SIGHUP');
+    expect(await node.ended).toBe(0);
+  });
+
   test('of another cluster says whose disk has which id, and ends', async () => {
     await start(await prepare(1)).says('"msg":"started"');
     const node = start(await prepare(2, { roles: 'broker', clusterId: OTHER_CLUSTER_ID }));
