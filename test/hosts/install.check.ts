@@ -56,15 +56,33 @@ test('a machine whose data disk is not mounted starts no node on its system disk
   await expectFirstRecord();
 });
 
-test('an empty disk stays empty while the other machines are off, and joins when they are back', async () => {
+test('an empty disk stays empty while the other machines are off, also over a reboot, and joins when they are back', async () => {
   const [first, second, emptied] = nodes;
   await Promise.all([first.shutDown(), second.shutDown()]);
   await emptied.replaceDisk();
   await emptied.powerOn();
   await emptied.run('odradek node install');
+  await emptied.reboot();
   await sleep(10_000);
   expect(await formattedFolders(emptied)).toBe('');
   await Promise.all([first.powerOn(), second.powerOn()]);
   await expectFirstRecord();
   expect(await formattedFolders(emptied)).not.toBe('');
+  expect(await emptied.output('find /etc/systemd -name "odradek-install*"')).toBe('');
+});
+
+test('a node becomes a host with a clean stop, and all its brokers return after the loss of its disk', async () => {
+  const [, machine] = nodes;
+  await machine.run(`sed 's/host start/& --brokers 2/' /usr/lib/odradek/config/systemd/host.conf \\
+      >/etc/systemd/system/odradek.service.d/host.conf
+    systemctl daemon-reload; systemctl restart odradek`);
+  expect(await machine.output('journalctl -u odradek')).toMatch(/stopping .*SIGHUP/);
+  const status = () => operate(`odradek cluster status ${ADMIN}`);
+  await expect.poll(status, PATIENCE).toMatch(/^201 .* running/m);
+  await operate(`odradek cluster rebalance --execute ${ADMIN}`);
+  await machine.replaceDisk();
+  await machine.powerOn();
+  await machine.run('odradek node install');
+  await expectFirstRecord();
+  expect(await status()).toMatch(/^201 .* running/m);
 });

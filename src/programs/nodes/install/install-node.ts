@@ -1,3 +1,4 @@
+import { readMetaProperties } from '../../../broker/log/directories/meta-properties.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { Administration } from '../../../common/runtime/administration.ts';
@@ -5,7 +6,7 @@ import { parsedConfiguration } from '../configuration-files.ts';
 import { obstacleOf } from '../format/quorum-survey.ts';
 import { directoriesOf } from '../format/storage-formatter.ts';
 import type { NodeContext } from '../node-context.ts';
-import { CONFIGURATION_FILE, KEY_DIRECTORY, readBundle } from '../security/bundle.ts';
+import { CONFIGURATION_FILE, readBundle } from '../security/bundle.ts';
 import {
   askControllers,
   BACKUP_FOUND,
@@ -23,11 +24,8 @@ import { mergedFiles, place, placeFiles } from './placed-files.ts';
 import { awaitReadiness } from './readiness.ts';
 import { dropInText, serviceAccount, serviceEnvironment, startService, unitProperty } from './service.ts';
 import { checkStoreAccess, prepareStoreDirectory } from './store-access.ts';
+import { removeWaitingUnit, startWaitingUnit, WAITING_UNIT } from './waiting-unit.ts';
 
-/** The transient unit in which an installation waits for the other machines. */
-export const WAITING_UNIT = `${SERVICE}-install`;
-/** This variable is set in {@link WAITING_UNIT}. */
-export const WAITING_VARIABLE = 'ODRADEK_INSTALL_WAITS';
 const SURVEY_MS = 4_000;
 
 export interface InstallOptions {
@@ -70,52 +68,65 @@ export async function installNode(
     changes.push(what);
     caller.print(what[0]!.toUpperCase() + what.slice(1));
   });
-  const { config } = installation;
-  const isRunning = await runs(admin, SERVICE);
-  const isWaiting = options.waitingLog === undefined && (await runs(admin, WAITING_UNIT));
-  judge(caller, await checkMachine(installation, isRunning || isWaiting), options.ignored);
-  const isFormatted = ownDirectories(installation).has(config.metadataLogDir);
-  if (isRunning && !isFormatted) {
-    throw new ToolError(
-      `the node runs, but ${config.metadataLogDir} is not formatted. Stop it first: systemctl stop ${SERVICE}`,
-    );
-  }
-
-  const hasNewConfiguration = placeFiles(installation, files);
-  const hasNewUnit = await placeDropIn(installation);
-  await prepareStoreDirectory(installation);
-  judge(caller, await checkStoreAccess(installation), options.ignored);
+  const { context, config } = installation;
+  const isFormatted = readMetaProperties(context.runtime.disk, config.metadataLogDir) !== undefined;
+  // The waiting unit continues a run that has checked and prepared the machine.
+  const needsRestart =
+    options.waitingLog === undefined && (await setUp(installation, files, options.ignored));
   const result = (state: InstallResult['state'], waitsFor: readonly string[] = []): InstallResult => ({
-    ...{ nodeId: config.nodeId, state, waitsFor, changes },
-    needsRestart: isRunning && (hasNewConfiguration || hasNewUnit),
+    nodeId: config.nodeId,
+    state,
+    waitsFor,
+    changes,
+    needsRestart,
   });
-  if (isWaiting) await succeed(admin, 'systemctl', 'stop', WAITING_UNIT);
 
-  // The waiting unit may have started the node before it was stopped.
-  const isStopped = !(await runs(admin, SERVICE));
-  if (isStopped) {
+  if (!(await isNodeRunning(installation))) {
     // A service that fails again and again would take the directories between two tries.
     await succeed(admin, 'systemctl', 'stop', SERVICE);
     await handOverDirectories(installation);
-  }
-  if (isStopped && options.starts) {
-    const obstacles = await formatIfDecided(installation, options);
+    const obstacles = options.starts ? await formatIfDecided(installation, options) : undefined;
     if (obstacles !== undefined) {
-      await startWaitingUnit(admin, options);
+      await startWaitingUnit(installation, options.ignored);
       return result('waiting', obstacles);
     }
-    await enableService(installation);
+  }
+  await enableService(installation);
+  await removeWaitingUnit(installation);
+  if (!options.starts) return result('placed');
+  if (!(await isNodeRunning(installation))) {
     await startService(admin);
     installation.changed(`started ${SERVICE}.service`);
   }
-  await enableService(installation);
-  if (!options.starts) return result('placed');
   if (options.waitingLog !== undefined) return result('started');
   const missing = await awaitReadiness(installation, options.timeoutMs, !isFormatted);
   return result(
     missing.length === 0 ? 'ready' : 'waiting',
     missing.map(address => `${address} does not answer`),
   );
+}
+
+/** Checks the machine, and gives it its files and its store. Resolves to whether a running node needs a restart. */
+async function setUp(
+  installation: Installation,
+  files: ReadonlyMap<string, string>,
+  ignored: readonly string[],
+): Promise<boolean> {
+  const { context, admin, config } = installation;
+  const isRunning = await isNodeRunning(installation);
+  const isWaiting = await runs(admin, WAITING_UNIT);
+  judge(context, await checkMachine(installation, isRunning || isWaiting), ignored);
+  if (!ownDirectories(installation).has(config.metadataLogDir) && isRunning) {
+    throw new ToolError(
+      `the node runs, but ${config.metadataLogDir} is not formatted. Stop it first: systemctl stop ${SERVICE}`,
+    );
+  }
+  const hasNewConfiguration = placeFiles(installation, files);
+  const hasNewUnit = await placeDropIn(installation);
+  await prepareStoreDirectory(installation);
+  judge(context, await checkStoreAccess(installation), ignored);
+  if (isWaiting) await succeed(admin, 'systemctl', 'stop', WAITING_UNIT);
+  return isRunning && (hasNewConfiguration || hasNewUnit);
 }
 
 /** Reads the bundle, and the configuration as the service will see it. It changes nothing. */
@@ -140,7 +151,14 @@ async function prepare(
   return { installation: { context, admin, account, bundle, previous, config, changed }, files };
 }
 
-/** Whether a unit has a process. A long recovery counts, and the pause between two failed starts does not. */
+/** A long recovery counts as running. A start on an empty disk does not, because it is about to fail. */
+async function isNodeRunning({ context, admin, config }: Installation): Promise<boolean> {
+  if (readMetaProperties(context.runtime.disk, config.metadataLogDir) !== undefined)
+    return await runs(admin, SERVICE);
+  return (await unitProperty(admin, SERVICE, 'ActiveState')) === 'active';
+}
+
+/** Whether a unit has a process. */
 async function runs(admin: Administration, unit: string): Promise<boolean> {
   return (await unitProperty(admin, unit, 'MainPID')) !== '0';
 }
@@ -199,10 +217,18 @@ async function formatIfDecided(
   { ignored, waitingLog }: InstallOptions,
 ): Promise<string[] | undefined> {
   const { context, config } = installation;
+  // A long wait or a reboot may lie between the checks and this point.
+  const requireMounts = (): void =>
+    judge(
+      context,
+      checkMounts(installation).filter(({ isWarning }) => !isWarning),
+      ignored,
+    );
   const formatted = ownDirectories(installation);
   if (formatted.size === directoriesOf(config).length) return undefined;
   const clusterId = formatted.get(config.metadataLogDir)?.clusterId;
   if (clusterId !== undefined) {
+    requireMounts();
     const kind = config.quorumVoters.length > 0 ? 'fixed' : 'none';
     await formatDirectories(installation, { clusterId, initialVoters: { kind } });
     return undefined;
@@ -216,23 +242,10 @@ async function formatIfDecided(
   const hasRun = mayBeNew && !ignored.includes('store') && (await hasBackup(installation));
   if (verdict.kind === 'undecided')
     return [...verdict.peers.flatMap(obstacleOf), ...(hasRun ? [BACKUP_FOUND] : [])];
-  // The wait may have been long.
-  const problems = checkMounts(installation).filter(({ isWarning }) => !isWarning);
-  judge(context, problems, ignored);
+  requireMounts();
   const first = { ...firstStartOf(installation), hasBackup: hasRun };
   await formatDirectories(installation, identityOf(config, verdict, first));
   return undefined;
-}
-
-async function startWaitingUnit(admin: Administration, { ignored }: InstallOptions): Promise<void> {
-  await admin.run('systemctl', ['reset-failed', WAITING_UNIT]);
-  await succeed(
-    admin,
-    'systemd-run',
-    ...[`--unit=${WAITING_UNIT}`, `--setenv=${WAITING_VARIABLE}=1`, `--working-directory=${KEY_DIRECTORY}`],
-    '--description=Odradek formats and starts its node when the other controllers answer',
-    ...['odradek', 'node', 'install', ...ignored.flatMap(check => ['--ignore', check])],
-  );
 }
 
 async function enableService({ admin, changed }: Installation): Promise<void> {

@@ -47,13 +47,21 @@ export async function serviceEnvironment(admin: Administration, disk: Disk): Pro
   return Object.fromEntries(pairs.map(([, name, value]) => [name!, value!]));
 }
 
+function word(path: string): string {
+  return JSON.stringify(path).replaceAll('%', '%%');
+}
+
+/** The lines of `[Unit]` that let a unit start after the disk of the metadata log and the shared file systems. */
+export function mountDependencies(metadataDirectory: string): string {
+  return `RequiresMountsFor=${word(metadataDirectory)}\nAfter=remote-fs.target`;
+}
+
 /** The text of the drop-in that lets the service write its directories and its store, after they are mounted. */
 export function dropInText(
   directories: readonly string[],
   store: string | undefined,
   mountPoints: readonly string[],
 ): string {
-  const word = (path: string): string => JSON.stringify(path).replaceAll('%', '%%');
   const outside = directories.filter(path => !isWithin(path, STATE_DIRECTORY));
   // A node serves its clients without the store, and without one of its log directories.
   const writable = [...outside, ...(store === undefined ? [] : [store])].map(path => word(`-${path}`));
@@ -61,8 +69,7 @@ export function dropInText(
     "# 'odradek node install' writes this file. Put changes of your own into another one: systemctl edit odradek",
     MOUNTS_COMMENT + JSON.stringify(mountPoints),
     '[Unit]',
-    `RequiresMountsFor=${word(directories[0]!)}`,
-    'After=remote-fs.target',
+    mountDependencies(directories[0]!),
     '[Service]',
     ...(writable.length > 0 ? [`ReadWritePaths=${writable.join(' ')}`] : []),
     '',

@@ -7,14 +7,10 @@ import { LockedError } from '../../../../common/runtime/runtime.ts';
 import { type LogFields, silentLogger } from '../../../../common/base/logger.ts';
 import { inUseError } from '../../../nodes/format/storage-errors.ts';
 import { FormatError } from '../../../nodes/format/storage-formatter.ts';
-import {
-  type InstallResult,
-  installNode,
-  WAITING_UNIT,
-  WAITING_VARIABLE,
-} from '../../../nodes/install/install-node.ts';
+import { type InstallResult, installNode } from '../../../nodes/install/install-node.ts';
 import { SERVICE } from '../../../nodes/install/layout.ts';
 import { IGNORABLE_CHECKS } from '../../../nodes/install/machine-checks.ts';
+import { WAITING_UNIT, WAITING_VARIABLE } from '../../../nodes/install/waiting-unit.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { printJson, printLines } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
