@@ -213,7 +213,7 @@ export function* electionProblems(survey: Survey): Iterable<Problem> {
       'unclean-election',
       `Controller ${nodeId} has elected a leader that may lack records, ${durationText(Number(ageMs))} ago`,
       'Acknowledged records may be lost.',
-      `Copy the partition's folder from its former leader before that broker starts. To find the partition, run on ${host}: journalctl -u odradek -p warning`,
+      `If the former leader is still down, copy the partition's folder from it before it starts. This entry ends after ten minutes. To find the partition, run on ${host}: journalctl -u odradek -p warning`,
     );
   }
 }

@@ -90,7 +90,7 @@ function faultOf(error: VerifyError, peer: string, path: readonly X509Certificat
   if (error.code === 'INVALID_PURPOSE' && unfit !== undefined)
     return [
       `${titleOf(unfit, path)} is not for ${peer}s`,
-      `Issue it again with extendedKeyUsage=${peer}Auth`,
+      `Issue it again with ${peer}Auth added to its extendedKeyUsage`,
     ];
   const issuer = path.slice(1).find(({ ca }) => !ca);
   if (/^INVALID_(CA|PURPOSE)$/.test(error.code) && issuer !== undefined) {

@@ -65,7 +65,7 @@ test('a redirect may lead to https, where the trust store applies', async () => 
   const untrusted = await serve('https', {}, { issuer: new CertificateAuthority('Other') });
   const origin = await serve('http', { '/trusted': trusted, '/untrusted': untrusted });
   expect((await ask(`${origin}/trusted`)).text).toBe('keys');
-  await expect(ask(`${origin}/untrusted`)).rejects.toThrow(/unable to (verify|get)/);
+  await expect(ask(`${origin}/untrusted`)).rejects.toThrow(/CN=Other, which is not in the trust store/);
 });
 
 test('a redirect never leads from https to http, or to a file', async () => {
