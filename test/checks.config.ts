@@ -5,7 +5,7 @@ import { QUICK_LOADING } from './support/quick-loading.ts';
 
 /** The checks that measure time, memory or failures under load. Each has the machine to itself. */
 const ALONE = [
-  'test/{conformance,container,failover,hosts,kerberos,migration,platforms,recovery,reliability,stress,take-over}/**/*.check.ts',
+  'test/{conformance,container,failover,kerberos,migration,platforms,recovery,reliability,stress,take-over}/**/*.check.ts',
   'test/clients/{bank,delayed-topic,keyed-history,many-partitions,quotas}.check.ts',
   'test/oracle/{broker-restart,crash,mixed-cluster,quota-tools}.check.ts',
   'test/released/rolling-upgrade.check.ts',
@@ -32,7 +32,7 @@ export default defineConfig({
           name: 'two at a time',
           // The key `exclude` would override the option --exclude.
           include: [
-            'test/{clients,console,oracle,registry,released,tiered}/**/*.check.ts',
+            'test/{clients,console,hosts,oracle,registry,released,tiered}/**/*.check.ts',
             ...ALONE.map(pattern => `!${pattern}`),
           ],
           // Most of them wait for a client or for a virtual machine to start.
