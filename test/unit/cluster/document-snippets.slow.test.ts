@@ -53,7 +53,6 @@ const NOT_RUN = {
   '^npm run cluster\n': 'takes the default ports of the machine',
   '^npm test\n': 'would run the tests themselves',
   '^npm run simulate': 'would run the simulator for over half an hour',
-  'systemctl enable': 'installs a user and a service on the machine',
   '@opentelemetry/sdk-trace-node': 'needs the packages and a collector of OpenTelemetry',
   '/etc/odradek/tracing.mjs': 'needs the packages and a collector of OpenTelemetry',
   NoncurrentVersionExpiration: 'is a rule for a bucket at Amazon',
