@@ -78,11 +78,26 @@ test('a node becomes a host with a clean stop, and all its brokers return after 
     systemctl daemon-reload; systemctl restart odradek`);
   expect(await machine.output('journalctl -u odradek')).toMatch(/stopping .*SIGHUP/);
   const status = () => operate(`odradek cluster status ${ADMIN}`);
-  await expect.poll(status, PATIENCE).toMatch(/^201 .* running/m);
+  await expect.poll(status, PATIENCE).toMatch(/^201 +\S+ +running/m);
   await operate(`odradek cluster rebalance --execute ${ADMIN}`);
   await machine.replaceDisk();
   await machine.powerOn();
+  await expect
+    .poll(() => machine.output('journalctl -u odradek -n 20; systemctl start odradek || true'), PATIENCE)
+    .toContain("'sudo odradek node install' formats a new disk");
   await machine.run('odradek node install');
   await expectFirstRecord();
-  expect(await status()).toMatch(/^201 .* running/m);
+  expect(await status()).toMatch(/^201 +\S+ +running/m);
+});
+
+test('a new machine in the place of a host says how to run all its brokers', async () => {
+  const [, machine] = nodes;
+  await machine.wipe();
+  await machine.powerOn();
+  await machine.run(`apt-get install -y ${machine.upload(await builtPackage('deb'))}`);
+  await operate('scp secure/kafka-2.bundle kafka-2:');
+  const { stderr } = await machine.run('sudo odradek node install kafka-2.bundle', { user: OPERATOR });
+  const advice = /also has broker 201 .*\n((?: {2}.*\n)+)/.exec(stderr)![1]!;
+  await machine.run(advice, { user: OPERATOR });
+  await expectFirstRecord();
 });

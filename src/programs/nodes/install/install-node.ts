@@ -16,6 +16,7 @@ import {
   identityOf,
   ownDirectories,
 } from './first-format.ts';
+import { formatFurtherBrokers } from './further-brokers.ts';
 import { type Installation, succeed } from './installation.ts';
 import { CONFIGURATION_PATH, DROP_IN, INSTALLED_BUNDLE, SERVICE, STATE_DIRECTORY } from './layout.ts';
 import { checkMachine, checkMounts, type Finding, storeDirectoryOf } from './machine-checks.ts';
@@ -90,6 +91,7 @@ export async function installNode(
       await startWaitingUnit(installation, options.ignored);
       return result('waiting', obstacles);
     }
+    if (options.starts) await formatFurtherBrokers(installation);
   }
   await enableService(installation);
   await removeWaitingUnit(installation);

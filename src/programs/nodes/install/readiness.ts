@@ -9,6 +9,7 @@ import { formatHostAndPort, type HostAndPort, isWildcardHost } from '../../../co
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import { interBrokerListenerOf, interBrokerSecurity } from '../node-client.ts';
+import { warnOfMissingBrokers } from './further-brokers.ts';
 import type { Installation } from './installation.ts';
 import { AUTO_JOIN, SERVICE } from './layout.ts';
 import { otherControllersOf } from './machine-checks.ts';
@@ -70,8 +71,9 @@ async function lackOf({ http }: Runtime, { host, port }: HostAndPort): Promise<s
  * `undefined` when the node has added itself to the voters. A new node also waits for the brokers that a topic needs,
  * because the other machines of a new cluster start at the same time.
  */
-async function lackInCluster({ context, config }: Installation, isNew: boolean): Promise<string | undefined> {
-  if (!config.boolean(AUTO_JOIN) || !config.processRoles.has('broker')) return undefined;
+async function lackInCluster(installation: Installation, isNew: boolean): Promise<string | undefined> {
+  const { context, config } = installation;
+  if (!config.processRoles.has('broker')) return undefined;
   const { runtime } = context;
   const own = readMetaProperties(runtime.disk, config.metadataLogDir)?.directoryId;
   const client = new ClusterClient(
@@ -82,11 +84,13 @@ async function lackInCluster({ context, config }: Installation, isNew: boolean):
   );
   try {
     const { voters } = await describeQuorum(client);
-    if (!voters.some(({ replicaDirectoryId }) => replicaDirectoryId === own))
+    if (config.boolean(AUTO_JOIN) && !voters.some(({ replicaDirectoryId }) => replicaDirectoryId === own))
       return 'the node is no voter yet';
     const needed = isNew ? Math.min(voters.length, config.int('default.replication.factor')) : 0;
-    const { length } = (await describeCluster(client)).brokers;
-    return length < needed ? `${length} of ${needed} brokers have registered` : undefined;
+    const { brokers } = await describeCluster(client);
+    if (brokers.length < needed) return `${brokers.length} of ${needed} brokers have registered`;
+    await warnOfMissingBrokers(installation, brokers);
+    return undefined;
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
     return error.message;

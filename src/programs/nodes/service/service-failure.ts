@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { SERVICE } from '../install/layout.ts';
+import { INSTALLED_BUNDLE, SERVICE } from '../install/layout.ts';
 import { Mounts } from '../install/mounts.ts';
 import type { NodeContext } from '../node-context.ts';
 import { SUPERVISED_VARIABLE } from '../supervised-node.ts';
@@ -21,6 +21,10 @@ export async function reportFailure(context: NodeContext, error: unknown): Promi
   if (context.environment[SUPERVISED_VARIABLE] === '1') return PERMANENT_EXIT_CODE;
   const late = lateCause(context, text);
   const unit = /[^/]+\.service$/m.exec(textOf(context, '/proc/self/cgroup'))?.[0] ?? SERVICE;
+  if (late === undefined && /not formatted|EACCES/.test(text) && hasBundle(context))
+    context.complain(
+      "On this machine, 'sudo odradek node install' formats a new disk safely, and corrects the owners.",
+    );
   context.complain(
     late === undefined
       ? `The service is not started again by itself. Correct this, then run: systemctl start ${unit}`
@@ -39,6 +43,14 @@ function lateCause(context: NodeContext, message: string): string | undefined {
   if (mount !== undefined) return `${mount} of /etc/fstab is not mounted`;
   const { stdout } = spawnSync('systemctl', ['is-system-running'], { timeout: SYSTEMCTL_MS_MAX });
   return /^(initializing|starting)/.test(String(stdout)) ? 'the machine is still booting' : undefined;
+}
+
+function hasBundle({ runtime }: NodeContext): boolean {
+  try {
+    return runtime.disk.statSync(INSTALLED_BUNDLE) !== undefined;
+  } catch {
+    return false;
+  }
 }
 
 /** Returns '' for a file that cannot be read. */
