@@ -1,5 +1,6 @@
 import { metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
+import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
 /** How far back the free space is compared, and the shortest time between two samples of it. */
@@ -15,8 +16,15 @@ interface Sample {
 export class FreeSpaceTrend {
   private readonly samples: Sample[] = [];
 
-  /** Records the free space. `atMs` is on the monotonic clock. */
-  add(freeBytes: number, atMs: number): void {
+  /**
+   * Records the free space. `atMs` is on the monotonic clock. While `isCopying`, the broker copies replicas much faster
+   * than clients write, and will stop by itself, so the trend begins after that.
+   */
+  add(freeBytes: number, atMs: number, isCopying = false): void {
+    if (isCopying) {
+      this.samples.length = 0;
+      return;
+    }
     const last = this.samples.at(-1);
     if (last !== undefined && atMs - last.atMs < SAMPLE_MS) return;
     this.samples.push({ atMs, freeBytes });
@@ -32,12 +40,22 @@ export class FreeSpaceTrend {
   }
 }
 
+/** Whether a replica follows a leader and is not in sync, as after a rebalance or on a new disk. */
+function copiesReplicas({ replicaManager, nodeId }: BrokerServices): boolean {
+  for (const partition of replicaManager.partitions())
+    if (!partition.isOffline && partition.leaderId !== NO_LEADER && !partition.isInSync(nodeId)) return true;
+  return false;
+}
+
 /** The disks of a broker. */
-export function diskMetrics({ runtime: { clock }, logManager }: BrokerServices): MetricSource {
+export function diskMetrics(broker: BrokerServices): MetricSource {
+  const { logManager } = broker;
+  const { clock } = broker.runtime;
   const trends = new Map<string, FreeSpaceTrend>();
   return function* write(page) {
     const online = logManager.onlineLogDirs;
     const full = logManager.logDirsShortOfSpace;
+    const isCopying = copiesReplicas(broker);
     const rows = online.flatMap(logDir => {
       let space: { totalBytes: number; usableBytes: number };
       try {
@@ -49,7 +67,7 @@ export function diskMetrics({ runtime: { clock }, logManager }: BrokerServices):
       const nowMs = clock.monotonicMs();
       const trend = trends.get(logDir) ?? new FreeSpaceTrend();
       trends.set(logDir, trend);
-      trend.add(space.usableBytes, nowMs);
+      trend.add(space.usableBytes, nowMs, isCopying);
       const secondsToFull = trend.secondsToFull(space.usableBytes, nowMs);
       return [{ labels: metricLabels({ logDirectory: logDir }), ...space, secondsToFull, logDir }];
     });

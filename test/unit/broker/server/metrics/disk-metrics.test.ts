@@ -17,3 +17,12 @@ test('only the last hour counts, and a disk that gets emptier is never full', ()
   for (let minute = 61; minute <= 130; minute++) trend.add((minute - 20) * GB, minute * 60_000);
   expect(trend.secondsToFull(111 * GB, 131 * 60_000)).toBe(Number.POSITIVE_INFINITY);
 });
+
+test('the copies of a rebalance do not count as growth', () => {
+  const trend = new FreeSpaceTrend();
+  trend.add(100 * GB, 0);
+  trend.add(80 * GB, 300_000, true);
+  expect(trend.secondsToFull(80 * GB, 300_000)).toBe(Number.POSITIVE_INFINITY);
+  trend.add(60 * GB, 600_000);
+  expect(trend.secondsToFull(59.9 * GB, 1_200_000)).toBeCloseTo(359_400);
+});
