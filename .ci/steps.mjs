@@ -322,14 +322,17 @@ const FULL = [
     ],
     ...checks({ paths: [`test/container/${file}.check.ts`] }),
   })),
-  {
-    name: 'hosts',
-    summary: 'the packages, the service and docs/operators/PRODUCTION.md, on machines with systemd',
+  ...[
+    ['hosts', 'docs/operators/PRODUCTION.md and the runbooks', ['production', 'install', 'runbooks']],
+    ['linux-packages', 'the .deb, the .rpm and the service', ['packages', 'service']],
+  ].map(([name, subject, files]) => ({
+    name,
+    summary: `${subject}, on machines with systemd`,
     limitMinutes: 20,
     needsRoot: `${INSTALLS}, and boots machines in namespaces`,
-    concerns: [...PRODUCT, ...tests('hosts', 'reliability'), 'docs/operators/PRODUCTION.md'],
-    ...checks({ paths: ['test/hosts/'] }),
-  },
+    concerns: [...PRODUCT, ...tests('hosts', 'reliability'), 'docs/operators/'],
+    ...checks({ paths: files.map(file => `test/hosts/${file}.check.ts`) }),
+  })),
   {
     name: 'upgrade',
     summary: 'a cluster of each of the first two releases and of the latest one, upgraded under traffic',

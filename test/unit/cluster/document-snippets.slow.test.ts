@@ -55,6 +55,8 @@ const NOT_RUN = {
   '^npm run simulate': 'would run the simulator for over half an hour',
   '@opentelemetry/sdk-trace-node': 'needs the packages and a collector of OpenTelemetry',
   '/etc/odradek/tracing.mjs': 'needs the packages and a collector of OpenTelemetry',
+  'sudo apt install ./odradek_':
+    'would install the package on this machine; test/hosts/ installs it on others',
   NoncurrentVersionExpiration: 'is a rule for a bucket at Amazon',
 };
 
