@@ -96,6 +96,9 @@ test('a new machine in the place of a host says how to run all its brokers', asy
   await machine.powerOn();
   await machine.run(`apt-get install -y ${machine.upload(await builtPackage('deb'))}`);
   await operate('scp secure/kafka-2.bundle kafka-2:');
+  await expect
+    .poll(() => operate(`odradek cluster status ${ADMIN}`), PATIENCE)
+    .toMatch(/^201 +\S+ +not running/m);
   const { stderr } = await machine.run('sudo odradek node install kafka-2.bundle', { user: OPERATOR });
   const advice = /also has broker 201 .*\n((?: {2}.*\n)+)/.exec(stderr)![1]!;
   await machine.run(advice, { user: OPERATOR });

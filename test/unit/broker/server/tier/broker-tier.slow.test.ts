@@ -182,6 +182,8 @@ describe('a cluster with a tier', () => {
       );
     const bringBack = cluster.takeStoreAway();
     await expect.poll(problem).toContain(cluster.nodes.tierDirectory);
+    // A check that was under way fails in another way than the next one, which is then logged too.
+    await cluster.nodes.brokers[1]!.stop();
     const errorsBefore = errors().length;
     await cluster.nodes.brokers[1]!.restart();
     await expect.poll(problem).toContain(cluster.nodes.tierDirectory);
