@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { readMetaProperties } from '../../../broker/log/directories/meta-properties.ts';
 import { registeredNodes } from '../../../broker/server/unowned-data.ts';
 import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
@@ -42,8 +43,8 @@ export async function warnOfMissingBrokers(
   if (missing.length === 0 || (await runsHost(installation))) return;
   context.complain(
     `Warning: the cluster also has broker ${missing.map(({ id }) => id).join(', ')} on this machine, and the service ` +
-      `runs only node ${config.nodeId}. To run all of them:\n` +
-      `  sudo cp /usr/lib/odradek/config/systemd/host.conf ${DROP_IN.replace(/[^/]+$/, '')}\n` +
-      `  sudo systemctl stop ${SERVICE} && sudo odradek node install`,
+      `runs only node ${config.nodeId}. To run all of them:`,
   );
+  context.complain(`  sudo cp /usr/lib/odradek/config/systemd/host.conf ${dirname(DROP_IN)}/`);
+  context.complain(`  sudo systemctl stop ${SERVICE} && sudo odradek node install`);
 }
