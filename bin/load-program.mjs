@@ -86,7 +86,8 @@ class CodeCache {
 
   constructor(directory, command) {
     this.#directories = [userDirectory(), directory].filter(each => each !== undefined);
-    const place = crc32(directory).toString(16);
+    // Two versions of Node can have one version tag. V8 then accepts the cache of the other, and runs wrong code.
+    const place = crc32(`${process.version} ${directory}`).toString(16);
     this.#name = `${command}-${cachedDataVersionTag().toString(16)}-${place}.cache`;
     for (const each of this.#directories) {
       const known = readCache(each, this.#name);

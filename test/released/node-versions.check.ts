@@ -42,6 +42,8 @@ test.each(['12.22.12', '18.20.4', '20.18.3', '21.7.3', '22.11.0'])(
 
 test.each(['20.19.0', '22.12.0'])('Node %s runs the command and createCluster', async version => {
   const shell = shellWith(version);
+  // This leaves a code cache, which the other version must not use.
+  await runCommand(process.execPath, ['bin/odradek.mjs', 'topic', '--help'], { cwd: projectRoot });
   for (const command of ['bin/odradek.mjs dev --brokers 1 -- true', 'bin/odradek.mjs topic --help', REQUIRE])
     expect(await shell(command), command).toMatchObject({ exitCode: 0 });
 });
