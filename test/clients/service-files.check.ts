@@ -100,6 +100,11 @@ test('alerts fire when one node is down, and when all are', async () => {
       series: `kafka_server_raft_metrics_current_epoch{job="kafka",instance="${instance}"}`,
       values: `1x${upMinutes} stale`,
     },
+    // The metadata log grows as long as there is an active controller.
+    {
+      series: `kafka_server_raft_metrics_high_watermark{job="kafka",instance="${instance}"}`,
+      values: `0+120x${upMinutes} stale`,
+    },
   ];
   const firing = (minute: number, counts: Record<string, number>) => ({
     expr: 'count by (alertname) (ALERTS{alertstate="firing"})',

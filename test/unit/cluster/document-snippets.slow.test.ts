@@ -57,6 +57,8 @@ const NOT_RUN = {
   '/etc/odradek/tracing.mjs': 'needs the packages and a collector of OpenTelemetry',
   'sudo apt install ./odradek_':
     'would install the package on this machine; test/hosts/ installs it on others',
+  '--backup s3://bucket/kafka  ':
+    'needs machines and a bucket; test/hosts/ runs the same commands with a directory',
   NoncurrentVersionExpiration: 'is a rule for a bucket at Amazon',
 };
 
