@@ -308,7 +308,8 @@ describe.each([
     ]);
   });
 
-  test.runIf(arch !== process.arch)('load their addons and run a broker under qemu', async () => {
+  if (arch === process.arch) return;
+  test('load their addons and run a broker under qemu', async () => {
     const lib = join(unpacked, LIB);
     const node = ['-cpu', 'neoverse-n1', '-L', '/usr/aarch64-linux-gnu', join(lib, 'node')];
     const addons = ['koffi', 'snappy', '@node-rs/crc32', `./config/codecs/build/linux-${arch}.node`];

@@ -159,10 +159,16 @@ export const timeoutCases: readonly DifferentialCase[] = [
     timeoutMs,
     topics: [{ name, partitionIndexes: [0] }],
   })),
-  impatient(UpdateFeaturesRequest, UpdateFeaturesResponse, timeoutMs => ({
-    timeoutMs,
-    featureUpdates: [{ feature: 'group.version', maxVersionLevel: 1 }],
-  })),
+  // Below v2, Apache Kafka adds a message to each success, whatever the timeout is.
+  impatient(
+    UpdateFeaturesRequest,
+    UpdateFeaturesResponse,
+    timeoutMs => ({
+      timeoutMs,
+      featureUpdates: [{ feature: 'group.version', maxVersionLevel: 1 }],
+    }),
+    2,
+  ),
   impatient(AddRaftVoterRequest, AddRaftVoterResponse, timeoutMs => ({
     timeoutMs,
     clusterId: null,
