@@ -179,7 +179,7 @@ describe('three voters', () => {
 
     machine.emptyVolume('data-3');
     const waiting = await machine.up({ b: { ...b, volumes: ['other:/var/lib/odradek'] }, c });
-    for (const each of Object.values(waiting)) await each.logs(/kafka-1:9001 does not answer/);
+    for (const each of Object.values(waiting)) await each.logs(/kafka-1:9001 cannot be reached/);
     await machine.up({ a });
     await waiting.b.logs(/kafka-1:9001 has run before/);
     expect(await waiting.b.stop()).toBe(0);
