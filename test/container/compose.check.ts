@@ -36,6 +36,8 @@ for (const { place, text } of [
   ...snippetsOf('README.md', 'yaml'),
 ]) {
   const { services } = (await parseYaml<ComposeFile>(text))[0]!;
+  // The page also has values of the Helm chart.
+  if (services === undefined) continue;
   const clients = Object.values(services).map(({ ports }) => `localhost:${ports![0]!.split(':')[0]}`);
   files.push({ services, 'x-check': { name: place, clients, brokers: clients.length, named: [] } });
 }
