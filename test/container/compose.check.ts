@@ -126,7 +126,7 @@ test('up --wait ends with containers that run no node, and a node that cannot st
     late: { ...services.tools, environment },
   });
   await expect(late.exec(['odradek-health'])).rejects.toThrow('ended with 1\n');
-  await waiting.logs(/does not answer/);
+  await waiting.logs(/cannot be reached/);
   await expect(waiting.exec(['odradek-health'])).rejects.toThrow('ended with 1\n');
 });
 
