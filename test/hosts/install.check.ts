@@ -101,6 +101,10 @@ test('a new machine in the place of a host says how to run all its brokers', asy
     .toMatch(/^201 +\S+ +not running/m);
   const { stderr } = await machine.run('sudo odradek node install kafka-2.bundle', { user: OPERATOR });
   const advice = /also has broker 201 .*\n((?: {2}.*\n)+)/.exec(stderr)![1]!;
+  await machine.run(`echo 'LABEL=second /var/lib/odradek/data-201 ext4 noauto 0 2' >/etc/fstab`);
+  await expect(machine.run(advice, { user: OPERATOR })).rejects.toThrow(/data-201, is not mounted/);
+  expect(await formattedFolders(machine)).not.toContain('data-201');
+  await machine.run(': >/etc/fstab');
   await machine.run(advice, { user: OPERATOR });
   await expectFirstRecord();
 });

@@ -15,8 +15,14 @@ async function runsHost({ admin }: Installation): Promise<boolean> {
   return (await unitProperty(admin, SERVICE, 'ExecStart')).includes(' host start ');
 }
 
-/** `odradek host start` formats only the brokers that the node's metadata does not know. This formats the others. */
-export async function formatFurtherBrokers(installation: Installation): Promise<void> {
+/**
+ * `odradek host start` formats only the brokers that the node's metadata does not know. This formats the others.
+ * `requireMounts` throws if the directories of a broker are on a disk that is not mounted.
+ */
+export async function formatFurtherBrokers(
+  installation: Installation,
+  requireMounts: (broker: Installation) => void,
+): Promise<void> {
   const { context, config } = installation;
   const { disk } = context.runtime;
   if (!(await runsHost(installation))) return;
@@ -27,7 +33,9 @@ export async function formatFurtherBrokers(installation: Installation): Promise<
   const kind = config.quorumVoters.length > 0 ? 'fixed' : 'none';
   for (const node of nodesOf(context, { config: CONFIGURATION_PATH, override: [] }, count).slice(1)) {
     if (readMetaProperties(disk, node.config.metadataLogDir) !== undefined) continue;
-    await formatDirectories({ ...installation, config: node.config }, { clusterId, initialVoters: { kind } });
+    const broker = { ...installation, config: node.config };
+    requireMounts(broker);
+    await formatDirectories(broker, { clusterId, initialVoters: { kind } });
   }
 }
 

@@ -91,7 +91,8 @@ export async function installNode(
       await startWaitingUnit(installation, options.ignored);
       return result('waiting', obstacles);
     }
-    if (options.starts) await formatFurtherBrokers(installation);
+    if (options.starts)
+      await formatFurtherBrokers(installation, broker => requireMounts(broker, options.ignored));
   }
   await enableService(installation);
   await removeWaitingUnit(installation);
@@ -213,24 +214,23 @@ async function handOverDirectories({
   }
 }
 
+/** Call it right before formatting: a long wait or a reboot may have followed the first checks. */
+function requireMounts(installation: Installation, ignored: readonly string[]): void {
+  const problems = checkMounts(installation).filter(({ isWarning }) => !isWarning);
+  judge(installation.context, problems, ignored);
+}
+
 /** Formats the empty directories. Resolves to the obstacles if the answers of the others do not allow that yet. */
 async function formatIfDecided(
   installation: Installation,
   { ignored, waitingLog }: InstallOptions,
 ): Promise<string[] | undefined> {
-  const { context, config } = installation;
-  // A long wait or a reboot may lie between the checks and this point.
-  const requireMounts = (): void =>
-    judge(
-      context,
-      checkMounts(installation).filter(({ isWarning }) => !isWarning),
-      ignored,
-    );
+  const { config } = installation;
   const formatted = ownDirectories(installation);
   if (formatted.size === directoriesOf(config).length) return undefined;
   const clusterId = formatted.get(config.metadataLogDir)?.clusterId;
   if (clusterId !== undefined) {
-    requireMounts();
+    requireMounts(installation, ignored);
     const kind = config.quorumVoters.length > 0 ? 'fixed' : 'none';
     await formatDirectories(installation, { clusterId, initialVoters: { kind } });
     return undefined;
@@ -244,7 +244,7 @@ async function formatIfDecided(
   const hasRun = mayBeNew && !ignored.includes('store') && (await hasBackup(installation));
   if (verdict.kind === 'undecided')
     return [...verdict.peers.flatMap(obstacleOf), ...(hasRun ? [BACKUP_FOUND] : [])];
-  requireMounts();
+  requireMounts(installation, ignored);
   const first = { ...firstStartOf(installation), hasBackup: hasRun };
   await formatDirectories(installation, identityOf(config, verdict, first));
   return undefined;
