@@ -68,9 +68,9 @@ async function lintC(run) {
     ...flags,
     ...nodeHeaders,
     ...filesIn('test', '.c'),
-    'config/codecs/addon.c',
-    'config/codecs/crc32c.c',
-    'config/codecs/xxhash32.c',
+    'src/native/addon.c',
+    'src/native/crc32c.c',
+    'src/native/xxhash32.c',
   ]);
 }
 

@@ -37,7 +37,7 @@ const PROGRAMS = [
   ...programs('nodes', 'findings', 'decoding', 'search', 'console', 'registry', 'local-cluster', 'tools'),
   'src/cluster/',
 ];
-const PRODUCT = [...BROKER, ...PROGRAMS, 'bin/', 'config/'];
+const PRODUCT = [...BROKER, ...PROGRAMS, 'bin/', 'config/', 'src/native/'];
 /** Checks with real programs share the helpers of these folders. */
 const DRIVERS = tests('clients', 'oracle', 'failover');
 
@@ -73,8 +73,8 @@ const GATE = [
     summary: 'the packages, the build and the addon for this machine; every run begins with it',
     limitMinutes: 10,
     run: async run => {
-      await run(process.execPath, ['bin/ensure-built.mjs', '--dev']);
-      await run(process.execPath, ['bin/install-codecs.mjs']);
+      await run(process.execPath, ['bin/build/ensure-built.mjs', '--dev']);
+      await run(process.execPath, ['bin/build/install-codecs.mjs']);
     },
   },
   {
@@ -158,7 +158,7 @@ const FULL = [
     name: 'package',
     summary: 'the package, installed outside the checkout',
     limitMinutes: 10,
-    concerns: [...PROGRAMS, 'bin/', 'config/', 'test/released/package-install'],
+    concerns: [...PROGRAMS, 'bin/', 'config/', 'src/native/', 'test/released/package-install'],
     ...checks({ paths: ['test/released/package-install'] }),
   },
   {
@@ -166,7 +166,7 @@ const FULL = [
     summary:
       'all addons, the executable, Yarn 1, a git URL without scripts, old Nodes, fake timers, Bun and Deno',
     limitMinutes: 20,
-    concerns: [...PROGRAMS, ...common('runtime'), 'bin/', 'config/', ...tests('released')],
+    concerns: [...PROGRAMS, ...common('runtime'), 'bin/', 'config/', 'src/native/', ...tests('released')],
     ...checks({
       paths: ['git-url', 'node-versions', 'release', 'test-runners'].map(
         name => `test/released/${name}.check.ts`,
@@ -317,6 +317,7 @@ const FULL = [
       ...tests('container'),
       'bin/',
       'config/',
+      'src/native/',
       'docs/operators/CONTAINERS.md',
       'README.md',
     ],
@@ -434,7 +435,7 @@ const FULL = [
     name: 'no-compiler',
     summary: 'npm ci and the portable codecs on a machine without a compiler',
     limitMinutes: 10,
-    concerns: [...common('compression'), 'bin/', 'config/codecs/'],
+    concerns: [...common('compression'), 'bin/', 'src/native/'],
     run: installWithoutCompiler,
   },
   {
@@ -467,6 +468,7 @@ const FULL = [
       ...tests('platforms'),
       'bin/',
       'config/',
+      'src/native/',
     ],
     ...checks({ paths: [`test/platforms/${name}.check.ts`] }),
   })),
@@ -540,7 +542,7 @@ async function installWithoutCompiler(run) {
   const folder = mkdtempSync(join(tmpdir(), 'odradek-no-compiler-'));
   try {
     const generated = ['node_modules', 'dist', 'data', '.git', '.tools', '.bench', '.simulation', '.soak'];
-    generated.push('release', 'config/codecs/node_modules', 'config/codecs/build');
+    generated.push('release', 'src/native/node_modules', 'src/native/build');
     cpSync(root, folder, {
       recursive: true,
       filter: path => !generated.some(name => path === join(root, name)),

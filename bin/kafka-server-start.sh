@@ -14,7 +14,7 @@ export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
 # up to 100 MB of memory.
 set -- node --initial-old-space-size=128 --max-semi-space-size=8 "$bin/odradek.mjs" server start "$@"
 [ -n "$daemon" ] || exec "$@"
-node "$bin/ensure-built.mjs" || exit 1
+node "$bin/build/ensure-built.mjs" || exit 1
 logs="${LOG_DIR:-$bin/../data/logs}"
 mkdir -p "$logs" || exit 1
 nohup "$@" >>"$logs/server.out" 2>&1 </dev/null &

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { ensureBuilt } from './ensure-built.mjs';
+import { ensureBuilt } from './build/ensure-built.mjs';
 
 ensureBuilt();
 import('../dist/programs/tools/odradek.js').catch(async error => {

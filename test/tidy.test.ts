@@ -141,7 +141,7 @@ interface SourceFile {
 }
 
 /** What installing makes. */
-const GENERATED = /\/node_modules$|^config\/codecs\/build$/;
+const GENERATED = /\/node_modules$|^src\/native\/build$/;
 
 const sources = filesUnder('src', /\.ts$/).map(readSource);
 const tests = filesUnder('test', /\.(ts|mjs)$/).map(readSource);

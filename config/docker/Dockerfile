@@ -14,12 +14,12 @@
 
 FROM node:24-slim AS codecs
 WORKDIR /build
-COPY bin/install-codecs.mjs bin/
-COPY config/codecs config/codecs
+COPY bin/build/install-codecs.mjs bin/build/
+COPY src/native src/native
 # The native codecs are optional. They need a compiler, unless the checkout has them for this platform.
 ENV CC=cc
-RUN node bin/install-codecs.mjs 2>/dev/null \
- || (apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev && node bin/install-codecs.mjs) \
+RUN node bin/build/install-codecs.mjs 2>/dev/null \
+ || (apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev && node bin/build/install-codecs.mjs) \
  || echo 'WARNING: this image has no native codecs, and needs more CPU time for compressed batches'
 
 FROM node:24-slim AS build
@@ -30,7 +30,7 @@ COPY tsconfig.json ./
 COPY bin bin
 COPY src src
 # Packages that only the build needs are left out of the image.
-RUN node bin/ensure-built.mjs --no-install \
+RUN node bin/build/ensure-built.mjs --no-install \
  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
  && rm -r src package-lock.json tsconfig.json
 
@@ -39,7 +39,7 @@ FROM node:24-slim
 RUN apt-get update && apt-get install -y --no-install-recommends libgssapi-krb5-2 netcat-openbsd \
  && rm -r /var/lib/apt/lists/*
 COPY --from=build /build /opt/odradek
-COPY --from=codecs /build/config/codecs /opt/odradek/config/codecs
+COPY --from=codecs /build/src/native /opt/odradek/src/native
 # The entry compares the two files, to see whether another one is mounted over the first.
 COPY config/docker/server.properties /etc/odradek/server.properties
 COPY config/docker/server.properties /opt/odradek/config/docker/server.properties

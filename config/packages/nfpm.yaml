@@ -1,4 +1,4 @@
-# The .deb and the .rpm, for nfpm. bin/linux-packages.mjs makes the files that `src` names, and sets the variables.
+# The .deb and the .rpm, for nfpm. bin/build/linux-packages.mjs makes the files that `src` names, and sets the variables.
 name: odradek
 version: ${VERSION}
 arch: ${ARCH}

@@ -35,11 +35,11 @@ const INSTALLERS = {
     await run(folder, 'npm', 'install', '--prefix', folder, '--no-audit', fileIn(folder, /\.tgz$/));
   },
   async executable(folder: string) {
-    await run(projectRoot, process.execPath, 'bin/release.mjs', folder, '--host');
+    await run(projectRoot, process.execPath, 'bin/build/release.mjs', folder, '--host');
   },
   async clone(folder: string) {
     await freshClone(folder);
-    await run(folder, process.execPath, 'bin/ensure-built.mjs');
+    await run(folder, process.execPath, 'bin/build/ensure-built.mjs');
   },
 };
 

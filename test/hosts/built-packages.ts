@@ -28,7 +28,7 @@ export async function builtPackage(format: 'deb' | 'rpm', version = VERSION): Pr
 /** Returns the folder with the files of `npm run release -- FLAGS`, which are built once for each state of the sources. */
 export async function releasedFiles(name: string, flags: readonly string[]): Promise<string> {
   const build = async (path: string) => {
-    await runCommand(process.execPath, ['bin/release.mjs', ...flags, path], {
+    await runCommand(process.execPath, ['bin/build/release.mjs', ...flags, path], {
       cwd: projectRoot,
       timeoutMs: 800_000,
     });

@@ -312,7 +312,7 @@ describe.each([
   test('load their addons and run a broker under qemu', async () => {
     const lib = join(unpacked, LIB);
     const node = ['-cpu', 'neoverse-n1', '-L', '/usr/aarch64-linux-gnu', join(lib, 'node')];
-    const addons = ['koffi', 'snappy', '@node-rs/crc32', `./config/codecs/build/linux-${arch}.node`];
+    const addons = ['koffi', 'snappy', '@node-rs/crc32', `./src/native/build/linux-${arch}.node`];
     const options = { cwd: lib, timeoutMs: 280_000 };
     await runCommand('qemu-aarch64', [...node, '--eval', `${JSON.stringify(addons)}.map(require)`], options);
     const dev = ['bin/odradek.mjs', 'dev', '--brokers', '1', '--topic', 'orders', '--', 'echo', 'served'];

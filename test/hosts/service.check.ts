@@ -182,7 +182,7 @@ describe('a single node', () => {
   test('runs from a script for Node, as npm installs one, and from the executable', async () => {
     const folder = temporaryFolder('executable');
     onTestFinished(() => folder.remove());
-    const release = ['bin/release.mjs', '--host', '--only', 'executable', folder.path];
+    const release = ['bin/build/release.mjs', '--host', '--only', 'executable', folder.path];
     await runCommand(process.execPath, release, { cwd: projectRoot, timeoutMs: 800_000 });
     const executable = machine.upload(join(folder.path, `odradek-${VERSION}-linux-${process.arch}`));
     const commandLine =

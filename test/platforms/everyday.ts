@@ -37,7 +37,7 @@ export function testEverydayUse(prepare: () => Promise<System>, addon: string): 
   afterAll(() => there && fs.rmSync(there.folder, { recursive: true, maxRetries: 5 }));
 
   test('the prebuilt addon loads, and computes the check value of CRC-32C', async () => {
-    const program = `require('./config/codecs/build/${addon}.node').crc32c(Buffer.from('123456789'), 0, 9, 0) >>> 0`;
+    const program = `require('./src/native/build/${addon}.node').crc32c(Buffer.from('123456789'), 0, 9, 0) >>> 0`;
     expect(await there.node('-p', program).ended).toEqual({ exitCode: 0, output: `${0xe306_9283}\n` });
   });
 

@@ -81,7 +81,7 @@ export class Installation {
 }
 
 async function pack(folder: string): Promise<string> {
-  await runIn(projectRoot, process.execPath, 'bin/install-codecs.mjs', '--all');
+  await runIn(projectRoot, process.execPath, 'bin/build/install-codecs.mjs', '--all');
   const { stdout } = await runIn(projectRoot, 'npm', 'pack', '--silent', '--pack-destination', folder);
   return join(folder, stdout.trim());
 }

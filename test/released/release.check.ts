@@ -59,10 +59,12 @@ test('the tarball has the addon for each platform, and the code only once', asyn
   const files = (await runCommand('tar', ['-tzf', TARBALL], { cwd: release })).stdout.split('\n');
   expect(files.filter(name => name.endsWith('.node')).sort()).toEqual(
     ['darwin', 'linux', 'win32'].flatMap(system =>
-      ['arm64', 'x64'].map(processor => `package/config/codecs/build/${system}-${processor}.node`),
+      ['arm64', 'x64'].map(processor => `package/src/native/build/${system}-${processor}.node`),
     ),
   );
-  expect(files.filter(name => /^package\/(src\/|dist\/(broker\/|common\/|.*\.map$))/.test(name))).toEqual([]);
+  expect(
+    files.filter(name => /^package\/(src\/(?!native\/)|dist\/(broker\/|common\/|.*\.map$))/.test(name)),
+  ).toEqual([]);
 });
 
 test('Yarn 1 installs the tarball, and compiles no codec', { timeout: 600_000 }, async () => {
@@ -189,7 +191,7 @@ describe('the executable, without any program on the PATH,', () => {
     );
     expect(nodes).toHaveLength(3);
     const mapped = nodes.map(node => readFileSync(`/proc/${node}/maps`, 'utf8')).join('');
-    const addons = ['koffi', 'snappy', `codecs/build/linux-${process.arch}`];
+    const addons = ['koffi', 'snappy', `native/build/linux-${process.arch}`];
     expect(addons.filter(name => new RegExp(`/${name}[^/]*\\.node$`, 'm').test(mapped))).toEqual(addons);
 
     const { ino } = statSync(join(root, 'data/cluster/node-1/.lock'));

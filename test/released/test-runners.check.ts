@@ -18,7 +18,7 @@ beforeAll(() => {
   // A copy, because test runners treat a linked package as a part of the project.
   const installed = join(project, 'node_modules/odradek');
   mkdirSync(installed, { recursive: true });
-  for (const name of ['package.json', 'bin', 'dist', 'config/codecs/build']) {
+  for (const name of ['package.json', 'bin', 'dist', 'src/native/build']) {
     cpSync(join(projectRoot, name), join(installed, name), { recursive: true });
   }
   symlinkSync(join(projectRoot, 'node_modules'), join(installed, 'node_modules'));

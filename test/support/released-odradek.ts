@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BrokerLaunch } from './broker-process.ts';
 import { odradek } from './odradek-process.ts';
@@ -57,7 +57,8 @@ export async function builtRelease(commit: string): Promise<string> {
     rmSync(archive);
     // The scripts of the first releases compile an optional addon for lz4, which takes longer than all the rest.
     await runCommand('npm', ['ci', '--ignore-scripts'], { cwd: folder, timeoutMs: 300_000 });
-    await runCommand('node', ['bin/ensure-built.mjs'], { cwd: folder, timeoutMs: 300_000 });
+    const scripts = existsSync(join(folder, 'bin/build')) ? 'bin/build' : 'bin';
+    await runCommand('node', [`${scripts}/ensure-built.mjs`], { cwd: folder, timeoutMs: 300_000 });
   });
   return folder;
 }

@@ -1,6 +1,6 @@
 import { optionalFile } from './optional-module.ts';
 
-/** The functions of config/codecs/addon.c. Ranges exclude their end, and are cut to the buffer. */
+/** The functions of src/native/addon.c. Ranges exclude their end, and are cut to the buffer. */
 export interface Addon {
   /** Continues the checksum `before`. Absent if the processor has no instructions for it. */
   readonly crc32c?: (bytes: Uint8Array, start: number, end: number, before: number) => number;
@@ -17,7 +17,7 @@ export interface Addon {
   zstdStream(frame: Buffer, output: Buffer): number;
 }
 
-export const ADDON_PATH = `config/codecs/build/${process.platform}-${process.arch}.node`;
+export const ADDON_PATH = `src/native/build/${process.platform}-${process.arch}.node`;
 
 /** The native codecs and checksums, from a release or `npm run codecs`; `undefined` if they are missing or do not load. */
 export const addon = optionalFile<Addon>(ADDON_PATH);

@@ -1,4 +1,4 @@
-/* The entry of the console's page. bin/bundle.mjs joins it with all that it imports. */
+/* The entry of the console's page. bin/build/bundle.mjs joins it with all that it imports. */
 import { h, render } from 'preact';
 import { Gate } from './shell/gate.ts';
 import { applyTheme } from './shell/theme.ts';

@@ -83,7 +83,7 @@ test('the image is made of files that are there and that the build may see', () 
   expect(copied).toContain('package-lock.json');
   for (const path of copied) {
     expect(existsSync(join(projectRoot, path)), path).toBe(true);
-    expect(ignored).toContain(`!${path.replace(/^bin\/.*/, 'bin')}\n`);
+    expect(ignored).toContain(`!${path.replace(/^(bin|src)\/.*/, '$1')}\n`);
   }
   const scripts = textOf('config/docker/scripts/entry') + textOf('config/docker/scripts/install');
   expect(found(/\/opt\/odradek\/(bin\/[\w-]+\.mjs)/g, scripts)).toEqual([bin['odradek'], bin['odradek']]);

@@ -1,5 +1,5 @@
 /*
- * `npm run codecs` compiles the addon of config/codecs/ for this machine, into config/codecs/build/. With `--all` it
+ * `npm run codecs` compiles the addon of src/native/ for this machine, into src/native/build/. With `--all` it
  * compiles it for every platform of a release, and with names such as `linux-arm64` for those platforms. It does nothing
  * for an addon that was built from today's sources.
  *
@@ -14,8 +14,8 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const folder = join(root, 'config', 'codecs');
+const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
+const folder = join(root, 'src', 'native');
 const build = join(folder, 'build');
 
 const ZIG = 'ziglang==0.17.1';

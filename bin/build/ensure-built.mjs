@@ -23,8 +23,10 @@ const {
 } = require('fs');
 // biome-ignore-end lint/style/useNodejsImportProtocol: see above.
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
 const dist = join(root, 'dist');
+/** `npm run codecs` builds the addon, into this folder. dist/ does not depend on it. */
+const native = `${join(root, 'src')}/native`;
 const compilerDirectory = join(root, 'node_modules', 'typescript');
 /** Written after a build without errors. */
 const stamp = join(dist, '.built');
@@ -39,14 +41,14 @@ const commonjs = join(dist, 'commonjs');
 
 /** @param {{ dev?: boolean, install?: boolean }} [options] */
 export function ensureBuilt({ dev = false, install = true } = {}) {
-  const refusal = require('./node-version.cjs').unsupportedNode();
+  const refusal = require('../node-version.cjs').unsupportedNode();
   if (refusal !== undefined) {
     say(refusal);
     process.exit(1);
   }
   const source = join(root, 'src');
-  // A package from the registry brings dist/ and may lack what is needed to build it.
-  const canBuild = existsSync(source) && existsSync(join(root, 'package-lock.json'));
+  // An installed package brings dist/. Of src/ it has only the addon.
+  const canBuild = ['src', 'tsconfig.json', 'package-lock.json'].every(name => existsSync(join(root, name)));
   if (!canBuild) return;
   if (isBuilt(source) && (!install || isInstalled(dev))) return;
   exclusively(() => installAndBuild(source, dev, install));
@@ -63,7 +65,7 @@ function installAndBuild(source, dev, install) {
   say('building');
   run(process.execPath, [compiler(), '-p', root]);
   removeLeftovers(source, dist);
-  run(process.execPath, [join(root, 'bin', 'bundle.mjs')]);
+  run(process.execPath, [join(root, 'bin', 'build', 'bundle.mjs')]);
   finishDeclarations(join('cluster', 'create-cluster.d.ts'));
   writeFileSync(join(commonjs, 'package.json'), '{ "type": "commonjs" }\n');
   writeFileSync(stamp, '');
@@ -123,7 +125,7 @@ function isInstalled(withDev) {
 function isBuilt(source) {
   const built = statSync(stamp, { throwIfNoEntry: false });
   if (built === undefined) return false;
-  const others = ['tsconfig.json', 'bin/bundle.mjs'].map(path => statSync(join(root, path)).mtimeMs);
+  const others = ['tsconfig.json', 'bin/build/bundle.mjs'].map(path => statSync(join(root, path)).mtimeMs);
   return Math.max(newest(source), ...others) <= built.mtimeMs;
 }
 
@@ -133,6 +135,7 @@ function newest(directory) {
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     // Avoid `join`: it would take as long as the stat, and every command waits for this loop.
     const path = `${directory}/${entry.name}`;
+    if (path === native) continue;
     latest = Math.max(latest, entry.isDirectory() ? newest(path) : statSync(path).mtimeMs);
   }
   return latest;

@@ -48,7 +48,7 @@ function buildExecutable(output, version) {
   const parts = {
     files: contents,
     index: JSON.stringify({ folder, files: sizes }),
-    'main.cjs': read('bin/executable-main.cjs'),
+    'main.cjs': read('bin/build/executable-main.cjs'),
     'sea.json': JSON.stringify({
       main: 'main.cjs',
       output: join(output, name),
@@ -85,7 +85,7 @@ const processors = values.host ? [process.arch] : ['x64', 'arm64'];
 ensureBuilt();
 const addons =
   kinds.includes('tarball') && !values.host ? ['--all'] : processors.map(arch => `linux-${arch}`);
-run(process.execPath, ['bin/install-codecs.mjs', ...addons]);
+run(process.execPath, ['bin/build/install-codecs.mjs', ...addons]);
 const output = resolve(positionals[0] ?? join(root, 'release'));
 mkdirSync(output, { recursive: true });
 const names = kinds.includes('tarball') ? [pack(output)] : [];

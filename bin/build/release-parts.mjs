@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-export const root = dirname(dirname(fileURLToPath(import.meta.url)));
+export const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
 
 const NFPM_VERSION = 'v2.47.0';
 /** The files that no program reads, and koffi's addon for musl. */
@@ -96,8 +96,8 @@ export function programFiles(arch) {
     ...['package.json', 'LICENSE', 'bin/load-program.mjs', 'dist/programs/tools/odradek.js'],
     ...filesIn('dist/bundle').filter(name => name.endsWith('.cjs')),
     ...filesIn('dist/programs/console/page'),
-    ...filesIn('config').filter(name => !/^config\/(codecs|docker|helm|logrotate|packages)\//.test(name)),
-    ...[`linux-${arch}.node`, 'licenses.txt'].map(name => `config/codecs/build/${name}`),
+    ...filesIn('config').filter(name => !/^config\/(docker|helm|logrotate|packages)\//.test(name)),
+    ...[`linux-${arch}.node`, 'licenses.txt'].map(name => `src/native/build/${name}`),
   ];
   return [...own.map(name => [name, join(root, name)]), ...dependencyFiles(arch)]
     .filter(([name]) => !UNREAD.test(name))
