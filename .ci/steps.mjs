@@ -29,12 +29,32 @@ const tests = (...folders) => folders.map(folder => `test/${folder}/`);
 /** The code that every request passes, and that stores and replicates records. */
 const CORE = [
   ...common('base', 'runtime', 'config', 'compression', 'protocol', 'record', 'client', 'schemas'),
-  ...broker('log', 'log-features', 'raft', 'metadata', 'controller', 'replication', 'coordinator', 'server'),
+  ...broker('log', 'raft', 'metadata', 'controller', 'replication', 'coordinator', 'quorum', 'channels'),
+  ...broker(
+    'access',
+    'membership',
+    'auto-topics',
+    'healing',
+    'delay',
+    'record-checks',
+    'telemetry',
+    'server',
+  ),
 ];
 const BROKER = [...CORE, ...common('security'), ...broker('share-delivery', 'tiered', 'backup')];
 /** The programs around the broker. */
 const PROGRAMS = [
-  ...programs('nodes', 'findings', 'decoding', 'search', 'console', 'registry', 'local-cluster', 'tools'),
+  ...programs(
+    'nodes',
+    'restore',
+    'diagnosis',
+    'decoding',
+    'search',
+    'console',
+    'registry',
+    'local-cluster',
+    'tools',
+  ),
   'src/cluster/',
 ];
 const PRODUCT = [...BROKER, ...PROGRAMS, 'bin/', 'config/', 'src/native/'];
@@ -294,8 +314,8 @@ const FULL = [
     needsRoot: INSTALLS,
     concerns: [
       ...common('runtime', 'config', 'security', 'client'),
-      ...broker('server'),
-      ...programs('findings', 'tools'),
+      ...broker('access', 'server'),
+      ...programs('diagnosis', 'tools'),
       ...tests('kerberos'),
       'docs/operators/KERBEROS.md',
     ],
@@ -364,7 +384,7 @@ const FULL = [
     shards: 3,
     concerns: [
       ...BROKER,
-      ...programs('nodes', 'registry'),
+      ...programs('nodes', 'restore', 'registry'),
       'config/prometheus-rules.yml',
       'docs/operators/TROUBLESHOOTING.md',
       ...tests('tiered', 'simulation', 'released'),
@@ -389,7 +409,7 @@ const FULL = [
     name: 'backup-simulation',
     summary: `${FULL_BACKUP_SEEDS} more seeds of the simulator with a restore`,
     limitMinutes: 20,
-    concerns: [...BROKER, ...programs('nodes'), ...tests('simulation')],
+    concerns: [...BROKER, ...programs('nodes', 'restore'), ...tests('simulation')],
     run: (run, seed) => simulate(run, seed + GATE_BACKUP_SEEDS, FULL_BACKUP_SEEDS, '--backup'),
   },
   {
@@ -408,7 +428,12 @@ const FULL = [
     name: 'registry',
     summary: "the schema registry with real serializers, Java's Avro and Google's Protobuf as judges",
     limitMinutes: 15,
-    concerns: [...PROGRAMS, ...common('client', 'schemas'), ...broker('server'), ...tests('registry')],
+    concerns: [
+      ...PROGRAMS,
+      ...common('client', 'schemas'),
+      ...broker('record-checks', 'server'),
+      ...tests('registry'),
+    ],
     ...checks({ paths: ['test/registry/'] }),
   },
   {

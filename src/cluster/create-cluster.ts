@@ -10,7 +10,7 @@ export type {
   CreateTopicPolicy,
   CreateTopicRequestMetadata,
 } from '../broker/controller/policies.ts';
-export type { AclOperation } from '../broker/server/access.ts';
+export type { AclOperation } from '../broker/access/access.ts';
 export type {
   AccessRequest,
   AuthorizerModule,
@@ -19,7 +19,7 @@ export type {
   PasswordLogin,
   PasswordModule,
   PrincipalModule,
-} from '../broker/server/modules/module-types.ts';
+} from '../broker/access/modules/module-types.ts';
 export type { LoginMechanism } from '../programs/nodes/security/secured-configuration.ts';
 export type {
   ClientSettings,

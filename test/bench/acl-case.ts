@@ -7,7 +7,7 @@ import {
   AclResourceType,
   PatternType,
 } from '../../src/common/security/acl/acl.ts';
-import { Authorizer } from '../../src/broker/server/authorizer.ts';
+import { Authorizer } from '../../src/broker/access/authorizer.ts';
 import type { RequestContext } from '../../src/broker/server/network/request-context.ts';
 import { MINIMAL_LINES, readConfig } from '../unit/common/config/config-of-text.ts';
 import type { PartCase } from './bench-case.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../src/cluster/create-cluster.ts';
-import { MIRROR_EXCLUSION } from '../../src/programs/findings/doctor/mirror-checks.ts';
+import { MIRROR_EXCLUSION } from '../../src/programs/diagnosis/doctor/mirror-checks.ts';
 import { quietLogging } from '../support/apache-kafka.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { snippetWith } from '../support/document-snippets.ts';

@@ -14,7 +14,7 @@ import {
 import { CreateAclsRequest, CreateAclsResponse } from '../../src/common/protocol/messages/30-create-acls.ts';
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import { PatternType } from '../../src/common/security/acl/acl.ts';
-import type { Access } from '../../src/broker/server/access.ts';
+import type { Access } from '../../src/broker/access/access.ts';
 import { createBroker, type SecuredBroker } from '../oracle/authorization-brokers.ts';
 import { aclFor, connectAs, SUPER_USER } from '../oracle/authorization-matrix.ts';
 import type { WireClient } from '../oracle/wire-client.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { MigrationFinding } from '../../src/programs/findings/migration/finding.ts';
-import type { MigrationStatus } from '../../src/programs/findings/migration/migration-status.ts';
+import type { MigrationFinding } from '../../src/programs/diagnosis/migration/finding.ts';
+import type { MigrationStatus } from '../../src/programs/diagnosis/migration/migration-status.ts';
 import { apacheKafka } from '../support/apache-kafka.ts';
 import type { BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';

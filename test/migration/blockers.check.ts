@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { MigrationFinding } from '../../src/programs/findings/migration/finding.ts';
+import type { MigrationFinding } from '../../src/programs/diagnosis/migration/finding.ts';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { runTool } from '../support/tool-runner.ts';

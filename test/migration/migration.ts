@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import type { MigrationStatus } from '../../src/programs/findings/migration/migration-status.ts';
+import type { MigrationStatus } from '../../src/programs/diagnosis/migration/migration-status.ts';
 import type { ClusterNode } from '../support/cluster-process.ts';
 import type { Clients } from './clients.ts';
 import { statesOf } from './cluster-state.ts';

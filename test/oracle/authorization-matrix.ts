@@ -5,8 +5,8 @@ import {
   CLUSTER_NAME,
   PatternType,
 } from '../../src/common/security/acl/acl.ts';
-import type { Access, AclOperation, ResourceType } from '../../src/broker/server/access.ts';
-import { OPERATION_CODES } from '../../src/broker/server/handlers/authorized-operations.ts';
+import type { Access, AclOperation, ResourceType } from '../../src/broker/access/access.ts';
+import { OPERATION_CODES } from '../../src/broker/access/authorized-operations.ts';
 import type { CreateAclsRequest } from '../../src/common/protocol/messages/30-create-acls.ts';
 import { sampleRequest } from '../unit/broker/server/sample-request.ts';
 import { outlineOf } from './answer-outline.ts';

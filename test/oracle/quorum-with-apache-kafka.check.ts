@@ -31,7 +31,7 @@ import {
 } from '../../src/common/protocol/messages/81-remove-raft-voter.ts';
 import type { Infer, Input, Message } from '../../src/common/protocol/schema.ts';
 import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
-import { KafkaRaftServer } from '../../src/broker/server/kafka-raft-server.ts';
+import { KafkaRaftServer } from '../../src/broker/server/wiring/kafka-raft-server.ts';
 import { formatStorage, type InitialVoters } from '../../src/programs/nodes/format/storage-formatter.ts';
 import { apacheKafka, runKafkaTool } from '../support/apache-kafka.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { whyTopic } from '../../src/programs/findings/why/why-topic.ts';
+import { whyTopic } from '../../src/programs/diagnosis/why/why-topic.ts';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';
 import { fetchPython, NEWEST_JAVA_CLIENT, runJava } from '../support/client-tools.ts';
 import { projectRoot } from '../support/project.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { AppendTimes } from '../../src/broker/log-features/delay/append-times.ts';
+import { AppendTimes } from '../../src/broker/delay/append-times.ts';
 import { History } from './checkers/history.ts';
 import { Probe } from './checkers/probe.ts';
 import { ClusterClient } from './clients/cluster-client.ts';

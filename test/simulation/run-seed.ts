@@ -64,7 +64,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<S
   await prepareCodecs();
   const tiered =
     options.tiered === true ? drawTieredOptions(new SimRandom(seed, 'tiered options')) : undefined;
-  if (tiered !== undefined) await import('../../src/broker/server/tier/broker-tier.ts');
+  if (tiered !== undefined) await import('../../src/broker/server/wiring/features/running-tier.ts');
   const replacing =
     options.replacement === true
       ? drawReplacementOptions(new SimRandom(seed, 'replacement options'))

@@ -1,4 +1,4 @@
-import type { HealthMonitor } from '../../src/broker/replication/health/health-monitor.ts';
+import type { HealthMonitor } from '../../src/broker/healing/health/health-monitor.ts';
 import { Condition, type HealthReport } from '../../src/common/protocol/broker-health.ts';
 import type { ScenarioSteps } from './scenario-steps.ts';
 import type { ClusterNode } from './sim-node.ts';
@@ -92,7 +92,7 @@ export const SICKNESSES = {
       world.scheduler.after(ms / 2, 'a late report', () => {
         const active = world.activeController();
         if (active === undefined || active.process.isPaused) return;
-        active.server?.controllerServices?.controller.takeHealthReport(node.id, brokerEpoch, last);
+        active.server?.controllerServices?.controller.healer.takeHealthReport(node.id, brokerEpoch, last);
         world.sometimes('a report of health arrived late');
       });
     };

@@ -5,7 +5,7 @@ import type { KafkaConfig } from '../../src/common/config/kafka-config.ts';
 import type { LogEnvironment } from '../../src/broker/log/state/log-environment.ts';
 import { FeatureName } from '../../src/broker/metadata/features.ts';
 import type { Runtime } from '../../src/common/runtime/runtime.ts';
-import { KafkaRaftServer } from '../../src/broker/server/kafka-raft-server.ts';
+import { KafkaRaftServer } from '../../src/broker/server/wiring/kafka-raft-server.ts';
 import { formatStorage, type InitialVoters } from '../../src/programs/nodes/format/storage-formatter.ts';
 import type { NodeServer } from './node-server.ts';
 import type { SimDisk } from './sim-disk.ts';

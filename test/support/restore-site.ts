@@ -21,8 +21,8 @@ import { RecordReader } from '../../src/common/client/consumer/record-reader.ts'
 import { readNodes } from '../../src/programs/nodes/configuration-files.ts';
 import { formatNodes } from '../../src/programs/nodes/format/format-nodes.ts';
 import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
-import { KafkaRaftServer } from '../../src/broker/server/kafka-raft-server.ts';
-import { WORKER_TASKS } from '../../src/broker/server/worker-tasks.ts';
+import { KafkaRaftServer } from '../../src/broker/server/wiring/kafka-raft-server.ts';
+import { WORKER_TASKS } from '../../src/broker/server/wiring/worker-tasks.ts';
 import { freePorts } from './free-ports.ts';
 import type { CommandResult } from './run-command.ts';
 import { runTool, toolContext } from './tool-runner.ts';

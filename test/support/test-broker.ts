@@ -7,11 +7,14 @@ import { loadKafkaConfig } from '../../src/common/config/loader/config-loader.ts
 import type { KafkaConfig } from '../../src/common/config/kafka-config.ts';
 import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
 import type { Runtime } from '../../src/common/runtime/runtime.ts';
-import type { BrokerServices } from '../../src/broker/server/broker-services.ts';
-import type { ControllerServices } from '../../src/broker/server/controller-services.ts';
-import { KafkaRaftServer, type KafkaRaftServerOptions } from '../../src/broker/server/kafka-raft-server.ts';
+import type { BrokerServices } from '../../src/broker/server/services/broker-services.ts';
+import type { ControllerServices } from '../../src/broker/server/services/controller-services.ts';
+import {
+  KafkaRaftServer,
+  type KafkaRaftServerOptions,
+} from '../../src/broker/server/wiring/kafka-raft-server.ts';
 import type { RequestInterceptor } from '../../src/broker/server/network/request-router.ts';
-import { WORKER_TASKS } from '../../src/broker/server/worker-tasks.ts';
+import { WORKER_TASKS } from '../../src/broker/server/wiring/worker-tasks.ts';
 import { formatStorage } from '../../src/programs/nodes/format/storage-formatter.ts';
 import { loadModules } from '../../src/programs/nodes/module-loader.ts';
 

@@ -20,8 +20,8 @@ import { RecordProducer } from '../../src/common/client/producer/record-producer
 import { Errors, type KafkaError } from '../../src/common/protocol/errors.ts';
 import { NodeClock } from '../../src/common/runtime/node/node-clock.ts';
 import { NodeDisk } from '../../src/common/runtime/node/disk/node-disk.ts';
-import type { KafkaRaftServer } from '../../src/broker/server/kafka-raft-server.ts';
-import { PROBLEM_KINDS, type Problem } from '../../src/programs/findings/health/problem.ts';
+import type { KafkaRaftServer } from '../../src/broker/server/wiring/kafka-raft-server.ts';
+import { PROBLEM_KINDS, type Problem } from '../../src/programs/diagnosis/health/problem.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { freePort, freePorts } from '../support/free-ports.ts';
 import { awaitBackup, BACKUP_KEY, filesIn, manifestsIn, RestoreSite } from '../support/restore-site.ts';

@@ -5,7 +5,7 @@ import { RESTORED_FROM_KEY } from '../../src/broker/backup/store-read-only.ts';
 import { endReadOnlyState } from '../../src/common/client/admin/configs.ts';
 import { createTopics } from '../../src/common/client/admin/topics.ts';
 import { RecordProducer } from '../../src/common/client/producer/record-producer.ts';
-import type { KafkaRaftServer } from '../../src/broker/server/kafka-raft-server.ts';
+import type { KafkaRaftServer } from '../../src/broker/server/wiring/kafka-raft-server.ts';
 import { awaitBackup, BACKUP_KEY, filesIn, RestoreSite, readCommitted } from '../support/restore-site.ts';
 import { useStaticQuorum } from './static-quorum.ts';
 

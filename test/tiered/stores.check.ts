@@ -5,7 +5,7 @@ import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
 import type { Runtime } from '../../src/common/runtime/runtime.ts';
-import { WORKER_TASKS } from '../../src/broker/server/worker-tasks.ts';
+import { WORKER_TASKS } from '../../src/broker/server/wiring/worker-tasks.ts';
 import { S3Store } from '../../src/broker/tiered/store/s3-store.ts';
 import { checkStore } from '../../src/broker/tiered/store/store-check.ts';
 import { startTarget, temporaryFolder } from '../support/broker-target.ts';

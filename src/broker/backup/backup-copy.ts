@@ -1,7 +1,7 @@
 import { crc32c } from '../../common/base/bytes/crc32c.ts';
 import type { Offset } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
-import { AbsentError, type Copy, type CopySource, NoCopyError } from '../log-features/repair/copy-source.ts';
+import { AbsentError, type Copy, type CopySource, NoCopyError } from '../healing/repair/copy-source.ts';
 import type { BackupFolder, BackupState } from './format/backup-folder.ts';
 import { entryKey } from './format/backup-format.ts';
 

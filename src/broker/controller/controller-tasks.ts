@@ -10,7 +10,7 @@ import { CrashedBrokerDetector } from './cluster/crashed-broker-detector.ts';
 import type { DelegationTokenControlManager } from './access/delegation-token-control-manager.ts';
 import type { ElectionControlManager, ElectionRound } from './partitions/election-control-manager.ts';
 import type { LongestLogs } from './partitions/longest-logs.ts';
-import type { ReplicaReplacer } from './replacement/replica-replacer.ts';
+import type { ControllerHealer } from './controller-healer.ts';
 
 /** How many times per session timeout the controller checks for expired sessions. */
 const SESSION_CHECKS = 32;
@@ -24,7 +24,7 @@ export interface ControllerManagers {
   readonly brokerStates: BrokerStateControlManager;
   readonly elections: ElectionControlManager;
   readonly tokens: DelegationTokenControlManager;
-  readonly replacer: ReplicaReplacer;
+  readonly healer: ControllerHealer;
   readonly longestLogs: LongestLogs;
 }
 
@@ -39,7 +39,7 @@ export class ControllerTasks {
   private readonly brokerStates: BrokerStateControlManager;
   private readonly elections: ElectionControlManager;
   private readonly tokens: DelegationTokenControlManager;
-  private readonly replacer: ReplicaReplacer;
+  private readonly healer: ControllerHealer;
   private readonly longestLogs: LongestLogs;
   private readonly timers: Timer[] = [];
   /** The next step of fencing a broker is scheduled. */
@@ -62,7 +62,7 @@ export class ControllerTasks {
     this.brokerStates = managers.brokerStates;
     this.elections = managers.elections;
     this.tokens = managers.tokens;
-    this.replacer = managers.replacer;
+    this.healer = managers.healer;
     this.longestLogs = managers.longestLogs;
   }
 
@@ -89,7 +89,7 @@ export class ControllerTasks {
     this.every(config.long('unclean.leader.election.interval.ms'), () => this.electLeaderless());
     this.electLeaderless();
     this.every(LAST_RESORT_CHECK_MS, () => this.endWaitsForLogs());
-    this.every(config.int('broker.heartbeat.interval.ms'), () => this.replaceReplicas());
+    this.every(config.int('broker.heartbeat.interval.ms'), () => this.healer.replaceReplicas());
     if (this.tokens.isEnabled) {
       this.every(config.long('delegation.token.expiry.check.interval.ms'), () => this.removeExpiredTokens());
     }
@@ -97,14 +97,7 @@ export class ControllerTasks {
 
   stop(): void {
     for (const timer of this.timers.splice(0)) timer.cancel();
-    this.replacer.reset();
     this.longestLogs.clear();
-  }
-
-  private replaceReplicas(): void {
-    this.writer.unasked('replaceReplicas', ({ image }) =>
-      this.replacer.run(image, records => this.writer.append(records, true)),
-    );
   }
 
   private endWaitsForLogs(): void {

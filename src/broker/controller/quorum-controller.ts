@@ -6,12 +6,7 @@ import { MetadataDelta } from '../metadata/image/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/image/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/loader/metadata-publisher.ts';
 import type { MetadataRecord } from '../metadata/records/metadata-record.ts';
-import {
-  Condition,
-  type HealthAdvice,
-  type HealthReport,
-  type WantedLog,
-} from '../../common/protocol/broker-health.ts';
+import type { WantedLog } from '../../common/protocol/broker-health.ts';
 import type { CreateTopicsRequest } from '../../common/protocol/messages/19-create-topics.ts';
 import type { DeleteTopicsRequest } from '../../common/protocol/messages/20-delete-topics.ts';
 import type { AlterConfigsRequest } from '../../common/protocol/messages/33-alter-configs.ts';
@@ -69,6 +64,7 @@ import {
   type ControllerLog,
   ControllerLogWriter,
 } from './writer/controller-log-writer.ts';
+import type { ControllerHealer, HealerParts } from './controller-healer.ts';
 import type { ControllerResult } from './controller-result.ts';
 import { ControllerTasks } from './controller-tasks.ts';
 import {
@@ -76,8 +72,6 @@ import {
   DelegationTokenControlManager,
   type TokenCreation,
 } from './access/delegation-token-control-manager.ts';
-import { BrokerHealth } from './handover/broker-health.ts';
-import { Handovers } from './handover/handovers.ts';
 import type { TopicElectionConfigs } from './partitions/partition-changes.ts';
 import { ElectionControlManager } from './partitions/election-control-manager.ts';
 import { type LogsHeartbeat, LongestLogs } from './partitions/longest-logs.ts';
@@ -87,7 +81,6 @@ import { PartitionIndex } from './partitions/partition-index.ts';
 import { type Policies, PolicyChecks } from './policies.ts';
 import { ProducerIdControlManager, type ProducerIdsBlock } from './cluster/producer-id-control-manager.ts';
 import { ReassignmentControlManager } from './partitions/reassignment-control-manager.ts';
-import { ReplicaReplacer } from './replacement/replica-replacer.ts';
 import { ReplicationControlManager } from './partitions/replication-control-manager.ts';
 import { type AlterScramResult, ScramControlManager } from './access/scram-control-manager.ts';
 import {
@@ -116,6 +109,7 @@ export interface QuorumControllerOptions {
   /** The user's policies for this node. */
   readonly policies?: Policies | undefined;
   readonly healing?: HealingRecorder | undefined;
+  readonly createHealer: (parts: HealerParts) => ControllerHealer;
 }
 
 const POLICY_LOG_PERIOD_MS = 10_000;
@@ -126,6 +120,7 @@ const POLICY_LOG_PERIOD_MS = 10_000;
  */
 export class QuorumController implements MetadataPublisher {
   readonly name = 'quorum-controller';
+  readonly healer: ControllerHealer;
   private readonly runtime: Runtime;
   private readonly log: ControllerLog;
   private readonly committed: CommittedMetadata;
@@ -139,7 +134,6 @@ export class QuorumController implements MetadataPublisher {
   private readonly replication: ReplicationControlManager;
   private readonly elections: ElectionControlManager;
   private readonly reassignments: ReassignmentControlManager;
-  private readonly replacer: ReplicaReplacer;
   private readonly features: FeatureControlManager;
   private readonly clientQuotas = new ClientQuotaControlManager();
   private readonly scram = new ScramControlManager();
@@ -148,8 +142,6 @@ export class QuorumController implements MetadataPublisher {
   private readonly acls: AclControlManager;
   private readonly writer: ControllerLogWriter;
   private readonly tasks: ControllerTasks;
-  private readonly health = new BrokerHealth(this.index);
-  private readonly handovers: Handovers;
   private readonly longestLogs: LongestLogs;
   private closed = false;
 
@@ -187,13 +179,6 @@ export class QuorumController implements MetadataPublisher {
     );
     this.elections = new ElectionControlManager(electionConfigs, this.index);
     this.reassignments = new ReassignmentControlManager(electionConfigs, this.index);
-    this.replacer = new ReplicaReplacer(runtime.clock, ownLogger.child('replacement'), {
-      healing,
-      configs: this.configs,
-      index: this.index,
-      heartbeats: this.heartbeats,
-      health: this.health,
-    });
     this.features = new FeatureControlManager({
       nodeId: log.nodeId,
       minInsyncReplicas: config.int('min.insync.replicas'),
@@ -214,27 +199,26 @@ export class QuorumController implements MetadataPublisher {
     this.writer = new ControllerLogWriter(runtime, ownLogger, log, committed, this.index, () => {
       this.tasks.stop();
       this.heartbeats.clear();
-      this.health.clear();
+      this.healer.reset();
     });
-    this.handovers = new Handovers(runtime.clock, ownLogger, {
-      healing,
+    const { heartbeats, brokerStates, elections, tokens, longestLogs, writer, index, configs } = this;
+    const parts = { healing, writer, index, heartbeats, configs, electionConfigs };
+    this.healer = options.createHealer({
+      ...parts,
+      clock: runtime.clock,
+      logger: ownLogger,
       config: currentConfig,
-      writer: this.writer,
-      health: this.health,
-      configs: electionConfigs,
-      index: this.index,
     });
-    const { heartbeats, brokerStates, elections, tokens, replacer, longestLogs } = this;
-    const managers = { heartbeats, brokerStates, elections, tokens, replacer, longestLogs };
+    const managers = { heartbeats, brokerStates, elections, tokens, longestLogs, healer: this.healer };
     this.tasks = new ControllerTasks(runtime, ownLogger, config, log.nodeId, this.writer, managers);
   }
 
   private electionConfigs(): TopicElectionConfigs {
-    const { configs, health } = this;
+    const { configs } = this;
     return {
       minInsyncReplicas: (image, topic) => configs.minInsyncReplicas(image, topic),
       uncleanLeaderElection: (image, topic) => configs.uncleanLeaderElection(image, topic),
-      conditionOf: (image, replica) => health.findingOf(image, replica)?.condition ?? Condition.HEALTHY,
+      conditionOf: (image, replica) => this.healer.conditionOf(image, replica),
       chooseLastResort: (image, topic, resort) => this.longestLogs.choose(image, topic, resort),
     };
   }
@@ -372,16 +356,6 @@ export class QuorumController implements MetadataPublisher {
     return active === undefined ? [] : this.longestLogs.wantedOf(active.image, brokerId);
   }
 
-  /** See {@link Handovers.onHeartbeat}. */
-  takeHealthReport(brokerId: number, epoch: BrokerEpoch, report: HealthReport | null): HealthAdvice | null {
-    return this.handovers.onHeartbeat(brokerId, epoch, report);
-  }
-
-  /** Notes the free space that a broker's heartbeat tells, in %; -1 if it tells none. */
-  takeFreeSpace(brokerId: number, epoch: BrokerEpoch, percent: number): void {
-    this.replacer.takeFreeSpace(brokerId, epoch, percent);
-  }
-
   unregisterBroker(brokerId: number): Promise<void> {
     return this.writer.write('unregisterBroker', undefined, ({ image }) =>
       this.cluster.unregisterBroker(image, brokerId),
@@ -428,7 +402,7 @@ export class QuorumController implements MetadataPublisher {
       const result = this.reassignments.alterPartitionReassignments(image, request);
       return {
         ...result,
-        records: [...result.records, ...this.replacer.onReassignment(image, result.records)],
+        records: [...result.records, ...this.healer.onReassignment(image, result.records)],
       };
     });
   }

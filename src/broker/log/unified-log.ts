@@ -15,6 +15,7 @@ import type { LoadedLog } from './recovery/log-loader.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from './read/log-offset-lookup.ts';
 import { LogQueries } from './log-queries.ts';
 import { LogRoller } from './log-roller.ts';
+import type { RemotePart } from './remote-part.ts';
 import { applyRetention } from './retention-run.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 import { type ReadSteps, runNow } from './segment/read-steps.ts';
@@ -30,9 +31,6 @@ export type { OffsetAndEpoch } from './state/leader-epoch-file-cache.ts';
 export type { TimestampAndOffset } from './read/log-offset-lookup.ts';
 export type { AppendOptions } from './log-appender.ts';
 export type { AppendOrigin } from './producers/append-origin.ts';
-
-/** Serves the records from `logStartOffset` up to `localLogStartOffset`, which are not on this disk. */
-export type RemotePart = Pick<UnifiedLog, 'read' | 'fetchOffsetByTimestamp'>;
 
 export interface UnifiedLogEnvironment extends LogEnvironment {
   /** All that can keep records from their deletion. */
@@ -377,6 +375,16 @@ export class UnifiedLog {
    */
   flush(upTo?: Offset): Promise<void> {
     return this.local.flush(upTo);
+  }
+
+  /** Makes the content of the producer snapshot at `offset` durable, but not its name. Rejects with a `DiskError`. */
+  async syncSnapshot(offset: Offset): Promise<void> {
+    const file = this.environment.disk.openSync(this.producerState.snapshotPath(offset), 'existing');
+    try {
+      await file.sync();
+    } finally {
+      file.closeSync();
+    }
   }
 
   /** See {@link LocalLog.close}. */

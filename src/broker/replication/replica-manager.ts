@@ -26,7 +26,7 @@ import { DamagePatience } from './fetch/damage-patience.ts';
 import { FetchReader } from './fetch/fetch-reader.ts';
 import { type FetchContext, FetchSessions } from './fetch/fetch-session.ts';
 import type { TargetRead } from './fetch/fetch-target.ts';
-import { UnfitReplicas } from './health/unfit-replicas.ts';
+import { UnfitReplicas } from './unfit-replicas.ts';
 import { Partition } from './partition/partition.ts';
 import type { IsrOwner, PartitionContext } from './partition/partition-context.ts';
 import { sickLagMaxMs } from './partition/partition-isr.ts';

@@ -1,7 +1,7 @@
 import { countWhile } from '../../common/base/collections/count-while.ts';
 import { add64, compare64, max64, min64, type Offset } from '../../common/base/int64.ts';
 import type { EpochEntry } from '../log/state/leader-epoch-file-cache.ts';
-import type { LastCopied } from '../log-features/tier/remote-log.ts';
+import type { LastCopied } from './local/remote-log.ts';
 import { type RemoteSegment, SegmentState } from './remote-segment.ts';
 
 /** The history of one replica. */

@@ -3,8 +3,8 @@ import { Errors, errorName, isRetriable, KafkaError } from '../../common/protoco
 import { RegistryAway } from '../decoding/schema-reader.ts';
 import type { Absent, Problem } from './api.ts';
 
-export { counted } from '../findings/counted.ts';
-export { ifGiven, orRefusal } from '../findings/refusals.ts';
+export { counted } from '../diagnosis/counted.ts';
+export { ifGiven, orRefusal } from '../diagnosis/refusals.ts';
 
 type Code = Problem['code'];
 

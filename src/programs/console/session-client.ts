@@ -5,7 +5,7 @@ import type { Api, HostAndPort, SendOptions } from '../../common/client/connecti
 import { ApiKeys } from '../../common/protocol/api-keys.ts';
 import type { Infer, Input, Message } from '../../common/protocol/schema.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
-import { HELD_APIS } from '../findings/health/survey.ts';
+import { HELD_APIS } from '../diagnosis/health/survey.ts';
 import type { BrokerWatch } from './broker-watch.ts';
 
 /**

@@ -7,7 +7,7 @@ import { within } from '../../common/runtime/waits.ts';
 import type { ForcedChange } from '../../broker/coordinator/group/forced-changes.ts';
 import type { RequestInterceptor } from '../../broker/server/network/request-router.ts';
 import type { NodeModules } from '../nodes/module-loader.ts';
-import { KafkaRaftServer } from '../../broker/server/kafka-raft-server.ts';
+import { KafkaRaftServer } from '../../broker/server/wiring/kafka-raft-server.ts';
 import { requestSpans } from '../../broker/server/metrics/request-spans.ts';
 import type { NodeState } from './cluster.ts';
 import type { FaultNetwork } from './fault-network.ts';

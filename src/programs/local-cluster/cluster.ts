@@ -1,6 +1,6 @@
 import type { Logger } from '../../common/base/logger.ts';
 import type { Errors } from '../../common/protocol/errors.ts';
-import type { AclOperation } from '../../broker/server/access.ts';
+import type { AclOperation } from '../../broker/access/access.ts';
 import type { KafkajsSettings } from '../nodes/security/client-settings.ts';
 import type { LoginMechanism } from '../nodes/security/secured-configuration.ts';
 

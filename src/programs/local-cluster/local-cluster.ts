@@ -18,7 +18,7 @@ import { runFakeTicks } from '../../common/runtime/node/fake-ticks.ts';
 import { NodeRuntime } from '../../common/runtime/node/node-runtime.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import { sleep, within } from '../../common/runtime/waits.ts';
-import { WORKER_TASKS } from '../../broker/server/worker-tasks.ts';
+import { WORKER_TASKS } from '../../broker/server/wiring/worker-tasks.ts';
 import { loadModules } from '../nodes/module-loader.ts';
 import { formatStorage } from '../nodes/format/storage-formatter.ts';
 import type { ClientSettings, Cluster, ClusterOptions, ErrorName, FailNextOptions, Node } from './cluster.ts';

@@ -8,7 +8,7 @@ import {
   PatternType,
   WILDCARD,
 } from '../../common/security/acl/acl.ts';
-import { OPERATION_CODES } from '../../broker/server/handlers/authorized-operations.ts';
+import { OPERATION_CODES } from '../../broker/access/authorized-operations.ts';
 import type { Rights, UserOptions } from './cluster.ts';
 import { checkOneOf, checkOptions, shown } from './option-check.ts';
 

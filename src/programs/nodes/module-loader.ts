@@ -5,8 +5,8 @@ import type { BrokerKeyName } from '../../common/config/keys/broker-keys.ts';
 import { formatConfigMessage } from '../../common/config/config-message.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import type { AlterConfigPolicy, CreateTopicPolicy, Policies } from '../../broker/controller/policies.ts';
-import type { LoadedModule } from '../../broker/server/modules/module-calls.ts';
-import type { SecurityModules } from '../../broker/server/modules/security-modules.ts';
+import type { LoadedModule } from '../../broker/access/modules/module-calls.ts';
+import type { SecurityModules } from '../../broker/access/modules/security-modules.ts';
 import { createRunWithin } from '../../common/runtime/node/run-within.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
 import { ToolError } from '../../common/base/tool-error.ts';
@@ -79,7 +79,7 @@ export async function loadModules(
     if (loaded !== undefined) modules.push(loaded);
   }
   if (modules.length === 0) return { policies, securityModules: undefined };
-  const { SecurityModules } = await import('../../broker/server/modules/security-modules.ts');
+  const { SecurityModules } = await import('../../broker/access/modules/security-modules.ts');
   const surroundings = { runtime, logger, runWithin: createRunWithin() };
   return { policies, securityModules: new SecurityModules(modules, surroundings, config) };
 }

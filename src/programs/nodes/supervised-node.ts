@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../broker/server/node-status.ts';
+import type { NodeStatus } from '../../broker/server/wiring/node-status.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 
 /** A node that runs as a process of its own. */

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { parseEpochs } from '../../../src/broker/log/state/leader-epoch-file-cache.ts';
 import { LEADER_EPOCH_CHECKPOINT, LOG_SUFFIX } from '../../../src/broker/log/format/log-file-names.ts';
-import { METADATA_DIRECTORY } from '../../../src/broker/server/quorum/metadata-log-names.ts';
+import { METADATA_DIRECTORY } from '../../../src/broker/quorum/metadata-log-names.ts';
 import { epochAt } from '../../../src/broker/tiered/lineage.ts';
 import { batchesIn } from '../disk-batches.ts';
 import type { ClusterNode } from '../sim-node.ts';

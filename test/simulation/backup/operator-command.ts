@@ -6,7 +6,7 @@ import type { World } from '../world.ts';
 import { TOPIC_COMMANDS } from '../../../src/programs/tools/odradek/topic/topic-commands.ts';
 // The commands import these modules when they need them. Virtual time would run on during a real import.
 import '../../../src/common/client/admin/metadata-propagation.ts';
-import '../../../src/broker/server/tier/broker-tier.ts';
+import '../../../src/broker/server/wiring/features/running-tier.ts';
 import '../../../src/programs/tools/odradek/cluster/restore.ts';
 import '../../../src/programs/tools/odradek/cluster/take-over.ts';
 import '../../../src/programs/tools/odradek/topic/restore-topic.ts';

@@ -6,7 +6,7 @@ import { ClusterLife, switchOff } from './cluster-life.ts';
 import { runClusterCommand } from './operator-command.ts';
 import { type RestoredCluster, type RestoreOrder, tryRestore } from './restore-trial.ts';
 import { SeedFailure, Stage } from './stage.ts';
-import { runSize } from '../../../src/programs/nodes/restore/topic/batch-runs.ts';
+import { runSize } from '../../../src/programs/restore/topic/batch-runs.ts';
 import { tryTopicRestore } from './topic-trial.ts';
 
 const TIMELINE_LINES = 50;

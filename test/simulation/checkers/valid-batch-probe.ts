@@ -1,4 +1,4 @@
-import type { BrokerLogManager } from '../../../src/broker/log-features/broker-log-manager.ts';
+import type { BrokerLogManager } from '../../../src/broker/server/services/broker-log-manager.ts';
 import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
 import { max64, type Offset } from '../../../src/common/base/int64.ts';
 import { isTemporary, missingFrom, validBatches } from '../../support/valid-batches.ts';

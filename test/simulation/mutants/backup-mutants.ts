@@ -1,6 +1,6 @@
 import { CleanerHolds } from '../../../src/broker/backup/copy/cleaner-holds.ts';
-import { CompactionCheck } from '../../../src/programs/nodes/restore/cut/compaction-check.ts';
-import { OwnSegments } from '../../../src/programs/nodes/restore/source/own-segments.ts';
+import { CompactionCheck } from '../../../src/programs/restore/cut/compaction-check.ts';
+import { OwnSegments } from '../../../src/programs/restore/source/own-segments.ts';
 import { Lineage } from '../../../src/broker/tiered/lineage.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 

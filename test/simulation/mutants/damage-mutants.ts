@@ -1,4 +1,4 @@
-import { SegmentInspection } from '../../../src/broker/log-features/damage/segment-inspection.ts';
+import { SegmentInspection } from '../../../src/broker/healing/corruption/segment-inspection.ts';
 import { MountedDisk } from '../sim-disk.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 

@@ -1,7 +1,7 @@
-import { HandoverControlManager } from '../../../src/broker/controller/handover/handover-control-manager.ts';
+import { HandoverControlManager } from '../../../src/broker/healing/handover/handover-control-manager.ts';
 import { PartitionChangeBuilder } from '../../../src/broker/controller/partitions/partition-change-builder.ts';
 import { FollowerReplication } from '../../../src/broker/raft/core/follower-replication.ts';
-import { Symptom } from '../../../src/broker/replication/health/symptom.ts';
+import { Symptom } from '../../../src/broker/healing/health/symptom.ts';
 import { type Inner, type Mutant, patch, patchGetter } from './mutant.ts';
 
 /** Defects of handovers, and of a voter with a full disk. */

@@ -6,7 +6,7 @@ import { LogSummary } from '../../../src/broker/raft/core/log-summary.ts';
 import { FileQuorumStateStore } from '../../../src/broker/raft/storage/quorum-state-store.ts';
 import { RaftCore } from '../../../src/broker/raft/core/raft-core.ts';
 import { RaftReplica } from '../../../src/broker/raft/core/raft-replica.ts';
-import { KafkaMetadataLog } from '../../../src/broker/server/quorum/kafka-metadata-log.ts';
+import { KafkaMetadataLog } from '../../../src/broker/quorum/kafka-metadata-log.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of the metadata quorum. */

@@ -1,5 +1,5 @@
-import { CheckedCopy } from '../../../src/broker/log-features/repair/checked-copy.ts';
-import { SegmentRepair } from '../../../src/broker/log-features/repair/segment-repair.ts';
+import { CheckedCopy } from '../../../src/broker/healing/repair/checked-copy.ts';
+import { SegmentRepair } from '../../../src/broker/healing/repair/segment-repair.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of the repair of damaged records. Seeds with scattered rot find them. */

@@ -1,5 +1,5 @@
-import { BrokerWatch } from '../../../src/broker/controller/replacement/broker-watch.ts';
-import { ReplacementChanges } from '../../../src/broker/controller/replacement/replacement-changes.ts';
+import { BrokerWatch } from '../../../src/broker/healing/replacement/broker-watch.ts';
+import { ReplacementChanges } from '../../../src/broker/healing/replacement/replacement-changes.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of automatic replacement. */

@@ -2,7 +2,7 @@ import { KafkaConfig } from '../../../src/common/config/kafka-config.ts';
 import { FairSlots } from '../../../src/broker/log/disk/fair-slots.ts';
 import { Connection } from '../../../src/broker/server/network/connection.ts';
 import { ConnectionLimits } from '../../../src/broker/server/network/connection-limits.ts';
-import { RequestFence } from '../../../src/broker/server/request-fence.ts';
+import { RequestFence } from '../../../src/broker/server/handlers/request-fence.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of connections, of the lanes of disks, of the roles of nodes and of their limits. */

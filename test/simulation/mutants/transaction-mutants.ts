@@ -7,7 +7,7 @@ import { ProducerStateManager } from '../../../src/broker/log/producers/producer
 import { LogState } from '../../../src/broker/log/state/log-state.ts';
 import { Errors, KafkaError } from '../../../src/common/protocol/errors.ts';
 import { Partition } from '../../../src/broker/replication/partition/partition.ts';
-import { TransactionMarkerChannel } from '../../../src/broker/server/transactions/transaction-marker-channel.ts';
+import { TransactionMarkerChannel } from '../../../src/broker/channels/coordinators/transaction-marker-channel.ts';
 import { type Inner, type Mutant, patch, patchGetter } from './mutant.ts';
 
 /** Defects of transactions, in their coordinator, in the logs and in groups. */

@@ -1,6 +1,7 @@
 import { silentLogger } from '../../../src/common/base/logger.ts';
 import { randomUuid, type Uuid } from '../../../src/common/base/uuid.ts';
 import { loadKafkaConfig } from '../../../src/common/config/loader/config-loader.ts';
+import { createHealer } from '../../../src/broker/healing/create-healer.ts';
 import { QuorumController } from '../../../src/broker/controller/quorum-controller.ts';
 import { defaultBootstrapRecords } from '../../../src/broker/metadata/records/bootstrap-metadata.ts';
 import { SUPPORTED_FEATURES } from '../../../src/broker/metadata/features.ts';
@@ -73,6 +74,7 @@ export class ScaleCluster {
     });
     this.controller = new QuorumController(clock, silentLogger, this.quorum, this.loader, {
       config,
+      createHealer,
       clusterId: this.clusterId,
       bootstrapRecords: () => defaultBootstrapRecords(METADATA_VERSION_LATEST),
     });

@@ -15,7 +15,7 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import { KafkaRaftServer } from '../../../src/broker/server/kafka-raft-server.ts';
+import { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { NodeDisk } from '../../../src/common/runtime/node/disk/node-disk.ts';
 import { NodeTimers } from '../../../src/common/runtime/node/node-clock.ts';
 import { RawClient } from '../broker/server/raw-client.ts';

@@ -1,7 +1,7 @@
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import { remoteOf } from '../../log-features/tier/log-tier.ts';
+import { remoteOf } from '../../tiered/local/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';

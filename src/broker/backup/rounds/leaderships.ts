@@ -6,7 +6,7 @@ import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { BackupWriterOptions } from '../backup-context.ts';
 import { entryKey } from '../format/backup-format.ts';
 import type { LedPartition } from '../copy/partition-copier.ts';
-import { isRestoring } from '../../log-features/restore/restoring-log.ts';
+import { isRestoring } from '../../replication/partition/restoring-log.ts';
 import { RESTORE_MARK_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 
 export interface Capture {

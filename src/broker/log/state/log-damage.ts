@@ -17,6 +17,17 @@ export interface DamageChecker {
   persist(): void;
   /** Returns the error for a reader whose read of `segment` has failed. */
   onReadError(error: unknown, segment: LogSegment, position: number): Promise<unknown>;
+  /**
+   * Takes the partition's current leader epoch. A start cannot judge the epoch of the log's last batch. If only that
+   * batch has a higher epoch, it is damaged, and its entry is removed.
+   */
+  onLeaderEpoch(leaderEpoch: LeaderEpoch): void;
+  /**
+   * For a reader that has failed at `offset`, and must go on without the records if nobody has them. Waits a moment,
+   * and resolves with the offset to read next: the same one, until a repair or another leader has had `patienceMs`.
+   * `undefined` if no damage is known or suspected there.
+   */
+  outwait(offset: Offset, patienceMs: number): Promise<Offset | undefined>;
 }
 
 interface DamagedLog {

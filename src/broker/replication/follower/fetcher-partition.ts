@@ -1,7 +1,7 @@
 import { diff64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { ReadSteps } from '../../log/segment/read-steps.ts';
-import { isRestoring } from '../../log-features/restore/restoring-log.ts';
+import { isRestoring } from '../partition/restoring-log.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import type { Partition } from '../partition/partition.ts';

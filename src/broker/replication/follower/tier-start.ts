@@ -2,7 +2,6 @@ import { type LeaderEpoch, max64, type Offset, sub64 } from '../../../common/bas
 import type { Logger } from '../../../common/base/logger.ts';
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { tierOf, remoteOf } from '../../log-features/tier/log-tier.ts';
 import type { FetcherPartition } from './fetcher-partition.ts';
 import { answerFor, type KnownOffset, type LeaderOffsets } from './leader-offsets.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
@@ -80,18 +79,18 @@ export async function startFromTier(
     if (log.logEndOffset < logStartOffset) log.truncateFullyAndStartAt(logStartOffset);
     return;
   }
-  const remote = remoteOf(log);
-  if (remote === undefined || !log.isTiered) {
+  const download = log.isTiered ? log.remotePart!.stateAfter(last.offset, last.leaderEpoch) : undefined;
+  if (download === undefined) {
     throw new KafkaError(
       Errors.REPLICA_NOT_AVAILABLE,
       'the leader refers to the tier, which is not open here yet',
     );
   }
-  const remoteState = await remote.stateAfter(last.offset, last.leaderEpoch);
+  const remoteState = await download;
   await log.settled();
   if (!isWanted()) return;
   const { logEndOffset } = log;
-  await tierOf(log).startAfter(remoteState, max64(logStartOffset, log.logStartOffset), isWanted);
+  await log.remotePart!.startAfter(remoteState, max64(logStartOffset, log.logStartOffset), isWanted);
   state.hasStartedFromTier = true;
   // The records that the leader gave in this epoch are gone, so a divergence is no contradiction.
   state.hasAppended = false;

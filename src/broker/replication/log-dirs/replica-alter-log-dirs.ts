@@ -4,7 +4,6 @@ import type { Logger } from '../../../common/base/logger.ts';
 import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
 import { runInTurns } from '../../log/segment/read-steps.ts';
-import { tierOf } from '../../log-features/tier/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { nextTurn, Sleepers } from '../../../common/runtime/waits.ts';
@@ -219,9 +218,10 @@ export class ReplicaAlterLogDirsManager {
   /** Lets the copy of a tiered log begin at its local start, with the epochs and the producers of that offset. */
   private async skipRemotePart(move: Move): Promise<void> {
     const { current, future } = move;
-    const state = await tierOf(current).stateAtLocalStart();
+    const state = await current.remotePart!.stateAtLocalStart();
     move.isClose = false;
-    if (!move.isEnded) await tierOf(future).startAfter(state, current.logStartOffset, () => !move.isEnded);
+    if (!move.isEnded)
+      await future.remotePart!.startAfter(state, current.logStartOffset, () => !move.isEnded);
   }
 
   private async copy(move: Move): Promise<void> {

@@ -2,7 +2,6 @@ import { invariant } from '../../../common/base/assert.ts';
 import { add64, type LeaderEpoch, min64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { LogAppendInfo } from '../../log/append/log-append-info.ts';
-import { checkerOf } from '../../log-features/damage/log-checker.ts';
 import type { LogOffsetsListener } from '../../log/state/log-state.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -292,7 +291,7 @@ export class Partition implements LogOffsetsListener {
     this.absences = replicas
       .filter(id => id !== this.context.localId && !isr.includes(id))
       .map(brokerId => this.absences.find(each => each.brokerId === brokerId) ?? { brokerId, sinceMs });
-    checkerOf(log).onLeaderEpoch(this.current.leaderEpoch);
+    log.damage.checker?.onLeaderEpoch(this.current.leaderEpoch);
     this.isHeld ||= log.damage.unsyncedFrom !== undefined;
     this.localLog = log;
     this.offlineError = undefined;

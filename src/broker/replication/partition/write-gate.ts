@@ -4,7 +4,7 @@ import { codecOfBatch } from '../../log/append/large-batches.ts';
 import { topicPartitionKey } from '../../log/format/topic-partition.ts';
 import type { AppendOptions, UnifiedLog } from '../../log/unified-log.ts';
 import { mayUseReserve } from '../../metadata/topic-name.ts';
-import { BEING_RESTORED, isRestoring } from '../../log-features/restore/restoring-log.ts';
+import { BEING_RESTORED, isRestoring } from './restoring-log.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 
 /** The options of an append that passes the gate. Here `admit` is only the verdict on the records' schemas. */

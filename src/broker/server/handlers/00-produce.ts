@@ -14,7 +14,7 @@ import {
 } from '../../replication/append/delayed-produce.ts';
 import type { TransactionalEntry } from '../../replication/replica-manager.ts';
 import type { TransactionalBatch } from '../../replication/append/transactional-appends.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';

@@ -1,6 +1,6 @@
 import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import { defineControllerHandler } from './handler.ts';
-import { FETCH_MIN_VERSION } from '../quorum/raft-network-messages.ts';
+import { FETCH_MIN_VERSION } from '../../quorum/raft-network-messages.ts';
 
 /**
  * Fetch from the metadata log, 12 to 18, by members of the quorum and by brokers, which follow it. v12 the last fetched

@@ -6,7 +6,7 @@ import { downConvert } from '../../../common/record/down-convert.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { FetchPartition } from '../../replication/fetch/fetch-params.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 
 /** The first Fetch versions whose responses use each record format (magic). */
 const FIRST_VERSION_OF_MAGIC_1 = 2;

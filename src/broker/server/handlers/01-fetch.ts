@@ -24,7 +24,7 @@ import {
 } from '../../replication/fetch/fetch-session.ts';
 import { releaseRead, type TargetRead } from '../../replication/fetch/fetch-target.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { type Answer, defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';

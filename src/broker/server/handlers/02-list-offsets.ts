@@ -11,8 +11,8 @@ import {
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import { CONSUMER } from '../../replication/fetch/fetch-params.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
-import { isOfChannel } from '../broker/channel-purposes.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import { isOfChannel } from '../../channels/leader/channel-purposes.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { repeatedIn } from './allowed-topics.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';

@@ -6,7 +6,7 @@ import type { TopicImage } from '../../metadata/image/topics-image.ts';
 import { Errors, invalidRequest } from '../../../common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { encodeList, entryMessageOf } from './encoded-lists.ts';

@@ -3,7 +3,7 @@ import {
   OffsetCommitRequest,
   OffsetCommitResponse,
 } from '../../../common/protocol/messages/08-offset-commit.ts';
-import { commitKnownTopics, failedTopics } from '../broker/committed-topics.ts';
+import { commitKnownTopics, failedTopics } from './committed-topics.ts';
 import { awaitCurrentMetadata } from './55-describe-quorum.ts';
 import { defineHandler } from './handler.ts';
 

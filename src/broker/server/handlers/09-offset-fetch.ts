@@ -9,7 +9,7 @@ import {
   OffsetFetchResponse,
 } from '../../../common/protocol/messages/09-offset-fetch.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { Rights } from './rights.ts';
 

@@ -6,7 +6,7 @@ import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
 } from '../../../common/protocol/messages/10-find-coordinator.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { endpointForClient } from './partition-metadata.ts';

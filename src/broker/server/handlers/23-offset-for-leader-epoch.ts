@@ -4,7 +4,7 @@ import {
   OffsetForLeaderEpochRequest,
   OffsetForLeaderEpochResponse,
 } from '../../../common/protocol/messages/23-offset-for-leader-epoch.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
 
 /**

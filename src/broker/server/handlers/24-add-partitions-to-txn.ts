@@ -5,9 +5,9 @@ import {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
 } from '../../../common/protocol/messages/24-add-partitions-to-txn.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
-import { partitionsByTopic } from '../broker/partitions-by-topic.ts';
+import { partitionsByTopic } from '../../channels/leader/partitions-by-topic.ts';
 import { producerErrorCode } from './producer-error-code.ts';
 
 type RequestedTransaction = AddPartitionsToTxnRequest['transactions'][number];

@@ -9,7 +9,7 @@ import {
 } from '../../../common/protocol/messages/27-write-txn-markers.ts';
 import { type TransactionMarker, transactionMarkerBatch } from '../../../common/record/transaction-marker.ts';
 import { nextTurn } from '../../../common/runtime/waits.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
 
 type RequestedMarker = WriteTxnMarkersRequest['markers'][number];

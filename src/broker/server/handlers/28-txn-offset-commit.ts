@@ -3,7 +3,7 @@ import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
 } from '../../../common/protocol/messages/28-txn-offset-commit.ts';
-import { commitKnownTopics, failedTopics } from '../broker/committed-topics.ts';
+import { commitKnownTopics, failedTopics } from './committed-topics.ts';
 import { defineHandler } from './handler.ts';
 
 /** The first version whose clients retry after COORDINATOR_LOAD_IN_PROGRESS. Older ones fail (KAFKA-7296). */

@@ -7,8 +7,8 @@ import {
   DescribeCausesRequest,
   DescribeCausesResponse,
 } from '../../../common/protocol/messages/30000-describe-causes.ts';
-import { withoutAdministration } from '../broker/administrative-causes.ts';
-import type { Access } from '../access.ts';
+import { withoutAdministration } from '../../access/administrative-causes.ts';
+import type { Access } from '../../access/access.ts';
 import { defineHandler } from './handler.ts';
 
 /**

@@ -6,7 +6,7 @@ import {
   NO_BACKUP_AGE_MS,
 } from '../../../common/protocol/messages/30001-describe-tier.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
-import { tierOf } from '../../log-features/tier/log-tier.ts';
+import { tierOf } from '../../tiered/local/log-tier.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import { defineHandler } from './handler.ts';
 

@@ -6,8 +6,8 @@ import {
   DescribeHealingResponse,
   type NodeHealing,
 } from '../../../common/protocol/messages/30002-describe-healing.ts';
-import type { BrokerServices } from '../broker-services.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
+import type { NodeServices } from '../services/node-services.ts';
 import { defineControllerHandler, defineHandler } from './handler.ts';
 
 const API = { request: DescribeHealingRequest, response: DescribeHealingResponse };

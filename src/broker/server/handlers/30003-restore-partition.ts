@@ -8,7 +8,7 @@ import {
 import { requireRestoreMark } from '../../coordinator/group/common/restore-fence.ts';
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import { isRestoring } from '../../log-features/restore/restoring-log.ts';
+import { isRestoring } from '../../replication/partition/restoring-log.ts';
 import { installBatches } from '../../replication/append/install-batches.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import { succeeded } from '../../share-delivery/share-state-loader.ts';

@@ -3,9 +3,9 @@ import {
   DescribeHealthRequest,
   DescribeHealthResponse,
 } from '../../../common/protocol/messages/30005-describe-health.ts';
-import type { BrokerServices } from '../broker-services.ts';
-import type { NodeServices } from '../node-services.ts';
-import type { ControllerEndpoint } from '../quorum/quorum-access.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
+import type { NodeServices } from '../services/node-services.ts';
+import type { ControllerEndpoint } from '../../quorum/quorum-access.ts';
 import { defineControllerHandler, defineHandler } from './handler.ts';
 
 const API = { request: DescribeHealthRequest, response: DescribeHealthResponse };

@@ -17,7 +17,7 @@ import {
 import { failedResources } from './failed-resources.ts';
 import { aclResourceTypeOf } from './config-resource-rights.ts';
 import { defineNodeHandler } from './handler.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { NodeServices } from '../services/node-services.ts';
 
 /**
  * DescribeConfigs, 0 to 4. v0 says only whether a value is the default; v1 says where it comes from, with synonyms; v3

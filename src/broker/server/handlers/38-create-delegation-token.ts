@@ -3,7 +3,7 @@ import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
 } from '../../../common/protocol/messages/38-create-delegation-token.ts';
-import { principalParts } from '../kafka-principal.ts';
+import { principalParts } from '../../access/kafka-principal.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { failureTimestamp, refuseTokenLogin } from './delegation-token-logins.ts';
 import { defineControllerHandler } from './handler.ts';

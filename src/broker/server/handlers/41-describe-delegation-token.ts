@@ -5,7 +5,7 @@ import {
   DescribeDelegationTokenResponse,
 } from '../../../common/protocol/messages/41-describe-delegation-token.ts';
 import { tokenHmac, tokenSecretOf } from '../../../common/security/delegation-token.ts';
-import { principalParts } from '../kafka-principal.ts';
+import { principalParts } from '../../access/kafka-principal.ts';
 import { forKnownClients } from './delegation-token-logins.ts';
 import { defineNodeHandler } from './handler.ts';
 

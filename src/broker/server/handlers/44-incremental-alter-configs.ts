@@ -5,16 +5,16 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../../common/protocol/messages/44-incremental-alter-configs.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { repeatedIn } from './allowed-topics.ts';
 import { failedResources, type RequestedResource, resourceKeyOf } from './failed-resources.ts';
-import { changesOf } from '../broker/administrative-changes.ts';
+import { changesOf } from '../../access/administrative-changes.ts';
 import { alterableResources } from './config-resource-rights.ts';
 import { defineControllerHandler, forwarded } from './handler.ts';
 import { rightsOf } from './rights.ts';
 import { isForwarded } from '../network/request-context.ts';
 import type { Handler } from '../network/served-api.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { NodeServices } from '../services/node-services.ts';
 
 /**
  * IncrementalAlterConfigs, 0 and 1 (flexible): sets, deletes, appends to and subtracts from single keys. Logger changes

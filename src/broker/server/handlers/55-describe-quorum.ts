@@ -5,7 +5,7 @@ import {
   DescribeQuorumResponse,
 } from '../../../common/protocol/messages/55-describe-quorum.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { ownRequestContext, type RequestContext } from '../network/request-context.ts';
 import { defineControllerHandler } from './handler.ts';
 

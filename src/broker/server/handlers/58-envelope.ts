@@ -3,13 +3,13 @@ import { addressText } from '../../../common/base/text/ip-address.ts';
 import { notController } from '../../controller/writer/controller-log-writer.ts';
 import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../../../common/protocol/messages/58-envelope.ts';
-import type { ControllerServices } from '../controller-services.ts';
+import type { ControllerServices } from '../services/controller-services.ts';
 import { defineControllerHandler } from './handler.ts';
 import type { Handler } from '../network/served-api.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { HandlerTable } from '../network/handler-table.ts';
-import { deserializePrincipal, type ForwardedPrincipal } from '../kafka-principal.ts';
-import { isForAnotherController } from '../not-controller.ts';
+import { deserializePrincipal, type ForwardedPrincipal } from '../../access/kafka-principal.ts';
+import { isForAnotherController } from '../services/not-controller.ts';
 import {
   apiKeyOf,
   apiVersionOf,

@@ -8,7 +8,7 @@ import {
 } from '../../../common/protocol/messages/60-describe-cluster.ts';
 import { defineNodeHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { NodeServices } from '../services/node-services.ts';
 import { endpointForClient } from './partition-metadata.ts';
 import { clusterOperations } from './rights.ts';
 

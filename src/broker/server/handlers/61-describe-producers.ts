@@ -6,7 +6,7 @@ import {
 } from '../../../common/protocol/messages/61-describe-producers.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 import type { ProducerStateEntry } from '../../log/producers/producer-state-entry.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { encodeList, entryMessageOf } from './encoded-lists.ts';
 import { defineHandler } from './handler.ts';
 import { authorizationError } from './rights.ts';

@@ -12,8 +12,8 @@ export const brokerHeartbeat = defineControllerHandler({
   authorize: ['ClusterAction Cluster'],
   async handle(_context, request, { controller }) {
     // The report comes first, so that the elections of this heartbeat know it.
-    const advice = controller.takeHealthReport(request.brokerId, request.brokerEpoch, request.health);
-    controller.takeFreeSpace(request.brokerId, request.brokerEpoch, request.freePercent);
+    const advice = controller.healer.takeHealthReport(request.brokerId, request.brokerEpoch, request.health);
+    controller.healer.takeFreeSpace(request.brokerId, request.brokerEpoch, request.freePercent);
     const { isCaughtUp, isFenced, shouldShutDown } = await controller.processBrokerHeartbeat(request);
     return {
       isCaughtUp,

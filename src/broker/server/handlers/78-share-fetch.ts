@@ -4,7 +4,7 @@ import { within } from '../../../common/runtime/waits.ts';
 import type { ShareFetchParams, ShareFetchResult } from '../../share-delivery/share-fetch.ts';
 import type { ShareTopicPartition } from '../../share-delivery/share-log.ts';
 import { FINAL_EPOCH, type ShareSession } from '../../share-delivery/share-session.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { defineHandler } from './handler.ts';
 import {

@@ -8,7 +8,7 @@ import {
   StreamsGroupHeartbeatRequest,
   StreamsGroupHeartbeatResponse,
 } from '../../../common/protocol/messages/88-streams-group-heartbeat.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { ownRequestContext, type RequestContext } from '../network/request-context.ts';
 import { createTopics } from './19-create-topics.ts';
 import { requireGroupProtocol, memberClientOf, requireDescribable } from './group-protocols.ts';

@@ -4,7 +4,7 @@ import {
   DescribeShareGroupOffsetsRequest,
   DescribeShareGroupOffsetsResponse,
 } from '../../../common/protocol/messages/90-describe-share-group-offsets.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { Rights } from './rights.ts';
 import { requireGroupProtocol } from './group-protocols.ts';

@@ -1,6 +1,6 @@
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import type { Authorizer } from '../authorizer.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { Authorizer } from '../../access/authorizer.ts';
+import type { NodeServices } from '../services/node-services.ts';
 
 /** Returns the authorizer of the node. Throws SECURITY_DISABLED if none is configured. */
 export function checkAuthorizer({ authorizer }: Pick<NodeServices, 'authorizer'>): Authorizer {

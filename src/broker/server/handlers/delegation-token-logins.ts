@@ -1,5 +1,5 @@
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { NodeServices } from '../services/node-services.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { Handler } from '../network/served-api.ts';
 

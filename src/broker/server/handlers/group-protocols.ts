@@ -1,6 +1,6 @@
 import { FeatureName } from '../../metadata/features.ts';
 import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import type { RequestContext } from '../network/request-context.ts';
 
 /** The feature that enables each group protocol. */

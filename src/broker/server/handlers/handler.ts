@@ -6,15 +6,15 @@ import {
   parseVersions,
 } from '../../../common/protocol/schema.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
-import type { Authorizer } from '../authorizer.ts';
-import type { BrokerServices } from '../broker-services.ts';
-import type { ControllerServices } from '../controller-services.ts';
+import type { Authorizer } from '../../access/authorizer.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
+import type { ControllerServices } from '../services/controller-services.ts';
 import type { RequestContext } from '../network/request-context.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { NodeServices } from '../services/node-services.ts';
 import { type Rights, rightsOf } from './rights.ts';
-import { changesOf, isAdministrative } from '../broker/administrative-changes.ts';
-import { isOfChannel } from '../broker/channel-purposes.ts';
-import type { Access } from '../access.ts';
+import { changesOf, isAdministrative } from '../../access/administrative-changes.ts';
+import { isOfChannel } from '../../channels/leader/channel-purposes.ts';
+import type { Access } from '../../access/access.ts';
 import type { Handler, Overlap } from '../network/served-api.ts';
 
 /** The body of an answer, or `undefined` for a request that wants none (Produce with acks=0). */

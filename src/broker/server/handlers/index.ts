@@ -1,6 +1,6 @@
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
-import type { BrokerServices } from '../broker-services.ts';
-import type { ControllerServices } from '../controller-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
+import type { ControllerServices } from '../services/controller-services.ts';
 import { forKnownClients } from './delegation-token-logins.ts';
 import { forwarded } from './handler.ts';
 import type { Handler } from '../network/served-api.ts';

@@ -10,7 +10,7 @@ import { DirectoryId } from '../../metadata/directory-id.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/image/partition-registration.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import type { RequestContext } from '../network/request-context.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { NodeServices } from '../services/node-services.ts';
 
 /** The metadata of a partition for the clients of one listener. */
 export interface PartitionMetadata {

@@ -1,8 +1,8 @@
 import type { ProduceRequest } from '../../../common/protocol/messages/00-produce.ts';
-import { isOfChannel } from '../broker/channel-purposes.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import { isOfChannel } from '../../channels/leader/channel-purposes.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import type { RequestContext } from '../network/request-context.ts';
-import type { ProducedBatch } from '../record-checks/checked-topic.ts';
+import type { ProducedBatch } from '../../record-checks/checked-topic.ts';
 import { mayActForCluster } from './handler.ts';
 import type { Rights } from './rights.ts';
 

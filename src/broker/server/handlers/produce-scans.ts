@@ -1,7 +1,7 @@
 import { type BatchJob, batchJob, OFFLOADED_BYTES_MIN } from '../../log/append/batch-offloader.ts';
 import { isLargeBatch, scanLargeBatch, scannedBatch } from '../../log/append/large-batches.ts';
 import type { ProduceRequest } from '../../../common/protocol/messages/00-produce.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import type { Rights } from './rights.ts';
 
 /**

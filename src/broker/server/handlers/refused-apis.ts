@@ -3,7 +3,7 @@ import { MESSAGES } from '../../../common/protocol/messages/index.ts';
 import { defineNodeHandler } from './handler.ts';
 import type { Handler, Refusal } from '../network/served-api.ts';
 import type { ListenerKind } from '../network/request-context.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { NodeServices } from '../services/node-services.ts';
 
 const NOT_IMPLEMENTED: Refusal = {
   errorCode: Errors.UNSUPPORTED_VERSION,

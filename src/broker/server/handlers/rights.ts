@@ -1,8 +1,12 @@
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import type { Audit, Authorizer } from '../authorizer.ts';
+import type { Audit, Authorizer } from '../../access/authorizer.ts';
 import type { RequestContext } from '../network/request-context.ts';
-import { OPERATIONS_ON, operationSet, type ResourceWithOperations } from './authorized-operations.ts';
-import type { Access, ResourceType } from '../access.ts';
+import {
+  OPERATIONS_ON,
+  operationSet,
+  type ResourceWithOperations,
+} from '../../access/authorized-operations.ts';
+import type { Access, ResourceType } from '../../access/access.ts';
 
 /**
  * The rights of the client that sent a request. A handler can ask only for rights that its definition declares. Without

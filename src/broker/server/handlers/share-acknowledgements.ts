@@ -3,7 +3,7 @@ import type { Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import { AcknowledgeType } from '../../share-delivery/record-state.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { endpointForClient, leaderIdAndEpoch } from './partition-metadata.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { Rights } from './rights.ts';

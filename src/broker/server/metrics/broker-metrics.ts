@@ -1,6 +1,6 @@
 import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import type { SocketServer } from '../network/socket-server.ts';
 import { CatchUpWatch } from './catch-up-watch.ts';
 import type { Readiness } from './metrics-listener.ts';

@@ -1,7 +1,7 @@
 import { metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
 import { isTieredTopic } from '../../../common/config/topic/topic-config.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 
 /** The stored configuration values that this broker cannot apply. Normally these metrics have no samples. */
 export function configMetrics(broker: BrokerServices): MetricSource {

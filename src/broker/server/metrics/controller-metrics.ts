@@ -6,7 +6,7 @@ import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import type { TopicsImage } from '../../metadata/image/topics-image.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { QuorumStatus } from '../../raft/core/ready.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { NodeServices } from '../services/node-services.ts';
 import { writeQuantiles } from './quantiles.ts';
 
 /** A running voter fetches several times within this period. */

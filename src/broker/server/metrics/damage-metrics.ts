@@ -2,7 +2,7 @@ import { diff64, max64 } from '../../../common/base/int64.ts';
 import { metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
-import type { BrokerLogManager } from '../../log-features/broker-log-manager.ts';
+import type { BrokerLogManager } from '../services/broker-log-manager.ts';
 
 /** The damage in a broker's logs, and the search for it. */
 export function damageMetrics(clock: Clock, { damage, scrubbers }: BrokerLogManager): MetricSource {

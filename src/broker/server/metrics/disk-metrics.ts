@@ -1,7 +1,7 @@
 import { metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 
 /** How far back the free space is compared, and the shortest time between two samples of it. */
 const WINDOW_MS = 3_600_000;

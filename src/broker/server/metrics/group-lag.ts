@@ -2,8 +2,8 @@ import { diff64, type Offset } from '../../../common/base/int64.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import type { Timer } from '../../../common/runtime/runtime.ts';
-import { EndOffsetReader } from '../broker/end-offset-reader.ts';
-import type { BrokerServices } from '../broker-services.ts';
+import { EndOffsetReader } from '../../channels/coordinators/end-offset-reader.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
 import { EndOffsetHistory } from './end-offset-history.ts';
 
 const PERIOD_MS = 5_000;

@@ -2,7 +2,7 @@ import type { Logger } from '../../../common/base/logger.ts';
 import { MetricsRegistry } from '../../../common/base/metrics/metrics-registry.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
-import type { Authorizer } from '../authorizer.ts';
+import type { Authorizer } from '../../access/authorizer.ts';
 import type { SocketServer } from '../network/socket-server.ts';
 import type { TlsStores } from '../network/tls-stores.ts';
 import { connectionMetrics } from './connection-metrics.ts';

@@ -1,10 +1,10 @@
 import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
-import { tierOf } from '../../log-features/tier/log-tier.ts';
+import { tierOf } from '../../tiered/local/log-tier.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { PartitionTierStatus } from '../../tiered/manager/tier-status.ts';
-import type { BrokerServices } from '../broker-services.ts';
-import type { BrokerTier } from '../tier/tier-services.ts';
+import type { BrokerServices } from '../services/broker-services.ts';
+import type { BrokerTier } from '../services/broker-tier.ts';
 
 const TOPIC_METRICS = 'kafka_server_brokertopicmetrics_';
 

@@ -3,7 +3,7 @@ import { ApiKeys } from '../../../common/protocol/api-keys.ts';
 import { FrameDecoder, FrameError } from '../../../common/protocol/frame-decoder.ts';
 import type { FileRange, Runtime, Socket, Timer } from '../../../common/runtime/runtime.ts';
 import type { CallShare } from '../../../common/runtime/turn-budget.ts';
-import type { Identity } from '../modules/module-types.ts';
+import type { Identity } from '../../access/modules/module-types.ts';
 import type { RequestAccount, RequestBudget } from './request-budget.ts';
 import type { Outcome, Peer, RequestRouter, RoutedContext, RoutedRequest } from './request-router.ts';
 import { UnanswerableRequestError } from './request-codec.ts';

@@ -3,9 +3,9 @@ import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { ScramImage } from '../../metadata/image/scram-image.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { tokenSecretOf } from '../../../common/security/delegation-token.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { LoginServices } from './login-services.ts';
 
-type DecoyServices = Pick<NodeServices, 'config' | 'metadata' | 'clusterId'>;
+type DecoyServices = Pick<LoginServices, 'config' | 'metadata' | 'clusterId'>;
 
 /**
  * The secret from which the salts of unknown SCRAM users are made. A client that knew it could tell unknown users from

@@ -9,17 +9,17 @@ import {
   type ScramMechanism,
   scramKeys,
 } from '../../../common/security/sasl/scram-credential.ts';
-import type { NodeServices } from '../node-services.ts';
-import { principalParts } from '../kafka-principal.ts';
+import type { LoginServices } from './login-services.ts';
+import { principalParts } from '../../access/kafka-principal.ts';
 
 /** Finds the delegation tokens with which clients log in by SCRAM. The password of a token is its HMAC in base64. */
 export class DelegationTokenCredentials {
   private readonly clock: Clock;
-  private readonly services: Pick<NodeServices, 'config' | 'metadata'>;
+  private readonly services: Pick<LoginServices, 'config' | 'metadata'>;
   /** Derived keys by mechanism. They take milliseconds to derive, and every connection needs them. */
   private readonly keys = new WeakMap<DelegationToken, Map<string, ScramKeys>>();
 
-  constructor(clock: Clock, services: Pick<NodeServices, 'config' | 'metadata'>) {
+  constructor(clock: Clock, services: Pick<LoginServices, 'config' | 'metadata'>) {
     this.clock = clock;
     this.services = services;
   }

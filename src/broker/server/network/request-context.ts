@@ -1,3 +1,4 @@
+import type { Requester } from '../../access/requester.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
 import type { RefusedBatches } from '../../replication/partition/refused-batches.ts';
 
@@ -11,24 +12,15 @@ export interface ClientSoftware {
 }
 
 /** The properties of a request that a handler gets beside the body. */
-export interface RequestContext {
-  readonly apiKey: number;
+export interface RequestContext extends Requester {
   readonly apiVersion: number;
   readonly correlationId: number;
-  /** As the client sent it: null, empty or any text. */
-  readonly clientId: string | null;
-  /** `User:name`, or `User:ANONYMOUS` for an unauthenticated client. */
-  readonly principal: string;
-  /** The groups that `principal.module` has given the client. */
-  readonly groups?: readonly string[] | undefined;
   /** Whether the client has logged in with a delegation token, and not with a secret of its own. */
   readonly isTokenAuthenticated?: boolean | undefined;
   readonly listenerName: string;
   readonly listenerKind: ListenerKind;
   /** Whether the request came from a broker in an Envelope. */
   readonly isEnveloped?: boolean | undefined;
-  /** The client's IP address. */
-  readonly clientAddress: string;
   readonly clientPort?: number | undefined;
   /** Undefined if the client has not reported its software. */
   readonly software?: ClientSoftware | undefined;

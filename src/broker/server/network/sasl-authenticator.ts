@@ -5,7 +5,7 @@ import type { SaslAuthenticateRequest } from '../../../common/protocol/messages/
 import { sleep } from '../../../common/runtime/waits.ts';
 import { TICKET_TAG } from '../../../common/security/kerberos/gssapi.ts';
 import { SaslError, type SaslServer, toldSaslError } from '../../../common/security/sasl/sasl-mechanism.ts';
-import type { Identity } from '../modules/module-types.ts';
+import type { Identity } from '../../access/modules/module-types.ts';
 import { apiKeyOf, encodeResponse, UnanswerableRequestError } from './request-codec.ts';
 import { type Outcome, type Peer, RoutedContext, type RoutedRequest } from './request-router.ts';
 import type { SaslListener } from './sasl-listener.ts';

@@ -18,17 +18,11 @@ import {
   scramText,
 } from '../../../common/security/sasl/scram-credential.ts';
 import { ScramDecoys } from '../../../common/security/sasl/scram-decoys.ts';
-import type { Identity } from '../modules/module-types.ts';
-import type { NodeServices } from '../node-services.ts';
+import type { Identity } from '../../access/modules/module-types.ts';
+import type { LoginServices } from './login-services.ts';
 import { DecoySecret } from './decoy-secret.ts';
 import { DelegationTokenCredentials } from './delegation-token-credentials.ts';
 import { FailedLogins } from './failed-logins.ts';
-
-/** The services of the node that a listener needs. */
-type SaslServices = Pick<
-  NodeServices,
-  'runtime' | 'logger' | 'config' | 'metadata' | 'clusterId' | 'modules'
->;
 
 /** The time in which at most one failed login of each address is logged. */
 const LOG_PERIOD_MS = 10_000;
@@ -40,7 +34,7 @@ const LOG_PERIOD_MS = 10_000;
 export class SaslListener {
   readonly listenerName: string;
   readonly runtime: Runtime;
-  private readonly services: SaslServices;
+  private readonly services: LoginServices;
   private readonly logger: LimitedLogger;
   private readonly decoySecret: DecoySecret;
   private readonly decoys = new Map<
@@ -55,7 +49,7 @@ export class SaslListener {
   /** Built from the configuration at startup: these keys do not change while the node runs. */
   private validator: TokenValidator | undefined;
 
-  constructor(listenerName: string, services: SaslServices) {
+  constructor(listenerName: string, services: LoginServices) {
     const { runtime, logger } = services;
     this.listenerName = listenerName;
     this.runtime = runtime;
@@ -72,7 +66,7 @@ export class SaslListener {
   }
 
   /** Returns the SASL settings of an endpoint, or `undefined` if its clients do not log in by SASL. */
-  static of({ listenerName, securityProtocol }: EndPoint, services: SaslServices): SaslListener | undefined {
+  static of({ listenerName, securityProtocol }: EndPoint, services: LoginServices): SaslListener | undefined {
     return securityProtocol.startsWith('SASL_') ? new SaslListener(listenerName, services) : undefined;
   }
 

@@ -1,7 +1,7 @@
 import type { Message } from '../../../common/protocol/schema.ts';
-import type { Authorizer } from '../authorizer.ts';
+import type { Authorizer } from '../../access/authorizer.ts';
 import type { RequestContext } from './request-context.ts';
-import type { Access } from '../access.ts';
+import type { Access } from '../../access/access.ts';
 
 /** The error that every request of an API is answered with. */
 export interface Refusal {

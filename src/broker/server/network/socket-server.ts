@@ -15,8 +15,8 @@ import { listeningHost } from './listening-host.ts';
 import type { RequestRouter } from './request-router.ts';
 import type { SaslListener } from './sasl-listener.ts';
 import { TlsHandshakes } from './tls-handshakes.ts';
-import type { LoginMapping } from '../modules/login-mapping.ts';
-import { principalParts } from '../kafka-principal.ts';
+import type { LoginMapping } from '../../access/modules/login-mapping.ts';
+import { principalParts } from '../../access/kafka-principal.ts';
 import { ANONYMOUS, type ListenerSecurity } from './tls-stores.ts';
 
 /** An address on which the server listens. */

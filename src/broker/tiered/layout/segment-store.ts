@@ -1,4 +1,4 @@
-import type { SegmentIndexFiles } from '../../log-features/tier/segment-copy.ts';
+import type { SegmentIndexFiles } from '../local/segment-copy.ts';
 import type { RemoteSegment, TopicIdPartition } from '../remote-segment.ts';
 import type { ObjectSource, ObjectStore } from '../store/object-store.ts';
 

@@ -1,7 +1,7 @@
 import { diff64, max64, type Offset } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
-import type { ClosedSegment } from '../../log-features/tier/segment-copy.ts';
-import { tierOf } from '../../log-features/tier/log-tier.ts';
+import type { ClosedSegment } from '../local/segment-copy.ts';
+import { tierOf } from '../local/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Lineage } from '../lineage.ts';
 

@@ -1,7 +1,7 @@
 import { add64, min64, type Offset } from '../../../common/base/int64.ts';
 import { logCause } from '../../../common/base/logger.ts';
 import type { EpochEntry } from '../../log/state/leader-epoch-file-cache.ts';
-import { tierOf } from '../../log-features/tier/log-tier.ts';
+import { tierOf } from '../local/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { epochAt, isInLineage, Lineage, type ReplicaHistory } from '../lineage.ts';
 import type { RemoteReader } from '../read/remote-reader.ts';

@@ -1,6 +1,6 @@
 import { type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import { tierOf } from '../../log-features/tier/log-tier.ts';
+import { tierOf } from '../local/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { ReplicaRemoteLog } from '../read/replica-remote-log.ts';
 import type { RemoteSegment } from '../remote-segment.ts';

@@ -1,7 +1,7 @@
 import { add64 } from '../../../common/base/int64.ts';
 import { randomUuid, type Uuid } from '../../../common/base/uuid.ts';
-import type { ClosedSegment, SegmentCopy } from '../../log-features/tier/segment-copy.ts';
-import { tierOf } from '../../log-features/tier/log-tier.ts';
+import type { ClosedSegment, SegmentCopy } from '../local/segment-copy.ts';
+import { tierOf } from '../local/log-tier.ts';
 import { isInLineage } from '../lineage.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
 import type { ObjectSource } from '../store/object-store.ts';

@@ -1,6 +1,6 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import { logCause } from '../../../common/base/logger.ts';
-import { tierOf } from '../../log-features/tier/log-tier.ts';
+import { tierOf } from '../local/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
 import {

@@ -10,14 +10,9 @@ import { CorruptCheckpointError } from '../../log/disk/checkpoint-file.ts';
 import { type EpochEntry, parseEpochs } from '../../log/state/leader-epoch-file-cache.ts';
 import { type FetchDataInfo, LoadedSlice } from '../../log/read/fetch-data-info.ts';
 import type { TimestampAndOffset } from '../../log/read/log-offset-lookup.ts';
-import type {
-  KeptCopy,
-  LastCopied,
-  RemoteLog,
-  RemoteRead,
-  RemoteState,
-} from '../../log-features/tier/remote-log.ts';
-import { withoutRecords } from '../../log-features/tier/remote-reads.ts';
+import type { KeptCopy, LastCopied, RemoteLog, RemoteRead } from '../local/remote-log.ts';
+import { withoutRecords } from '../local/remote-reads.ts';
+import type { RemoteState } from '../../log/remote-part.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';

@@ -1,5 +1,5 @@
 import { add64, type Offset } from '../../../common/base/int64.ts';
-import { AbsentError, type Copy, type CopySource } from '../../log-features/repair/copy-source.ts';
+import { AbsentError, type Copy, type CopySource } from '../../healing/repair/copy-source.ts';
 import type { Lineage } from '../lineage.ts';
 import { CHUNK_BYTES } from './range-cache.ts';
 import type { RemoteReader } from './remote-reader.ts';

@@ -15,7 +15,7 @@ import {
   WILDCARD,
   WILDCARD_PRINCIPAL,
 } from '../../../common/security/acl/acl.ts';
-import { someOf } from '../../findings/some-of.ts';
+import { someOf } from '../../diagnosis/some-of.ts';
 import type { NamePattern, Preview, ServiceRights } from '../api.ts';
 import { wrong } from '../input.ts';
 import { counted, ifGiven } from '../problem.ts';

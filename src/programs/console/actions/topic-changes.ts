@@ -9,8 +9,8 @@ import { createPartitions, createTopics, deleteTopicById } from '../../../common
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { demandOf } from '../../../common/config/topic/topic-config.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
-import { emptyTopic, planEmptying } from '../../findings/emptying.ts';
-import { someOf } from '../../findings/some-of.ts';
+import { emptyTopic, planEmptying } from '../../diagnosis/emptying.ts';
+import { someOf } from '../../diagnosis/some-of.ts';
 import type { Done, NewTopic } from '../api.ts';
 import { partitionsOf } from '../views/inventory.ts';
 import { readersOf } from '../views/groups.ts';

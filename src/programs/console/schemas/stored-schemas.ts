@@ -9,7 +9,7 @@ import {
   versionsWithId,
 } from '../../../common/schemas/topic/store-look-ups.ts';
 import { qualified } from '../../../common/schemas/topic/subject-names.ts';
-import { orRefusal } from '../../findings/refusals.ts';
+import { orRefusal } from '../../diagnosis/refusals.ts';
 import { type Entry, RegistryAway, type SchemaId, SchemaReader } from '../../decoding/schema-reader.ts';
 import type { SubjectRights } from './subject-rights.ts';
 import type { Subjects } from './subjects.ts';

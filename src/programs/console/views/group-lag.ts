@@ -11,7 +11,7 @@ import {
   OffsetFetchResponse,
 } from '../../../common/protocol/messages/09-offset-fetch.ts';
 import { within } from '../../../common/runtime/waits.ts';
-import { type Progress, withRecordLags } from '../../findings/record-lag.ts';
+import { type Progress, withRecordLags } from '../../diagnosis/record-lag.ts';
 import type { GroupKind } from '../api.ts';
 import { orRefusal } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';

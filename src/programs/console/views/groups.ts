@@ -9,7 +9,7 @@ import { describeStreamsGroup } from '../../../common/client/admin/streams-group
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { byTopic, comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
-import { notesOnLag, type Progress } from '../../findings/record-lag.ts';
+import { notesOnLag, type Progress } from '../../diagnosis/record-lag.ts';
 import type {
   Group,
   GroupKind,

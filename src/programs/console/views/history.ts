@@ -1,8 +1,8 @@
 import { compare64, type Int64 } from '../../../common/base/int64.ts';
 import { LATEST } from '../../../common/client/cluster/list-offsets.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
-import { noteOnMarkers, type Progress } from '../../findings/record-lag.ts';
-import { someOf } from '../../findings/some-of.ts';
+import { noteOnMarkers, type Progress } from '../../diagnosis/record-lag.ts';
+import { someOf } from '../../diagnosis/some-of.ts';
 import type { History } from '../api.ts';
 import { wrong } from '../input.ts';
 import { counted, ifGiven } from '../problem.ts';

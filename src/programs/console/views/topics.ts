@@ -4,7 +4,7 @@ import { describeTopicTier, type PartitionTier } from '../../../common/client/ad
 import { describeTopics, type TopicState } from '../../../common/client/admin/topics.ts';
 import { EARLIEST, LATEST } from '../../../common/client/cluster/list-offsets.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
-import { waitingOffsets } from '../../findings/waiting-offsets.ts';
+import { waitingOffsets } from '../../diagnosis/waiting-offsets.ts';
 import type { Health, Page, PartitionRow, Routes, Topic, TopicRow } from '../api.ts';
 import { ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { META_PROPERTIES_FILE } from '../../../broker/log/directories/meta-properties.ts';
-import { findUnownedData } from '../../../broker/server/unowned-data.ts';
+import { findUnownedData } from '../../../broker/membership/unowned-data.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 

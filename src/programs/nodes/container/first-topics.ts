@@ -1,4 +1,4 @@
-import type { KafkaRaftServer } from '../../../broker/server/kafka-raft-server.ts';
+import type { KafkaRaftServer } from '../../../broker/server/wiring/kafka-raft-server.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { readMetaProperties } from '../../../broker/log/directories/meta-properties.ts';
-import { METADATA_DIRECTORY, QUORUM_STATE_FILE } from '../../../broker/server/quorum/metadata-log-names.ts';
+import { METADATA_DIRECTORY, QUORUM_STATE_FILE } from '../../../broker/quorum/metadata-log-names.ts';
 import type { Disk, Runtime } from '../../../common/runtime/runtime.ts';
 import { secureOwnController } from './image-security.ts';
 import { IMAGE_DEFAULT, type Settings } from './settings.ts';

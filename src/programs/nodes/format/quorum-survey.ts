@@ -1,6 +1,6 @@
 import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 import { TlsStores } from '../../../broker/server/network/tls-stores.ts';
-import { FETCH_MIN_VERSION } from '../../../broker/server/quorum/raft-network-messages.ts';
+import { FETCH_MIN_VERSION } from '../../../broker/quorum/raft-network-messages.ts';
 import { Backoff } from '../../../common/base/backoff.ts';
 import { LimitedLogger, type Logger, silentLogger } from '../../../common/base/logger.ts';
 import { METADATA_TOPIC_ID } from '../../../common/base/uuid.ts';

@@ -28,9 +28,9 @@ import { encodeMetadataRecord } from '../../../broker/metadata/records/metadata-
 import { encodeSnapshot } from '../../../broker/raft/storage/snapshot-file.ts';
 import { type VoterNode, VoterSet } from '../../../broker/raft/voter-set.ts';
 import type { DiskLock, Runtime } from '../../../common/runtime/runtime.ts';
-import { METADATA_DIRECTORY } from '../../../broker/server/quorum/metadata-log-names.ts';
-import { FIRST_SNAPSHOT_FILE } from '../../../broker/server/quorum/snapshot-files.ts';
-import { describeUnownedData, findUnownedData } from '../../../broker/server/unowned-data.ts';
+import { METADATA_DIRECTORY } from '../../../broker/quorum/metadata-log-names.ts';
+import { FIRST_SNAPSHOT_FILE } from '../../../broker/quorum/snapshot-files.ts';
+import { describeUnownedData, findUnownedData } from '../../../broker/membership/unowned-data.ts';
 
 /** The initial voters of the quorum. With `fixed` they come from `controller.quorum.voters`. */
 export type InitialVoters =

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { readMetaProperties } from '../../../broker/log/directories/meta-properties.ts';
-import { registeredNodes } from '../../../broker/server/unowned-data.ts';
+import { registeredNodes } from '../../../broker/membership/unowned-data.ts';
 import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
 import { nodesOf } from '../host/host-nodes.ts';
 import { hostOf } from '../security/bundle.ts';

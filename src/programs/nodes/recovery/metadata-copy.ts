@@ -15,7 +15,7 @@ import {
 import type { VoterSet } from '../../../broker/raft/voter-set.ts';
 import { batchesOf, type RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
-import { parseSnapshotFileName, snapshotFileName } from '../../../broker/server/quorum/snapshot-files.ts';
+import { parseSnapshotFileName, snapshotFileName } from '../../../broker/quorum/snapshot-files.ts';
 
 const BEGINNING: OffsetAndEpoch = { offset: 0, epoch: 0 };
 

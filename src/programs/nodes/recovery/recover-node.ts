@@ -13,7 +13,7 @@ import {
   METADATA_DIRECTORY,
   METADATA_PARTITION,
   RECOVERY_MARKER,
-} from '../../../broker/server/quorum/metadata-log-names.ts';
+} from '../../../broker/quorum/metadata-log-names.ts';
 import { directoriesOf } from '../format/storage-formatter.ts';
 import { endOf, writeMetadataCopy } from './metadata-copy.ts';
 import { isCoveredBy, type RecoveryPlan } from './recovery-plan.ts';

@@ -11,7 +11,7 @@ import {
   METADATA_DIRECTORY,
   QUORUM_STATE_FILE,
   RECOVERY_MARKER,
-} from '../../../broker/server/quorum/metadata-log-names.ts';
+} from '../../../broker/quorum/metadata-log-names.ts';
 import { inUseError } from '../format/storage-errors.ts';
 import { directoriesOf } from '../format/storage-formatter.ts';
 import { endOf, type MetadataCopy, readMetadataCopy, writeMetadataCopy } from './metadata-copy.ts';

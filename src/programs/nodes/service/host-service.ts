@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../../broker/server/node-status.ts';
+import type { NodeStatus } from '../../../broker/server/wiring/node-status.ts';
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { NodeObserver } from '../node-supervisor.ts';

@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../../broker/server/node-status.ts';
+import type { NodeStatus } from '../../../broker/server/wiring/node-status.ts';
 import { escapeControl } from '../../../common/runtime/escape-control.ts';
 import { notifySystemd } from '../../../common/runtime/node/platform/notify-socket.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';

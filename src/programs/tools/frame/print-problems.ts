@@ -1,6 +1,6 @@
-import { counted } from '../../findings/counted.ts';
-import type { Problem } from '../../findings/health/problem.ts';
-import { statusOf } from '../../findings/health/verdict.ts';
+import { counted } from '../../diagnosis/counted.ts';
+import type { Problem } from '../../diagnosis/health/problem.ts';
+import { statusOf } from '../../diagnosis/health/verdict.ts';
 import { heading, printLines } from './output.ts';
 import type { ToolContext } from './tool-context.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import type { MemoryDisk } from '../../../support/memory-disk.ts';
 import { batchOf, closeManager, DIRECTORY, openLog, readAll } from './log-fixture.ts';
-import { Replica } from '../log-features/repair/repair-fixture.ts';
+import { Replica } from '../healing/repair/repair-fixture.ts';
 
 const FIRST_FILE = `${DIRECTORY}/00000000000000000000.log`;
 const SIZE = batchOf().length;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { BrokerLogManagerOptions } from '../../../../src/broker/log-features/broker-log-manager.ts';
+import type { BrokerLogManagerOptions } from '../../../../src/broker/server/services/broker-log-manager.ts';
 import type { Offset } from '../../../../src/common/base/int64.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';

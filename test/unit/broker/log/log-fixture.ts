@@ -1,7 +1,7 @@
 import {
   BrokerLogManager,
   type BrokerLogManagerOptions,
-} from '../../../../src/broker/log-features/broker-log-manager.ts';
+} from '../../../../src/broker/server/services/broker-log-manager.ts';
 import { silentLogger, type Logger } from '../../../../src/common/base/logger.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import { logConfigOf } from '../../../../src/common/config/topic/topic-config.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { BrokerLogManager } from '../../../../src/broker/log-features/broker-log-manager.ts';
+import { BrokerLogManager } from '../../../../src/broker/server/services/broker-log-manager.ts';
 import { silentLogger } from '../../../../src/common/base/logger.ts';
 import { ZERO_UUID } from '../../../../src/common/base/uuid.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { BrokerLogManager } from '../../../../src/broker/log-features/broker-log-manager.ts';
+import { BrokerLogManager } from '../../../../src/broker/server/services/broker-log-manager.ts';
 import { ByteReader } from '../../../../src/common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../../src/common/base/bytes/byte-writer.ts';
 import type { Offset } from '../../../../src/common/base/int64.ts';
@@ -37,18 +37,18 @@ import {
 import type { PartitionAppendResult } from '../../../../src/broker/replication/append/delayed-produce.ts';
 import type { LeaderEndPoint } from '../../../../src/broker/replication/follower/leader-end-point.ts';
 import type { Partition } from '../../../../src/broker/replication/partition/partition.ts';
-import { keptPolicyOf } from '../../../../src/broker/server/broker/kept-policy.ts';
+import { keptPolicyOf } from '../../../../src/broker/server/wiring/kept-policy.ts';
 import { ReplicaManager } from '../../../../src/broker/replication/replica-manager.ts';
 import type { TransactionVerifier } from '../../../../src/broker/replication/append/transaction-verifier.ts';
 import type { Runtime } from '../../../../src/common/runtime/runtime.ts';
-import type { BrokerServices } from '../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../src/broker/server/services/broker-services.ts';
 import type { RequestContext } from '../../../../src/broker/server/network/request-context.ts';
 import { fetchHandler } from '../../../../src/broker/server/handlers/01-fetch.ts';
 import { NO_RATE_LIMITS } from '../../../../src/broker/server/quotas/connection-rates.ts';
 import { QuotaManagers } from '../../../../src/broker/server/quotas/quota-managers.ts';
 import { listOffsetsHandler } from '../../../../src/broker/server/handlers/02-list-offsets.ts';
 import { offsetForLeaderEpochHandler } from '../../../../src/broker/server/handlers/23-offset-for-leader-epoch.ts';
-import type { RemoteLog } from '../../../../src/broker/log-features/tier/remote-log.ts';
+import type { RemoteLog } from '../../../../src/broker/tiered/local/remote-log.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import { LOG_CONFIG } from '../log/log-fixture.ts';
 import { brokerConfig } from '../../../support/broker-config.ts';

@@ -2,7 +2,7 @@ import type { LogConfig } from '../../../../src/common/config/topic/log-config.t
 import type { RecordBatchOptions } from '../../../../src/common/record/record-batch-builder.ts';
 import { NOW_MS } from '../../../support/manual-runtime.ts';
 import { batchOf } from '../log/log-fixture.ts';
-import { FakeTier } from '../log-features/tier/fake-tier.ts';
+import { FakeTier } from '../tiered/local/fake-tier.ts';
 import { TestCluster } from './replication-fixture.ts';
 
 export const RECORD_BYTES = 1_000;

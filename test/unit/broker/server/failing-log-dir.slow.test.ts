@@ -20,7 +20,7 @@ import {
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
-import { WORKER_TASKS } from '../../../../src/broker/server/worker-tasks.ts';
+import { WORKER_TASKS } from '../../../../src/broker/server/wiring/worker-tasks.ts';
 import { type DiskOperation, MemoryDisk } from '../../../support/memory-disk.ts';
 import { createTopicsWithLeaders } from '../../../support/kafkajs-topics.ts';
 import { TestBroker } from '../../../support/test-broker.ts';

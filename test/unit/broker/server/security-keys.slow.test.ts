@@ -6,7 +6,7 @@ import { setTimeout } from 'node:timers/promises';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
-import { WORKER_TASKS } from '../../../../src/broker/server/worker-tasks.ts';
+import { WORKER_TASKS } from '../../../../src/broker/server/wiring/worker-tasks.ts';
 import { newProblem } from '../../../../src/common/config/dynamic/dynamic-broker-config.ts';
 import type { KafkaConfig } from '../../../../src/common/config/kafka-config.ts';
 import { BROKER_KEYS } from '../../../../src/common/config/keys/broker-keys.ts';

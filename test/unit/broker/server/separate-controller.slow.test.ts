@@ -15,7 +15,7 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import { DeadLetterChannel } from '../../../../src/broker/server/share-channels/dead-letter-channel.ts';
+import { DeadLetterChannel } from '../../../../src/broker/share-delivery/dead-letter-channel.ts';
 import { TestCluster, until } from '../../../support/test-cluster.ts';
 import { askOnce } from './raw-client.ts';
 

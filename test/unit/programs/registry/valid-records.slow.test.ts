@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { inspect } from '../../../../src/broker/server/record-checks/worker-inspection.ts';
+import { inspect } from '../../../../src/broker/record-checks/worker-inspection.ts';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { ConfigType, describeConfigs } from '../../../../src/common/client/admin/configs.ts';
 import { deleteTopics } from '../../../../src/common/client/admin/topics.ts';
@@ -15,7 +15,7 @@ import {
   schemaKey,
   subjectRecord,
 } from '../../../../src/common/schemas/topic/topic-records.ts';
-import { whyTopic } from '../../../../src/programs/findings/why/why-topic.ts';
+import { whyTopic } from '../../../../src/programs/diagnosis/why/why-topic.ts';
 import { oldMessage } from '../../../oracle/raw-batch.ts';
 import {
   BAD_ORDER,

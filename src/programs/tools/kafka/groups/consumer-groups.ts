@@ -1,7 +1,7 @@
 import { Errors, errorName, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { withClient } from '../../frame/with-cluster.ts';
-import { partitionsNamed } from '../../../findings/partition-name.ts';
+import { partitionsNamed } from '../../../diagnosis/partition-name.ts';
 import {
   deleteGroup,
   deleteOffsets,

@@ -2,7 +2,7 @@ import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { withClient } from '../../frame/with-cluster.ts';
 import { findCoordinator } from '../../../../common/client/cluster/coordinator.ts';
-import { partitionsNamed } from '../../../findings/partition-name.ts';
+import { partitionsNamed } from '../../../diagnosis/partition-name.ts';
 import { deleteGroup, listGroups } from '../../../../common/client/admin/groups.ts';
 import { planReset, type ResetTarget, withinLogs } from '../../../../common/client/admin/reset-offsets.ts';
 import {

@@ -21,7 +21,7 @@ import {
   type TopicPartition,
 } from '../../../../common/client/cluster/topic-partition.ts';
 import { DEFAULT_BOOTSTRAP_SERVER } from '../../../../common/client/connection/bootstrap-servers.ts';
-import { partitionsNamed } from '../../../findings/partition-name.ts';
+import { partitionsNamed } from '../../../diagnosis/partition-name.ts';
 import { printLines } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { withClient } from '../../frame/with-cluster.ts';

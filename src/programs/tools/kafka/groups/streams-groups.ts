@@ -4,7 +4,7 @@ import type { ClusterClient } from '../../../../common/client/cluster/cluster-cl
 import { deleteTopics } from '../../../../common/client/admin/topics.ts';
 import { withClient } from '../../frame/with-cluster.ts';
 import { findCoordinator } from '../../../../common/client/cluster/coordinator.ts';
-import { partitionsNamed } from '../../../findings/partition-name.ts';
+import { partitionsNamed } from '../../../diagnosis/partition-name.ts';
 import {
   deleteGroup,
   deleteOffsets,

@@ -14,13 +14,13 @@ import { durationText, formatTime } from '../../../../common/base/text/time-text
 import type { Uuid } from '../../../../common/base/uuid.ts';
 import { tierConfigOf } from '../../../../common/config/tier/tier-config.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
-import { countTopics } from '../../../nodes/restore/source/coverage.ts';
+import { countTopics } from '../../../restore/source/coverage.ts';
 import {
   type BackupStore,
   keyOf,
   readMetadata,
   withBackupStore,
-} from '../../../nodes/restore/source/restore-source.ts';
+} from '../../../restore/source/restore-source.ts';
 import { openSegmentStore } from '../../../../broker/tiered/layout/open-segment-store.ts';
 import { StoreError } from '../../../../broker/tiered/store/object-store.ts';
 import { printJson, printTable } from '../../frame/output.ts';

@@ -11,20 +11,20 @@ import { type ClusterClient, topLevel } from '../../../../common/client/cluster/
 import { Errors } from '../../../../common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../../common/protocol/messages/03-metadata.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
-import { backupNameOf } from '../../../nodes/restore/rehearsal/live-backup.ts';
+import { backupNameOf } from '../../../restore/rehearsal/live-backup.ts';
 import {
   type BackupStore,
   decrypt,
   keyOf,
   readMetadata,
   withBackupStore,
-} from '../../../nodes/restore/source/restore-source.ts';
+} from '../../../restore/source/restore-source.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 import { max64, type Offset } from '../../../../common/base/int64.ts';
 import { askApiVersions } from '../../../../common/client/admin/features.ts';
 import { restoreMarks } from '../../../../common/client/admin/configs.ts';
-import { parseMark } from '../../../nodes/restore/topic/restore-mark.ts';
+import { parseMark } from '../../../restore/topic/restore-mark.ts';
 
 const METADATA = { request: MetadataRequest, response: MetadataResponse };
 /** The pins, the owner and the restores are checked again after this many objects. */

@@ -1,14 +1,14 @@
 import { join, resolve } from 'node:path';
 import { durationText } from '../../../../common/base/text/time-text.ts';
-import { backupNameOf } from '../../../nodes/restore/rehearsal/live-backup.ts';
-import { compareWithLive, hasExpired } from '../../../nodes/restore/rehearsal/live-comparison.ts';
-import { NodeDirectories } from '../../../nodes/restore/directories/new-nodes.ts';
-import { type Restored, restoreCluster } from '../../../nodes/restore/restore-cluster.ts';
-import { hasLosses, reportOf } from '../../../nodes/restore/restore-report.ts';
-import { type BackupStore, readSource } from '../../../nodes/restore/source/restore-source.ts';
-import { verifySegments } from '../../../nodes/restore/rehearsal/segment-verification.ts';
-import { STALE_MS } from '../../../nodes/restore/cut/sound-cut.ts';
-import { readRestoredNode, type TrialReads } from '../../../nodes/restore/rehearsal/trial-reads.ts';
+import { backupNameOf } from '../../../restore/rehearsal/live-backup.ts';
+import { compareWithLive, hasExpired } from '../../../restore/rehearsal/live-comparison.ts';
+import { NodeDirectories } from '../../../restore/directories/new-nodes.ts';
+import { type Restored, restoreCluster } from '../../../restore/restore-cluster.ts';
+import { hasLosses, reportOf } from '../../../restore/restore-report.ts';
+import { type BackupStore, readSource } from '../../../restore/source/restore-source.ts';
+import { verifySegments } from '../../../restore/rehearsal/segment-verification.ts';
+import { STALE_MS } from '../../../restore/cut/sound-cut.ts';
+import { readRestoredNode, type TrialReads } from '../../../restore/rehearsal/trial-reads.ts';
 import { makeTemporaryDirectory } from '../../../../common/runtime/node/disk/temporary-directory.ts';
 import { isSystemError } from '../../../../common/runtime/system-error.ts';
 import { printJson } from '../../frame/output.ts';
@@ -107,7 +107,7 @@ async function tryNode(
   restored: Restored,
 ): Promise<TrialReads> {
   // Other restores need not load the server.
-  const { withTrialNode } = await import('../../../nodes/restore/rehearsal/trial-node.ts');
+  const { withTrialNode } = await import('../../../restore/rehearsal/trial-node.ts');
   directories.finish();
   try {
     return await withTrialNode(context, store, directories.node, client =>

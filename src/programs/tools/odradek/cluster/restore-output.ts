@@ -1,9 +1,9 @@
 import { bytesText } from '../../../../common/base/text/bytes-text.ts';
-import type { LiveComparison } from '../../../nodes/restore/rehearsal/live-comparison.ts';
-import type { RestoreProgress } from '../../../nodes/restore/restore-cluster.ts';
-import type { Loss, RestoreReport } from '../../../nodes/restore/restore-report.ts';
-import type { Verification } from '../../../nodes/restore/rehearsal/segment-verification.ts';
-import type { TrialReads } from '../../../nodes/restore/rehearsal/trial-reads.ts';
+import type { LiveComparison } from '../../../restore/rehearsal/live-comparison.ts';
+import type { RestoreProgress } from '../../../restore/restore-cluster.ts';
+import type { Loss, RestoreReport } from '../../../restore/restore-report.ts';
+import type { Verification } from '../../../restore/rehearsal/segment-verification.ts';
+import type { TrialReads } from '../../../restore/rehearsal/trial-reads.ts';
 import { printLines, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 

@@ -1,14 +1,10 @@
 import { randomUuid } from '../../../../common/base/uuid.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
-import { type NewNode, NodeDirectories, newNodesOf } from '../../../nodes/restore/directories/new-nodes.ts';
-import { restoreCluster } from '../../../nodes/restore/restore-cluster.ts';
-import { reportOf } from '../../../nodes/restore/restore-report.ts';
-import {
-  type BackupStore,
-  readSource,
-  withBackupStore,
-} from '../../../nodes/restore/source/restore-source.ts';
-import { verifySegments } from '../../../nodes/restore/rehearsal/segment-verification.ts';
+import { type NewNode, NodeDirectories, newNodesOf } from '../../../restore/directories/new-nodes.ts';
+import { restoreCluster } from '../../../restore/restore-cluster.ts';
+import { reportOf } from '../../../restore/restore-report.ts';
+import { type BackupStore, readSource, withBackupStore } from '../../../restore/source/restore-source.ts';
+import { verifySegments } from '../../../restore/rehearsal/segment-verification.ts';
 import { isSystemError } from '../../../../common/runtime/system-error.ts';
 import { printJson } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';

@@ -6,12 +6,12 @@ import type { PartitionDescription } from '../../../../common/client/admin/topic
 import { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
 import { KafkaError } from '../../../../common/protocol/errors.ts';
-import { isAbsent, votersOf } from '../../../findings/health/node-problems.ts';
-import { hostRisksOf, minimumOf } from '../../../findings/health/partition-problems.ts';
-import { notChecked, type Problem } from '../../../findings/health/problem.ts';
-import { given, HELD_APIS, type Survey, surveyCluster } from '../../../findings/health/survey.ts';
-import { problemsOf, problemsOfUnreached, statusOf } from '../../../findings/health/verdict.ts';
-import { doctorCommandFor, suggestFor } from '../../../findings/suggest.ts';
+import { isAbsent, votersOf } from '../../../diagnosis/health/node-problems.ts';
+import { hostRisksOf, minimumOf } from '../../../diagnosis/health/partition-problems.ts';
+import { notChecked, type Problem } from '../../../diagnosis/health/problem.ts';
+import { given, HELD_APIS, type Survey, surveyCluster } from '../../../diagnosis/health/survey.ts';
+import { problemsOf, problemsOfUnreached, statusOf } from '../../../diagnosis/health/verdict.ts';
+import { doctorCommandFor, suggestFor } from '../../../diagnosis/suggest.ts';
 import { printJson, printLines, printTable } from '../../frame/output.ts';
 import { printProblems } from '../../frame/print-problems.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';

@@ -8,9 +8,9 @@ import type { ClusterClient } from '../../../../common/client/cluster/cluster-cl
 import { describeCluster } from '../../../../common/client/cluster/cluster-nodes.ts';
 import { tierConfigOf } from '../../../../common/config/tier/tier-config.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
-import { type BackupStore, withBackupStore } from '../../../nodes/restore/source/restore-source.ts';
-import { type ClaimingBroker, StoreClaim } from '../../../nodes/restore/store-claim.ts';
-import { isStillWritten, recentRelativesOf } from '../../../nodes/restore/take-over.ts';
+import { type BackupStore, withBackupStore } from '../../../restore/source/restore-source.ts';
+import { type ClaimingBroker, StoreClaim } from '../../../restore/store-claim.ts';
+import { isStillWritten, recentRelativesOf } from '../../../restore/take-over.ts';
 import { Errors } from '../../../../common/protocol/errors.ts';
 import { OwnerRecords } from '../../../../broker/tiered/owner/owner-records.ts';
 import { TOKEN_INTERVAL_MAX_MS, tokenIntervalMs } from '../../../../broker/tiered/owner/token-chain.ts';

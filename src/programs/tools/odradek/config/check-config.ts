@@ -19,7 +19,7 @@ import { HIDDEN, withoutSecrets } from '../../../../common/config/values/secret-
 import { unreadListenerKeys } from '../../../../common/config/loader/unread-listener-keys.ts';
 import { idleRestrictions } from '../../../../common/config/login/ignored-restrictions.ts';
 import { configInput } from '../../../nodes/configuration-files.ts';
-import type { CheckedFile } from '../../../findings/migration/file-findings.ts';
+import type { CheckedFile } from '../../../diagnosis/migration/file-findings.ts';
 import { printJson } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { checkKerberos } from './check-kerberos.ts';

@@ -50,7 +50,7 @@ function explained(error: unknown): unknown {
 
 /** Runs `prepareVolume` with workers, which read the key stores of a controller listener with TLS. */
 async function prepare(context: ToolContext, logger: Logger, setup: ContainerSetup): Promise<void> {
-  const { WORKER_TASKS } = await import('../../../../broker/server/worker-tasks.ts');
+  const { WORKER_TASKS } = await import('../../../../broker/server/wiring/worker-tasks.ts');
   const runtime = new NodeRuntime({ tasks: WORKER_TASKS });
   try {
     await prepareVolume({ ...context, runtime }, logger, setup);

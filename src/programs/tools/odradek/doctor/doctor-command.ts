@@ -2,9 +2,9 @@ import { ADMIN_OPTIONS, clusterAddress } from '../../frame/with-cluster.ts';
 import { command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { printProblems } from '../../frame/print-problems.ts';
-import { examineCluster } from '../../../findings/doctor/cluster-checks.ts';
-import { statusOf } from '../../../findings/health/verdict.ts';
-import { suggestFor } from '../../../findings/suggest.ts';
+import { examineCluster } from '../../../diagnosis/doctor/cluster-checks.ts';
+import { statusOf } from '../../../diagnosis/health/verdict.ts';
+import { suggestFor } from '../../../diagnosis/suggest.ts';
 
 export const doctorCommand = command({
   usage: 'doctor [server]',

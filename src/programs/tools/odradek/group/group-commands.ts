@@ -3,8 +3,8 @@ import type { ClusterClient } from '../../../../common/client/cluster/cluster-cl
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
-import { partitionNamed, partitionsNamed } from '../../../findings/partition-name.ts';
-import { notesOnLag, withRecordLags } from '../../../findings/record-lag.ts';
+import { partitionNamed, partitionsNamed } from '../../../diagnosis/partition-name.ts';
+import { notesOnLag, withRecordLags } from '../../../diagnosis/record-lag.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
 import {

@@ -10,7 +10,7 @@ import {
   partitionsThatNeed,
   replicasBehind,
   withoutBrokers,
-} from '../../../findings/stop-safety.ts';
+} from '../../../diagnosis/stop-safety.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';

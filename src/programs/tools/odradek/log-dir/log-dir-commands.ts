@@ -7,9 +7,9 @@ import {
   type LogDirDescription,
   removeKeptFiles,
 } from '../../../../common/client/admin/log-dirs.ts';
-import { fullDirectories } from '../../../findings/full-directories.ts';
-import { suggestFor } from '../../../findings/suggest.ts';
-import { type BrokerKeptFile, keptTable } from '../../../findings/why/kept-files.ts';
+import { fullDirectories } from '../../../diagnosis/full-directories.ts';
+import { suggestFor } from '../../../diagnosis/suggest.ts';
+import { type BrokerKeptFile, keptTable } from '../../../diagnosis/why/kept-files.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { printJson, printTable } from '../../frame/output.ts';

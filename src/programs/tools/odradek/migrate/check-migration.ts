@@ -1,8 +1,8 @@
-import { clusterFindings } from '../../../findings/migration/cluster-findings.ts';
-import { surveyCluster } from '../../../findings/migration/cluster-survey.ts';
-import { fileFindings } from '../../../findings/migration/file-findings.ts';
-import type { MigrationFinding } from '../../../findings/migration/finding.ts';
-import { misreadLines } from '../../../findings/migration/misread-lines.ts';
+import { clusterFindings } from '../../../diagnosis/migration/cluster-findings.ts';
+import { surveyCluster } from '../../../diagnosis/migration/cluster-survey.ts';
+import { fileFindings } from '../../../diagnosis/migration/file-findings.ts';
+import type { MigrationFinding } from '../../../diagnosis/migration/finding.ts';
+import { misreadLines } from '../../../diagnosis/migration/misread-lines.ts';
 import { configInput } from '../../../nodes/configuration-files.ts';
 import { readFile } from '../../../nodes/node-context.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';

@@ -1,14 +1,14 @@
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
-import { surveyCluster } from '../../../findings/migration/cluster-survey.ts';
+import { surveyCluster } from '../../../diagnosis/migration/cluster-survey.ts';
 import {
   type MigrationStatus,
   migrationStatus,
   nodeInQuestion,
   type StatusQuestion,
-} from '../../../findings/migration/migration-status.ts';
-import { PRODUCT_NAMES, softwareText } from '../../../findings/migration/node-software.ts';
-import { isLasting } from '../../../findings/migration/obstacle.ts';
-import { obstaclesToGoBack } from '../../../findings/migration/way-back.ts';
+} from '../../../diagnosis/migration/migration-status.ts';
+import { PRODUCT_NAMES, softwareText } from '../../../diagnosis/migration/node-software.ts';
+import { isLasting } from '../../../diagnosis/migration/obstacle.ts';
+import { obstaclesToGoBack } from '../../../diagnosis/migration/way-back.ts';
 import { KafkaError } from '../../../../common/protocol/errors.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';

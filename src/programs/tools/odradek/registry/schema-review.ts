@@ -3,8 +3,8 @@ import { type Entry, RegistryAway } from '../../../decoding/schema-reader.ts';
 import type { SchemaRegistry } from '../../../decoding/schema-registry.ts';
 import { problemsAt } from '../../../registry/subjects/compatibility.ts';
 import { parseJsonSchema } from '../../../registry/formats/json/json-format.ts';
-import { whyUncheckable } from '../../../../broker/server/record-checks/worker-inspection.ts';
-import { WORKER_MS } from '../../../../broker/server/record-checks/inspection-tasks.ts';
+import { whyUncheckable } from '../../../../broker/record-checks/worker-inspection.ts';
+import { WORKER_MS } from '../../../../broker/record-checks/inspection-tasks.ts';
 import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
 import { schemaTexts } from '../../../../common/schemas/check/compiled-schemas.ts';
 

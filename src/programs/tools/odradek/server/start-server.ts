@@ -9,8 +9,8 @@ import { returnFreedMemory } from '../../../../common/runtime/node/freed-memory.
 import { NodeRuntime, type NodeRuntimeOptions } from '../../../../common/runtime/node/node-runtime.ts';
 import { createPinoLogger } from '../../../../common/runtime/node/pino-logger.ts';
 import { spareDescriptors } from '../../../../common/runtime/node/disk/spare-descriptors.ts';
-import type { NodeStatus } from '../../../../broker/server/node-status.ts';
-import type { KafkaRaftServer } from '../../../../broker/server/kafka-raft-server.ts';
+import type { NodeStatus } from '../../../../broker/server/wiring/node-status.ts';
+import type { KafkaRaftServer } from '../../../../broker/server/wiring/kafka-raft-server.ts';
 import { SPARE_DESCRIPTORS } from '../../../../broker/server/network/descriptor-limit.ts';
 import type { Exit } from '../../frame/command.ts';
 import { LOG_LEVELS } from './log-options.ts';
@@ -97,8 +97,8 @@ export async function startServer(
     if (!isSupervised && options.file !== undefined)
       await warnOfHost(context, logger, { ...options.file, config });
     // Other commands need not load the server.
-    const { KafkaRaftServer } = await import('../../../../broker/server/kafka-raft-server.ts');
-    const { WORKER_TASKS } = await import('../../../../broker/server/worker-tasks.ts');
+    const { KafkaRaftServer } = await import('../../../../broker/server/wiring/kafka-raft-server.ts');
+    const { WORKER_TASKS } = await import('../../../../broker/server/wiring/worker-tasks.ts');
     const { requestSpans } = await import('../../../../broker/server/metrics/request-spans.ts');
     const { warnOfMissedCodecs } = await import('./missed-codecs.ts');
     const isExecutable = context.programPath === process.execPath;

@@ -4,25 +4,16 @@ import type { ClusterClient } from '../../../../common/client/cluster/cluster-cl
 import { describeCluster } from '../../../../common/client/cluster/cluster-nodes.ts';
 import { InternalTopic, isInternalTopic } from '../../../../broker/metadata/topic-name.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
-import { backupNameOf } from '../../../nodes/restore/rehearsal/live-backup.ts';
+import { backupNameOf } from '../../../restore/rehearsal/live-backup.ts';
 import {
   type BackupStore,
   choicesOf,
   type SourceChoice,
   withBackupStore,
-} from '../../../nodes/restore/source/restore-source.ts';
-import {
-  createTarget,
-  type RestoredTopic,
-  restoreTopic,
-} from '../../../nodes/restore/topic/restore-topic.ts';
-import { readSourceWith } from '../../../nodes/restore/topic/topic-history.ts';
-import {
-  isWhole,
-  planTopic,
-  type TopicPlan,
-  topicReportOf,
-} from '../../../nodes/restore/topic/topic-plan.ts';
+} from '../../../restore/source/restore-source.ts';
+import { createTarget, type RestoredTopic, restoreTopic } from '../../../restore/topic/restore-topic.ts';
+import { readSourceWith } from '../../../restore/topic/topic-history.ts';
+import { isWhole, planTopic, type TopicPlan, topicReportOf } from '../../../restore/topic/topic-plan.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
@@ -31,14 +22,9 @@ import { untilMsOf } from '../cluster/until-option.ts';
 import { RECENT_MS } from '../../../../broker/backup/copy/copy-plan.ts';
 import { restoreMarks } from '../../../../common/client/admin/configs.ts';
 import { RETENTION_PAUSED_KEY } from '../../../../common/config/dynamic/dynamic-broker-keys.ts';
-import {
-  checksumOf,
-  LOG_FORMAT,
-  parseMark,
-  type RestoreMark,
-} from '../../../nodes/restore/topic/restore-mark.ts';
-import { RestorePins } from '../../../nodes/restore/topic/restore-pins.ts';
-import { checkBrokers, RestoreTarget } from '../../../nodes/restore/topic/restore-target.ts';
+import { checksumOf, LOG_FORMAT, parseMark, type RestoreMark } from '../../../restore/topic/restore-mark.ts';
+import { RestorePins } from '../../../restore/topic/restore-pins.ts';
+import { checkBrokers, RestoreTarget } from '../../../restore/topic/restore-target.ts';
 
 export interface TopicRestoreArguments extends AdminArguments {
   readonly topic: string;

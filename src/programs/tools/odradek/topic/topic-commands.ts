@@ -11,8 +11,8 @@ import {
   type TopicState,
 } from '../../../../common/client/admin/topics.ts';
 import { describeTopicTier } from '../../../../common/client/admin/tier.ts';
-import { emptyTopic, planEmptying } from '../../../findings/emptying.ts';
-import { waitingOffsets } from '../../../findings/waiting-offsets.ts';
+import { emptyTopic, planEmptying } from '../../../diagnosis/emptying.ts';
+import { waitingOffsets } from '../../../diagnosis/waiting-offsets.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
@@ -20,7 +20,7 @@ import { ToolError } from '../../frame/tool-context.ts';
 import { keyValues, OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 import { printTier } from './print-tier.ts';
-import { incompleteTopics } from '../../../findings/incomplete-topics.ts';
+import { incompleteTopics } from '../../../diagnosis/incomplete-topics.ts';
 
 const TOPICS = { topics: { type: 'string', array: true, demandOption: true, describe: 'Names' } } as const;
 

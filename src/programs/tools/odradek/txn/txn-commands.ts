@@ -12,11 +12,11 @@ import { listTopics } from '../../../../common/client/admin/topics.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { partitionKey, type TopicPartition } from '../../../../common/client/cluster/topic-partition.ts';
-import { suggestFor } from '../../../findings/suggest.ts';
-import type { Suggest } from '../../../findings/suggest.ts';
+import { suggestFor } from '../../../diagnosis/suggest.ts';
+import type { Suggest } from '../../../diagnosis/suggest.ts';
 import { formatTime } from '../../../../common/base/text/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';
-import { openProducers, openTransactions } from '../../../findings/open-transactions.ts';
+import { openProducers, openTransactions } from '../../../diagnosis/open-transactions.ts';
 
 const MINUTE_MS = 60_000;
 

@@ -1,6 +1,6 @@
 import { timeText } from '../../../../common/base/text/time-text.ts';
-import { missingJournals, type ToldCause } from '../../../findings/why/causes.ts';
-import type { Explanation } from '../../../findings/why/explanation.ts';
+import { missingJournals, type ToldCause } from '../../../diagnosis/why/causes.ts';
+import type { Explanation } from '../../../diagnosis/why/explanation.ts';
 import { heading, printJson, printLines, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 

@@ -1,21 +1,21 @@
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { READ_OPTIONS, type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
-import { partitionNamed } from '../../../findings/partition-name.ts';
-import { suggestFor } from '../../../findings/suggest.ts';
-import type { Suggest } from '../../../findings/suggest.ts';
+import { partitionNamed } from '../../../diagnosis/partition-name.ts';
+import { suggestFor } from '../../../diagnosis/suggest.ts';
+import type { Suggest } from '../../../diagnosis/suggest.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import type { Explanation } from '../../../findings/why/explanation.ts';
+import type { Explanation } from '../../../diagnosis/why/explanation.ts';
 import { printExplanation } from './print-explanation.ts';
-import { whyConfig } from '../../../findings/why/why-config.ts';
-import { whyDisk } from '../../../findings/why/why-disk.ts';
-import { whyGroup } from '../../../findings/why/why-group.ts';
-import { whyHealing } from '../../../findings/why/why-healing.ts';
-import { whyLag } from '../../../findings/why/why-lag.ts';
-import { whyLso } from '../../../findings/why/why-lso.ts';
-import { whyThrottled } from '../../../findings/why/why-throttled.ts';
-import { whyTier } from '../../../findings/why/why-tier.ts';
-import { whyIsr, whyTopic } from '../../../findings/why/why-topic.ts';
+import { whyConfig } from '../../../diagnosis/why/why-config.ts';
+import { whyDisk } from '../../../diagnosis/why/why-disk.ts';
+import { whyGroup } from '../../../diagnosis/why/why-group.ts';
+import { whyHealing } from '../../../diagnosis/why/why-healing.ts';
+import { whyLag } from '../../../diagnosis/why/why-lag.ts';
+import { whyLso } from '../../../diagnosis/why/why-lso.ts';
+import { whyThrottled } from '../../../diagnosis/why/why-throttled.ts';
+import { whyTier } from '../../../diagnosis/why/why-tier.ts';
+import { whyIsr, whyTopic } from '../../../diagnosis/why/why-topic.ts';
 
 async function explain(
   context: ToolContext,

@@ -1,3 +1,4 @@
+import { createHealer } from '../../../../../src/broker/healing/create-healer.ts';
 import { randomUuid, type Uuid } from '../../../../../src/common/base/uuid.ts';
 import { loadKafkaConfig } from '../../../../../src/common/config/loader/config-loader.ts';
 import type { KafkaConfig } from '../../../../../src/common/config/kafka-config.ts';
@@ -69,6 +70,7 @@ export class ControllerHarness {
         config: this.config,
         diskIgnoresCase: options.diskIgnoresCase,
         healing: options.healing,
+        createHealer,
         clusterId: CLUSTER_ID,
         bootstrapRecords: () => options.bootstrap ?? defaultBootstrapRecords(METADATA_VERSION_LATEST),
         policies: options.policies?.(this.clock),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { loadShard } from '../../../../../src/broker/coordinator/runtime/coordinator-loader.ts';
-import { ReplicaPartitionWriter } from '../../../../../src/broker/server/broker/partition-writer.ts';
+import { ReplicaPartitionWriter } from '../../../../../src/broker/channels/coordinators/replica-partition-writer.ts';
 import { SnapshotRegistry } from '../../../../../src/common/base/collections/snapshot-registry.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batch, TestCluster, TOPIC } from '../../replication/replication-fixture.ts';

@@ -1,4 +1,4 @@
-import type { BrokerLogManagerOptions } from '../../../../../src/broker/log-features/broker-log-manager.ts';
+import type { BrokerLogManagerOptions } from '../../../../../src/broker/server/services/broker-log-manager.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { silentLogger, type Logger } from '../../../../../src/common/base/logger.ts';
 import type { Offset, ProducerId } from '../../../../../src/common/base/int64.ts';

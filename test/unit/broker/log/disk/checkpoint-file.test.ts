@@ -3,7 +3,7 @@ import { OffsetCheckpointFile } from '../../../../../src/broker/log/disk/checkpo
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
 import { COMPACT, keyedBatch } from '../cleaner/cleaner-fixture.ts';
 import { LOG_DIR, readAll, TP } from '../log-fixture.ts';
-import { Replica } from '../../log-features/repair/repair-fixture.ts';
+import { Replica } from '../../healing/repair/repair-fixture.ts';
 
 test.each([
   'log-start-offset-checkpoint',

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import type { BrokerLogManagerOptions } from '../../../../../src/broker/log-features/broker-log-manager.ts';
+import type { BrokerLogManagerOptions } from '../../../../../src/broker/server/services/broker-log-manager.ts';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { DirectoryLanes } from '../../../../../src/broker/log/disk/directory-lanes.ts';
-import { KafkaMetadataLog } from '../../../../../src/broker/server/quorum/kafka-metadata-log.ts';
+import { KafkaMetadataLog } from '../../../../../src/broker/quorum/kafka-metadata-log.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryFile } from '../../../../support/memory-disk.ts';
 import { batchOf, closeManager, LOG_CONFIG, openManager } from '../log-fixture.ts';

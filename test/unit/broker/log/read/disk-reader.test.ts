@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { BrokerLogManagerOptions } from '../../../../../src/broker/log-features/broker-log-manager.ts';
+import type { BrokerLogManagerOptions } from '../../../../../src/broker/server/services/broker-log-manager.ts';
 import { MANIFEST } from '../../../../../src/broker/log/format/log-file-names.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { Replica } from '../../log-features/repair/repair-fixture.ts';
+import { Replica } from '../../healing/repair/repair-fixture.ts';
 import { batchOf, DIRECTORY, LOG_CONFIG, openLog, openManager, TP } from '../log-fixture.ts';
 
 const CONFIG = { cleanupPolicy: new Set(['compact'] as const) };

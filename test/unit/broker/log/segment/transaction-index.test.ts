@@ -3,7 +3,7 @@ import type { LogConfig } from '../../../../../src/common/config/topic/log-confi
 import type { MemoryDisk } from '../../../../support/memory-disk.ts';
 import { COMPACT, keyedBatch, lastOf, readCommitted } from '../cleaner/cleaner-fixture.ts';
 import { markerOf } from '../log-fixture.ts';
-import { Replica } from '../../log-features/repair/repair-fixture.ts';
+import { Replica } from '../../healing/repair/repair-fixture.ts';
 
 /** Two producers whose transactions overlap, and reach from one segment into the next. Every other one is aborted. */
 async function filled(config: Partial<LogConfig> = {}): Promise<Replica> {

@@ -17,7 +17,7 @@ import type {
 } from '../../../../../src/broker/raft/raft-client.ts';
 import { RaftDriver } from '../../../../../src/broker/raft/driver/raft-driver.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
-import type { ControllerServices } from '../../../../../src/broker/server/controller-services.ts';
+import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
 import { fetchMetadataLog } from '../../../../../src/broker/server/handlers/01-fetch-metadata-log.ts';
 import { apiVersions } from '../../../../../src/broker/server/handlers/18-api-versions.ts';
@@ -29,8 +29,8 @@ import { fetchSnapshot } from '../../../../../src/broker/server/handlers/59-fetc
 import { addRaftVoter } from '../../../../../src/broker/server/handlers/80-add-raft-voter.ts';
 import { removeRaftVoter } from '../../../../../src/broker/server/handlers/81-remove-raft-voter.ts';
 import { updateRaftVoter } from '../../../../../src/broker/server/handlers/82-update-raft-voter.ts';
-import { KafkaMetadataLog } from '../../../../../src/broker/server/quorum/kafka-metadata-log.ts';
-import { RaftNetwork } from '../../../../../src/broker/server/quorum/raft-network.ts';
+import { KafkaMetadataLog } from '../../../../../src/broker/quorum/kafka-metadata-log.ts';
+import { RaftNetwork } from '../../../../../src/broker/quorum/raft-network.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';
 import { SocketServer } from '../../../../../src/broker/server/network/socket-server.ts';
 import {

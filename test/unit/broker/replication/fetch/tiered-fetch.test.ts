@@ -3,7 +3,7 @@ import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts
 import type { FetchRequest, FetchResponse } from '../../../../../src/common/protocol/messages/01-fetch.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
-import { ReplicaShareLogs } from '../../../../../src/broker/server/share-channels/replica-share-logs.ts';
+import { ReplicaShareLogs } from '../../../../../src/broker/share-delivery/replica-share-logs.ts';
 import { AcknowledgeType } from '../../../../../src/broker/share-delivery/record-state.ts';
 import { NOW_MS } from '../../../../support/manual-runtime.ts';
 import { markerOf } from '../../log/log-fixture.ts';

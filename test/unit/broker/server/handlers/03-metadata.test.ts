@@ -8,7 +8,7 @@ import {
   MetadataResponse,
 } from '../../../../../src/common/protocol/messages/03-metadata.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { metadata } from '../../../../../src/broker/server/handlers/03-metadata.ts';
 import { TurnBudget } from '../../../../../src/common/runtime/turn-budget.ts';
 import { broker, ORDERS_ID, partition, topic } from './cluster-image.ts';

@@ -7,7 +7,7 @@ import {
   ApiVersionsResponse,
 } from '../../../../../src/common/protocol/messages/18-api-versions.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
 import { metadata } from '../../../../../src/broker/server/handlers/03-metadata.ts';
 import { apiVersions } from '../../../../../src/broker/server/handlers/18-api-versions.ts';

@@ -5,7 +5,7 @@ import {
   DeleteRecordsResponse,
 } from '../../../../../src/common/protocol/messages/21-delete-records.ts';
 import type { DeleteRecordsEntry } from '../../../../../src/broker/replication/partition/delayed-delete-records.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { deleteRecords } from '../../../../../src/broker/server/handlers/21-delete-records.ts';
 import { ask } from './handler-harness.ts';
 

@@ -11,7 +11,7 @@ import {
 } from '../../../../../src/common/protocol/messages/27-write-txn-markers.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { TransactionMarker } from '../../../../../src/common/record/transaction-marker.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { writeTxnMarkers } from '../../../../../src/broker/server/handlers/27-write-txn-markers.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { batchOf } from '../../log/log-fixture.ts';

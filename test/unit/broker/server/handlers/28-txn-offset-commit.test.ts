@@ -31,7 +31,7 @@ import {
   TxnOffsetCommitResponse,
 } from '../../../../../src/common/protocol/messages/28-txn-offset-commit.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { txnOffsetCommit } from '../../../../../src/broker/server/handlers/28-txn-offset-commit.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { RawClient } from '../raw-client.ts';

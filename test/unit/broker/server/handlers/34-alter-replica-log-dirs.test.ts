@@ -4,7 +4,7 @@ import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
 } from '../../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { alterReplicaLogDirs } from '../../../../../src/broker/server/handlers/34-alter-replica-log-dirs.ts';
 import { ask } from './handler-harness.ts';
 

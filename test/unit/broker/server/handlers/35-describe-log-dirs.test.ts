@@ -6,7 +6,7 @@ import {
   DescribeLogDirsResponse,
 } from '../../../../../src/common/protocol/messages/35-describe-log-dirs.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { describeLogDirs } from '../../../../../src/broker/server/handlers/35-describe-log-dirs.ts';
 import type { TopicPartition } from '../../../../../src/broker/log/format/topic-partition.ts';
 import { broker } from './cluster-image.ts';

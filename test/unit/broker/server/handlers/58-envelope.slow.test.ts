@@ -6,7 +6,7 @@ import {
   EnvelopeResponse,
 } from '../../../../../src/common/protocol/messages/58-envelope.ts';
 import { brokerHandlers } from '../../../../../src/broker/server/handlers/index.ts';
-import { serializePrincipal } from '../../../../../src/broker/server/kafka-principal.ts';
+import { serializePrincipal } from '../../../../../src/broker/access/kafka-principal.ts';
 import { decodeResponse } from '../../../../../src/broker/server/network/request-codec.ts';
 import { TestCluster, until } from '../../../../support/test-cluster.ts';
 import { requestFrame } from '../fake-network.ts';

@@ -12,12 +12,12 @@ import {
   EnvelopeResponse,
 } from '../../../../../src/common/protocol/messages/58-envelope.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
-import type { ControllerServices } from '../../../../../src/broker/server/controller-services.ts';
+import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import { defineControllerHandler } from '../../../../../src/broker/server/handlers/handler.ts';
 import type { RequestContext } from '../../../../../src/broker/server/network/request-context.ts';
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
 import { envelopeHandler } from '../../../../../src/broker/server/handlers/58-envelope.ts';
-import { serializePrincipal } from '../../../../../src/broker/server/kafka-principal.ts';
+import { serializePrincipal } from '../../../../../src/broker/access/kafka-principal.ts';
 import { requestFrame } from '../fake-network.ts';
 import { ask } from './handler-harness.ts';
 

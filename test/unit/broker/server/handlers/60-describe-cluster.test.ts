@@ -9,8 +9,8 @@ import {
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import { describeCluster } from '../../../../../src/broker/server/handlers/60-describe-cluster.ts';
 import { broker } from './cluster-image.ts';
-import type { NodeServices } from '../../../../../src/broker/server/node-services.ts';
-import type { QuorumAccess } from '../../../../../src/broker/server/quorum/quorum-access.ts';
+import type { NodeServices } from '../../../../../src/broker/server/services/node-services.ts';
+import type { QuorumAccess } from '../../../../../src/broker/quorum/quorum-access.ts';
 import { ask, imageOf, LOCAL_ADDRESS } from './handler-harness.ts';
 
 const image = imageOf(

@@ -5,7 +5,7 @@ import {
   DescribeTopicPartitionsResponse,
 } from '../../../../../src/common/protocol/messages/75-describe-topic-partitions.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { describeTopicPartitions } from '../../../../../src/broker/server/handlers/75-describe-topic-partitions.ts';
 import { broker, partition, topic } from './cluster-image.ts';
 import { ask, imageOf } from './handler-harness.ts';

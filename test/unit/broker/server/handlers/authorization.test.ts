@@ -26,14 +26,14 @@ import {
   PatternType,
 } from '../../../../../src/common/security/acl/acl.ts';
 import { createAcls } from '../../../../../src/broker/server/handlers/30-create-acls.ts';
-import { OPERATION_CODES } from '../../../../../src/broker/server/handlers/authorized-operations.ts';
+import { OPERATION_CODES } from '../../../../../src/broker/access/authorized-operations.ts';
 import {
   brokerHandlers,
   controllerHandlers,
   ownControllerHandlers,
   ownHandlers,
 } from '../../../../../src/broker/server/handlers/index.ts';
-import type { AclOperation, ResourceType } from '../../../../../src/broker/server/access.ts';
+import type { AclOperation, ResourceType } from '../../../../../src/broker/access/access.ts';
 import type { Handler } from '../../../../../src/broker/server/network/served-api.ts';
 import type { ListenerKind } from '../../../../../src/broker/server/network/request-context.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';

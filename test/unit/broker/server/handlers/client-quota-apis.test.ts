@@ -7,8 +7,8 @@ import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
 } from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
-import type { ControllerServices } from '../../../../../src/broker/server/controller-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
+import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import { describeClientQuotas } from '../../../../../src/broker/server/handlers/48-describe-client-quotas.ts';
 import { alterClientQuotas } from '../../../../../src/broker/server/handlers/49-alter-client-quotas.ts';
 import { ControllerHarness } from '../../controller/support/controller-harness.ts';

@@ -50,7 +50,7 @@ import {
   UnregisterControllerResponse,
 } from '../../../../../src/common/protocol/messages/94-unregister-controller.ts';
 import type { Input, Message } from '../../../../../src/common/protocol/schema.ts';
-import type { ControllerServices } from '../../../../../src/broker/server/controller-services.ts';
+import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import type { Handler } from '../../../../../src/broker/server/network/served-api.ts';
 import { electLeaders } from '../../../../../src/broker/server/handlers/43-elect-leaders.ts';
 import { alterPartitionReassignments } from '../../../../../src/broker/server/handlers/45-alter-partition-reassignments.ts';

@@ -28,8 +28,8 @@ import {
   ListConfigResourcesRequest,
   ListConfigResourcesResponse,
 } from '../../../../../src/common/protocol/messages/74-list-config-resources.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
-import type { ControllerServices } from '../../../../../src/broker/server/controller-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
+import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import { createTopics } from '../../../../../src/broker/server/handlers/19-create-topics.ts';
 import { deleteTopics } from '../../../../../src/broker/server/handlers/20-delete-topics.ts';
 import { describeConfigs } from '../../../../../src/broker/server/handlers/32-describe-configs.ts';

@@ -3,7 +3,7 @@ import { ByteReader } from '../../../../../src/common/base/bytes/byte-reader.ts'
 import { ByteWriter } from '../../../../../src/common/base/bytes/byte-writer.ts';
 import { codecOf } from '../../../../../src/common/protocol/codec.ts';
 import { errorCodeOf, Errors } from '../../../../../src/common/protocol/errors.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import type { Handler } from '../../../../../src/broker/server/network/served-api.ts';
 import type { RequestContext } from '../../../../../src/broker/server/network/request-context.ts';
 import { offsetCommit } from '../../../../../src/broker/server/handlers/08-offset-commit.ts';

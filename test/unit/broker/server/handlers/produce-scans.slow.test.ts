@@ -16,7 +16,7 @@ import {
 } from '../../../../../src/common/record/record-batch.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import type { Executor } from '../../../../../src/common/runtime/runtime.ts';
-import { WORKER_TASKS } from '../../../../../src/broker/server/worker-tasks.ts';
+import { WORKER_TASKS } from '../../../../../src/broker/server/wiring/worker-tasks.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { framed, requestFrame, responseBody } from '../fake-network.ts';
 import { RawClient } from '../raw-client.ts';

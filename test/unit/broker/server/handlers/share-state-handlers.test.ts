@@ -8,7 +8,7 @@ import {
   WriteShareGroupStateRequest,
   WriteShareGroupStateResponse,
 } from '../../../../../src/common/protocol/messages/85-write-share-group-state.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { findCoordinator } from '../../../../../src/broker/server/handlers/10-find-coordinator.ts';
 import { writeShareGroupState } from '../../../../../src/broker/server/handlers/85-write-share-group-state.ts';
 import { ShareHarness, TOPIC_ID } from '../../coordinator/share-state/share-state-harness.ts';

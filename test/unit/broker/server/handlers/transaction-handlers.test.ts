@@ -26,7 +26,7 @@ import {
   ListTransactionsResponse,
 } from '../../../../../src/common/protocol/messages/66-list-transactions.ts';
 import type { Infer, Input, Message } from '../../../../../src/common/protocol/schema.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import type { Handler } from '../../../../../src/broker/server/network/served-api.ts';
 import { findCoordinator } from '../../../../../src/broker/server/handlers/10-find-coordinator.ts';
 import { initProducerIdHandler } from '../../../../../src/broker/server/handlers/22-init-producer-id.ts';

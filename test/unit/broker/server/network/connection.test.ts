@@ -12,7 +12,7 @@ import {
   ApiVersionsRequest,
   ApiVersionsResponse,
 } from '../../../../../src/common/protocol/messages/18-api-versions.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { Connection } from '../../../../../src/broker/server/network/connection.ts';
 import { defineHandler } from '../../../../../src/broker/server/handlers/handler.ts';
 import type { RequestContext } from '../../../../../src/broker/server/network/request-context.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { defineHandler } from '../../../../../src/broker/server/handlers/handler.ts';
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';

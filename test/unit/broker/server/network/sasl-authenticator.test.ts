@@ -22,7 +22,7 @@ import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
 } from '../../../../../src/common/protocol/messages/36-sasl-authenticate.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { saslHandshake } from '../../../../../src/broker/server/handlers/17-sasl-handshake.ts';
 import { saslAuthenticate } from '../../../../../src/broker/server/handlers/36-sasl-authenticate.ts';
 import { defineHandler } from '../../../../../src/broker/server/handlers/handler.ts';

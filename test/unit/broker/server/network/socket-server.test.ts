@@ -6,8 +6,8 @@ import {
   HeartbeatResponse,
 } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
 import { VoteRequest, VoteResponse } from '../../../../../src/common/protocol/messages/52-vote.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
-import type { ControllerServices } from '../../../../../src/broker/server/controller-services.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
+import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import { defineControllerHandler, defineHandler } from '../../../../../src/broker/server/handlers/handler.ts';
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';

@@ -9,7 +9,7 @@ import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import type { Runtime, Timer } from '../../../../../src/common/runtime/runtime.ts';
 import { TlsStores } from '../../../../../src/broker/server/network/tls-stores.ts';
-import { WORKER_TASKS } from '../../../../../src/broker/server/worker-tasks.ts';
+import { WORKER_TASKS } from '../../../../../src/broker/server/wiring/worker-tasks.ts';
 import { brokerConfig } from '../../../../support/broker-config.ts';
 import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
 import { readConfig } from '../../../common/config/config-of-text.ts';

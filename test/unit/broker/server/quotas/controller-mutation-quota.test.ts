@@ -13,7 +13,7 @@ import {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
 } from '../../../../../src/common/protocol/messages/37-create-partitions.ts';
-import type { ControllerServices } from '../../../../../src/broker/server/controller-services.ts';
+import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import { createTopics } from '../../../../../src/broker/server/handlers/19-create-topics.ts';
 import { deleteTopics } from '../../../../../src/broker/server/handlers/20-delete-topics.ts';
 import { createPartitions } from '../../../../../src/broker/server/handlers/37-create-partitions.ts';

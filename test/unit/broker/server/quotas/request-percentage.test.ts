@@ -17,7 +17,7 @@ import type { Input, Message } from '../../../../../src/common/protocol/schema.t
 import { defineNodeHandler } from '../../../../../src/broker/server/handlers/handler.ts';
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
 import { fetchHandler } from '../../../../../src/broker/server/handlers/01-fetch.ts';
-import type { NodeServices } from '../../../../../src/broker/server/node-services.ts';
+import type { NodeServices } from '../../../../../src/broker/server/services/node-services.ts';
 import { NO_RATE_LIMITS } from '../../../../../src/broker/server/quotas/connection-rates.ts';
 import { QuotaManagers } from '../../../../../src/broker/server/quotas/quota-managers.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';

@@ -6,8 +6,8 @@ import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { MetadataDelta } from '../../../../../src/broker/metadata/image/metadata-delta.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
-import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
-import { BrokerCatalogChannel } from '../../../../../src/broker/server/tier/broker-catalog-channel.ts';
+import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
+import { BrokerCatalogChannel } from '../../../../../src/broker/tiered/catalog/broker-catalog-channel.ts';
 import {
   catalogBatches,
   catalogPartitionOf,

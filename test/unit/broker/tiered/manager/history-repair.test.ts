@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { tierOf } from '../../../../../src/broker/log-features/tier/log-tier.ts';
+import { tierOf } from '../../../../../src/broker/tiered/local/log-tier.ts';
 import { SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
 import { PARTITION, TieredCluster, texts } from './manager-fixture.ts';
 

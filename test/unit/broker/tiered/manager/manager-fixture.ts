@@ -3,7 +3,7 @@ import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { tierConfigOf } from '../../../../../src/common/config/tier/tier-config.ts';
-import type { RemoteLog } from '../../../../../src/broker/log-features/tier/remote-log.ts';
+import type { RemoteLog } from '../../../../../src/broker/tiered/local/remote-log.ts';
 import { MetadataImage } from '../../../../../src/broker/metadata/image/metadata-image.ts';
 import type { PartitionRegistration } from '../../../../../src/broker/metadata/image/partition-registration.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { tierOf } from '../../../../../src/broker/log-features/tier/log-tier.ts';
+import { tierOf } from '../../../../../src/broker/tiered/local/log-tier.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { TieredCluster, texts } from './manager-fixture.ts';
 

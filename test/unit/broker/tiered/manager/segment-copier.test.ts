@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { tierOf } from '../../../../../src/broker/log-features/tier/log-tier.ts';
+import { tierOf } from '../../../../../src/broker/tiered/local/log-tier.ts';
 import { InvariantError } from '../../../../../src/common/base/assert.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import type { CatalogRecord } from '../../../../../src/broker/tiered/catalog/catalog-records.ts';

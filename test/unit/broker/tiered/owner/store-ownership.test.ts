@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
-import { StoreClaim } from '../../../../../src/programs/nodes/restore/store-claim.ts';
+import { StoreClaim } from '../../../../../src/programs/restore/store-claim.ts';
 import { LEASE_MS, OwnerRecords } from '../../../../../src/broker/tiered/owner/owner-records.ts';
 import { StoreOwnership } from '../../../../../src/broker/tiered/owner/store-ownership.ts';
 import { OWNER_FILE, TOKEN_INTERVAL_MAX_MS } from '../../../../../src/broker/tiered/owner/token-chain.ts';

@@ -15,7 +15,7 @@ import { StoreError } from '../../../../../src/broker/tiered/store/object-store.
 import { brokerConfig } from '../../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryCatalog } from '../../../../support/memory-catalog.ts';
-import { finished } from '../../log-features/damage/damage-fixture.ts';
+import { finished } from '../../healing/corruption/damage-fixture.ts';
 import { ORDERS, segmentOf } from '../catalog/catalog-fixture.ts';
 import { indexReads } from './index-fixture.ts';
 

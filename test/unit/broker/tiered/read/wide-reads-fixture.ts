@@ -3,7 +3,7 @@ import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { sleep } from '../../../../../src/common/runtime/waits.ts';
-import { RemoteReads } from '../../../../../src/broker/log-features/tier/remote-reads.ts';
+import { RemoteReads } from '../../../../../src/broker/tiered/local/remote-reads.ts';
 import { RemoteReader } from '../../../../../src/broker/tiered/read/remote-reader.ts';
 import { SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
 import { brokerConfig } from '../../../../support/broker-config.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
-import { WORKER_TASKS } from '../../../../../src/broker/server/worker-tasks.ts';
+import { WORKER_TASKS } from '../../../../../src/broker/server/wiring/worker-tasks.ts';
 import { runOdradek } from '../../../../../src/programs/tools/odradek/odradek-command.ts';
 
 /* odradek security on the files of a cluster that does not run. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { NodeStatus } from '../../../../../src/broker/server/node-status.ts';
+import type { NodeStatus } from '../../../../../src/broker/server/wiring/node-status.ts';
 import { notification, ServiceReporter } from '../../../../../src/programs/nodes/service/service-reporter.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 

@@ -1,8 +1,8 @@
 import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { KafkaRaftServer } from '../../../../../../src/broker/server/kafka-raft-server.ts';
-import { WORKER_TASKS } from '../../../../../../src/broker/server/worker-tasks.ts';
+import { KafkaRaftServer } from '../../../../../../src/broker/server/wiring/kafka-raft-server.ts';
+import { WORKER_TASKS } from '../../../../../../src/broker/server/wiring/worker-tasks.ts';
 import { silentLogger } from '../../../../../../src/common/base/logger.ts';
 import { loadKafkaConfig } from '../../../../../../src/common/config/loader/config-loader.ts';
 import { NodeRuntime } from '../../../../../../src/common/runtime/node/node-runtime.ts';

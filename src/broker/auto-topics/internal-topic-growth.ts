@@ -1,0 +1,213 @@
+import type { Logger } from '../../common/base/logger.ts';
+import type { KafkaConfig } from '../../common/config/kafka-config.ts';
+import {
+  GROWTH_DELAY_MS,
+  internalReplicationFactor,
+  MIN_ISR_KEYS,
+} from '../controller/topics/internal-topics.ts';
+import { hostOf } from '../controller/partitions/replica-placer.ts';
+import type { BrokerRegistration } from '../metadata/image/broker-registration.ts';
+import type { ClusterImage } from '../metadata/image/cluster-image.ts';
+import { ConfigResourceType } from '../metadata/config-resource.ts';
+import type { MetadataDelta } from '../metadata/image/metadata-delta.ts';
+import type { MetadataImage } from '../metadata/image/metadata-image.ts';
+import type { MetadataPublisher } from '../metadata/loader/metadata-publisher.ts';
+import { InternalTopic } from '../metadata/topic-name.ts';
+import type { TopicImage } from '../metadata/image/topics-image.ts';
+import { Errors, errorName } from '../../common/protocol/errors.ts';
+import {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from '../../common/protocol/messages/44-incremental-alter-configs.ts';
+import {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+} from '../../common/protocol/messages/45-alter-partition-reassignments.ts';
+import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
+import type { BrokerToControllerChannel } from '../channels/controller/broker-to-controller-channel.ts';
+
+const ALTER_REASSIGNMENTS = {
+  request: AlterPartitionReassignmentsRequest,
+  response: AlterPartitionReassignmentsResponse,
+};
+const ALTER_CONFIGS = { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse };
+const SET = 0;
+const MIN_ISR = 'min.insync.replicas';
+const SEND_TIMEOUT_MS = 30_000;
+/** The delay after a failed attempt, in ms. */
+const RETRY_MS = 60_000;
+
+/** An internal topic, with the partitions that need more replicas. */
+interface GrowingTopic {
+  readonly name: string;
+  readonly factor: number;
+  readonly partitions: { partitionIndex: number; replicas: number[] }[];
+}
+
+/**
+ * Adds replicas to internal topics when brokers join. If a client connects while only one broker of a cluster is
+ * running, an internal topic is created with a single replica, and would keep it. Each broker does this for the
+ * partitions that it leads, but only if the replication factor is not set in its configuration.
+ */
+export class InternalTopicGrowth implements MetadataPublisher {
+  readonly name = 'internal-topic-growth';
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly channel: BrokerToControllerChannel;
+  private readonly config: KafkaConfig;
+  private readonly nodeId: number;
+  private image: MetadataImage | undefined;
+  /** Brokers that have been unfenced since this broker started, and are still registered. */
+  private joined: ReadonlySet<number> = new Set();
+  private timer: Timer | undefined;
+  private closed = false;
+
+  constructor(
+    runtime: Runtime,
+    logger: Logger,
+    channel: BrokerToControllerChannel,
+    config: KafkaConfig,
+    nodeId: number,
+  ) {
+    this.runtime = runtime;
+    this.logger = logger.child('internal-topics');
+    this.channel = channel;
+    this.config = config;
+    this.nodeId = nodeId;
+  }
+
+  onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
+    const before = this.image;
+    this.image = image;
+    const hasJoined = delta.cluster !== undefined && this.noteBrokers(image.cluster);
+    const isCreated = (name: string): boolean =>
+      image.topics.topic(name)?.id !== before?.topics.topic(name)?.id;
+    const isNew = delta.topics !== undefined && Object.values(InternalTopic).some(isCreated);
+    // Do nothing after other changes: an administrator may remove replicas on purpose, for example before removing a
+    // broker.
+    if (hasJoined || isNew) this.schedule(GROWTH_DELAY_MS);
+  }
+
+  /** Updates the known brokers. Returns whether one of them was unfenced for the first time. */
+  private noteBrokers(cluster: ClusterImage): boolean {
+    const before = this.joined;
+    this.joined = new Set([...cluster.brokers.keys()].filter(id => before.has(id) || cluster.isActive(id)));
+    return [...this.joined].some(id => !before.has(id));
+  }
+
+  close(): void {
+    this.closed = true;
+    this.timer?.cancel();
+  }
+
+  private schedule(delayMs: number): void {
+    if (this.closed || this.timer !== undefined) return;
+    this.timer = this.runtime.timers.after(delayMs, () => {
+      this.timer = undefined;
+      void this.grow(this.image!);
+    });
+  }
+
+  private growing({ topics, cluster }: MetadataImage): GrowingTopic[] {
+    const brokers = [...cluster.brokers.values()]
+      .filter(({ id }) => cluster.isActive(id))
+      .sort((a, b) => a.id - b.id);
+    return Object.values(InternalTopic).flatMap(name => {
+      const topic = topics.topic(name);
+      const replication = internalReplicationFactor(name, this.config, brokers.length);
+      if (topic === undefined || replication === undefined || replication.isSet) return [];
+      const partitions = growthOf(topic, this.nodeId, brokers, replication.factor);
+      return partitions.length === 0 ? [] : [{ name, factor: replication.factor, partitions }];
+    });
+  }
+
+  private async grow(image: MetadataImage): Promise<void> {
+    const growing = this.growing(image);
+    if (growing.length === 0) return;
+    try {
+      for (const { name } of growing) await this.lowerMinIsr(image, name);
+      const answer = await this.channel.send(
+        ALTER_REASSIGNMENTS,
+        { topics: growing.map(({ name, partitions }) => ({ name, partitions })), timeoutMs: SEND_TIMEOUT_MS },
+        { timeoutMs: SEND_TIMEOUT_MS },
+      );
+      failOnRefusal([answer, ...answer.responses.flatMap(({ partitions }) => partitions)]);
+      for (const { name: topic, partitions, factor } of growing) {
+        const fields = { topic, partitions: partitions.length, replicas: factor };
+        this.logger.info('an internal topic gets more replicas because brokers have joined', fields);
+      }
+    } catch (error) {
+      if (this.closed) return;
+      this.logger.warn('internal topics could not get more replicas', { reason: String(error) });
+      this.schedule(RETRY_MS);
+    }
+  }
+
+  /**
+   * The `min.insync.replicas` of a topic takes effect only when it has as many replicas. If the configuration now sets
+   * a lower one than the topic was created with, the topic gets that first.
+   */
+  private async lowerMinIsr({ configs }: MetadataImage, topic: string): Promise<void> {
+    const key = MIN_ISR_KEYS.get(topic);
+    if (key === undefined || !this.config.isSet(key)) return;
+    const value = this.config.int(key);
+    if (value >= Number(configs.topic(topic).get(MIN_ISR) ?? 0)) return;
+    const change = { name: MIN_ISR, configOperation: SET, value: String(value) };
+    const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: topic, configs: [change] }];
+    const request = { resources, validateOnly: false };
+    failOnRefusal(
+      (await this.channel.send(ALTER_CONFIGS, request, { timeoutMs: SEND_TIMEOUT_MS })).responses,
+    );
+    this.logger.info('an internal topic gets the min.insync.replicas of the configuration', {
+      topic,
+      key,
+      value,
+    });
+  }
+}
+
+function failOnRefusal(results: readonly { errorCode: number; errorMessage: string | null }[]): void {
+  const refused = results.find(({ errorCode }) => errorCode !== Errors.NONE);
+  if (refused !== undefined) throw new Error(refused.errorMessage ?? errorName(refused.errorCode));
+}
+
+/** Returns the partitions led by `nodeId` that have fewer than `factor` replicas, with their new replicas. */
+function growthOf(
+  topic: TopicImage,
+  nodeId: number,
+  brokers: readonly BrokerRegistration[],
+  factor: number,
+): GrowingTopic['partitions'] {
+  return topic.partitions.flatMap(
+    ({ leader, replicas, addingReplicas, removingReplicas }, partitionIndex) => {
+      const isMoving = addingReplicas.length > 0 || removingReplicas.length > 0;
+      if (leader !== nodeId || isMoving || replicas.length >= factor) return [];
+      return [{ partitionIndex, replicas: moreReplicas(replicas, partitionIndex, brokers, factor) }];
+    },
+  );
+}
+
+/**
+ * Adds brokers to `present`, preferably from other racks, then from other hosts. The partitions of a topic get different
+ * first replicas, because the first replica is the preferred leader.
+ */
+function moreReplicas(
+  present: readonly number[],
+  partition: number,
+  brokers: readonly BrokerRegistration[],
+  factor: number,
+): number[] {
+  const replicas = [...present];
+  while (replicas.length < factor) {
+    const used = brokers.filter(({ id }) => replicas.includes(id));
+    let candidates = brokers.filter(({ id }) => !replicas.includes(id));
+    if (candidates.length === 0) break;
+    for (const domainOf of [({ rack }: BrokerRegistration) => rack, hostOf]) {
+      const elsewhere = candidates.filter(each => used.every(other => domainOf(other) !== domainOf(each)));
+      if (elsewhere.length > 0) candidates = elsewhere;
+    }
+    replicas.push(candidates[partition % candidates.length]!.id);
+  }
+  const first = partition % replicas.length;
+  return [...replicas.slice(first), ...replicas.slice(0, first)];
+}

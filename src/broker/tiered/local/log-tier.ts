@@ -1,0 +1,327 @@
+import { invariant } from '../../../common/base/assert.ts';
+import { type LeaderEpoch, min64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
+import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
+import { type EpochEntry, epochsBetween } from '../../log/state/leader-epoch-file-cache.ts';
+import type { ProducerStateManager } from '../../log/producers/producer-state-manager.ts';
+import { runInTurns } from '../../log/segment/read-steps.ts';
+import type { FetchDataInfo } from '../../log/read/fetch-data-info.ts';
+import { ListOffsetsTimestamp, type TimestampAndOffset } from '../../log/read/log-offset-lookup.ts';
+import type { RemoteLog, RemoteRecordSource } from './remote-log.ts';
+import type { SegmentCopy, ClosedSegment } from './segment-copy.ts';
+import { type FetchIsolation, isReadCommitted } from '../../log/state/read-limit.ts';
+import type { RemotePart, RemoteState } from '../../log/remote-part.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import { checkedSnapshot, logChangedError, snapshotAt } from './boundary-snapshots.ts';
+import { beyondLocalRetention } from './local-retention.ts';
+import { bestOfBoth, earliestPendingUpload, latestTiered, tierNotReadyError } from './remote-lookup.ts';
+import { type RemoteReads, withoutRecords } from './remote-reads.ts';
+import { closedSegments, openCopy } from './segment-copies.ts';
+
+/** Shared by the logs of a broker with tiered storage. */
+export interface TierEnvironment {
+  readonly reads: RemoteReads;
+  remoteOf(log: UnifiedLog): RemoteLog | undefined;
+}
+
+/** See {@link LogTier.remote}; `undefined` also on a broker without tiered storage. */
+export function remoteOf({ remotePart }: UnifiedLog): RemoteLog | undefined {
+  return remotePart instanceof LogTier ? remotePart.remote : undefined;
+}
+
+/** The broker must have tiered storage. */
+export function tierOf({ remotePart }: UnifiedLog): LogTier {
+  invariant(remotePart instanceof LogTier, 'tier', 'the broker has no tiered storage');
+  return remotePart;
+}
+
+/**
+ * The work of one log that concerns the tier (KIP-405).
+ *
+ *     logStartOffset          localLogStartOffset                 logEndOffset
+ *           ├──── only in the tier ────┼──── on this disk, and partly in the tier ────┤
+ *
+ * The batches below the local start cannot be replayed. So three things are durable before the local start moves: the
+ * log start offset, the leader epochs, and the producer snapshot at the new local start (S14).
+ */
+export class LogTier implements RemotePart {
+  private readonly tier: TierEnvironment;
+  private readonly log: UnifiedLog;
+  private deleting: Promise<number> = Promise.resolve(0);
+
+  constructor(tier: TierEnvironment, log: UnifiedLog) {
+    this.tier = tier;
+    this.log = log;
+  }
+
+  /** The part of this log in the tier; `undefined` until the broker has opened the tier. */
+  get remote(): RemoteLog | undefined {
+    return this.tier.remoteOf(this.log);
+  }
+
+  /**
+   * Whether the leader epochs cover the remote part. They do not after the loss of their file, or of the checkpoint of
+   * the log start: the log then starts at 0. Until {@link restoreRemoteHistory} nothing remote may be deleted or read.
+   */
+  get hasAllEpochs(): boolean {
+    const { logStartOffset, localLogStartOffset } = this.log;
+    const { earliest } = this.log.local.leaderEpochCache;
+    return (
+      logStartOffset === localLogStartOffset ||
+      (earliest !== undefined && earliest.startOffset <= logStartOffset)
+    );
+  }
+
+  stateAfter(offset: Offset, leaderEpoch: LeaderEpoch): Promise<RemoteState> | undefined {
+    return this.remote?.stateAfter(offset, leaderEpoch);
+  }
+
+  // Reading.
+
+  /** See `UnifiedLog.read`. `startOffset` is below the local start. */
+  read(
+    startOffset: Offset,
+    maxBytes: number,
+    isolation: FetchIsolation,
+    minOneMessage: boolean,
+    connectionId?: string,
+  ): FetchDataInfo {
+    const { local } = this.log;
+    const maxOffset = min64(local.endOfRead(startOffset, isolation), local.highWatermark);
+    const onlyCommitted = isReadCommitted(isolation);
+    const request = { startOffset, maxOffset, maxBytes, minOneMessage, onlyCommitted };
+    if (startOffset >= maxOffset || (maxBytes <= 0 && !minOneMessage)) return withoutRecords(request);
+    const found = this.tier.reads.read(local, this.readableRemote(), request, connectionId);
+    return 'continuesAt' in found
+      ? this.log.read(found.continuesAt, maxBytes, isolation, minOneMessage, connectionId)
+      : found;
+  }
+
+  /** The remote log, or one that refuses all reads: without all epochs, a read would take missing segments for gaps. */
+  private readableRemote(): RemoteRecordSource {
+    const { remote, hasAllEpochs } = this;
+    if (remote !== undefined && hasAllEpochs) return remote;
+    const reason = hasAllEpochs
+      ? 'this broker has not opened the tier yet'
+      : 'their leader epochs are not restored yet';
+    const refuse = (): Promise<never> => Promise.reject(tierNotReadyError(reason));
+    return { mayRead: true, read: refuse, offsetByTimestamp: refuse, offsetOfMaxTimestamp: refuse };
+  }
+
+  /** See `UnifiedLog.fetchOffsetByTimestamp`. */
+  async fetchOffsetByTimestamp(
+    target: Timestamp,
+    isolation: FetchIsolation = 'highWatermark',
+  ): Promise<TimestampAndOffset | undefined> {
+    const { log } = this;
+    const { local, queries } = this.log;
+    local.checkOnline();
+    const { LATEST_TIERED, EARLIEST_PENDING_UPLOAD } = ListOffsetsTimestamp;
+    if (target === LATEST_TIERED || target === EARLIEST_PENDING_UPLOAD) {
+      const edge = (target === LATEST_TIERED ? latestTiered : earliestPendingUpload)(local, this.remote);
+      // As in Apache Kafka, a consumer is not told an offset that is not committed. The delay does not hide copies.
+      const committedEnd = isReadCommitted(isolation) ? log.lastStableOffset : log.highWatermark;
+      return isolation === 'logEnd' || edge.offset < committedEnd ? edge : undefined;
+    }
+    const bound = local.upperBound(isolation);
+    let found: TimestampAndOffset | undefined;
+    let corruption: unknown;
+    try {
+      found = await queries.fetchOffsetByTimestamp(
+        target,
+        local.readLimit === undefined ? 'logEnd' : isolation,
+      );
+    } catch (error) {
+      if (target < 0 || errorCodeOf(error) !== Errors.CORRUPT_MESSAGE) throw error;
+      corruption = error;
+    }
+    if (log.logStartOffset < log.localLogStartOffset)
+      found = await bestOfBoth(this.readableRemote(), target, found);
+    // A record in the tier precedes all local ones.
+    if (found === undefined && corruption !== undefined) throw corruption;
+    return found !== undefined && found.offset < bound ? found : undefined;
+  }
+
+  // Copying and local deletion.
+
+  /**
+   * The closed segments that end above `from`, oldest first. The list stops at a segment whose highest timestamp is not
+   * known yet, and its indexes are read for a later call.
+   */
+  closedSegments(from: Offset): ClosedSegment[] {
+    this.log.local.checkOnline();
+    return this.log.local.dir.onDisk(() => closedSegments(this.log, from));
+  }
+
+  /**
+   * Opens the closed segment at `baseOffset` for an upload, with verified indexes; `undefined` if the log does not have
+   * it any more. A missing producer snapshot is replayed. Records without a leader epoch get epoch 0.
+   */
+  openCopy(baseOffset: Offset): Promise<SegmentCopy | undefined> {
+    return this.onDisk(() => {
+      this.completeEpochs();
+      return openCopy(this.log, baseOffset);
+    });
+  }
+
+  /**
+   * Lets the epochs reach back to the log start, as long as all records are local. The first records may have been
+   * compacted away, or may be older than leader epochs; as in Apache Kafka, these get epoch 0.
+   */
+  private completeEpochs(): void {
+    const { leaderEpochCache, logStartOffset, localLogStartOffset, segments } = this.log.local;
+    const { earliest } = leaderEpochCache;
+    if (logStartOffset < localLogStartOffset || earliest === undefined) return;
+    if (earliest.startOffset <= logStartOffset) return;
+    let { epoch } = earliest;
+    const first = segments.all.find(segment => segment.writtenBytes > 0);
+    first?.scan(0, first.writtenBytes, batch => {
+      if (batch.partitionLeaderEpoch < 0) epoch = 0;
+      return false;
+    });
+    leaderEpochCache.prepend([{ epoch, startOffset: logStartOffset }]);
+  }
+
+  /**
+   * Deletes the segments that are in the tier and beyond `local.retention.*` (S13), and rolls the active segment if it
+   * is beyond that too. The log start offset stays. Resolves with the number of segments.
+   */
+  deleteCopiedSegments(): Promise<number> {
+    const next = (): Promise<number> => this.onDisk(() => this.deleteCopiedNow());
+    this.deleting = this.deleting.then(next, next);
+    return this.deleting;
+  }
+
+  private async deleteCopiedNow(): Promise<number> {
+    const { log, remote } = this;
+    const { local, cutter, life } = log;
+    const { environment } = local;
+    if (remote === undefined || !log.config.remoteStorageEnable) return 0;
+    this.completeEpochs();
+    const excess = () => beyondLocalRetention(log, remote, environment.runtime.clock.wallMs());
+    const { upTo, cause, mustRoll } = excess();
+    if (mustRoll) log.roll();
+    const isOver = (): boolean => log.life !== life || upTo <= log.segments.first!.baseOffset;
+    // A power loss can undo the later deletions, so each of these offsets may become the local start.
+    const starts = log.segments.all
+      .slice(1)
+      .map(({ baseOffset }) => baseOffset)
+      .filter(offset => offset <= upTo);
+    const steps = [
+      () => (local.checkpointedStartOffset === undefined ? cutter.persistLogStartOffset() : undefined),
+      () => local.flush(upTo),
+      () => local.persistBesideSegments(),
+      ...starts.flatMap(offset => [() => snapshotAt(log, offset), () => log.syncSnapshot(offset)]),
+      () => environment.disk.syncDirectory(log.directory),
+    ];
+    for (const step of steps) {
+      if (isOver()) return 0;
+      await step();
+    }
+    if (isOver() || !log.config.remoteStorageEnable || excess().upTo < upTo) return 0;
+    local.checkOnline();
+    return cutter.deleteLocalSegments(upTo, cause);
+  }
+
+  // Histories that come from elsewhere.
+
+  /**
+   * Puts the older ones of `epochs` in front of the known epochs, and raises the log start to `logStartOffset`, at most
+   * to the local start. Resolves when both are on disk; with `false`, and without a change, if the epochs disagree.
+   */
+  restoreRemoteHistory(epochs: readonly EpochEntry[], logStartOffset: Offset): Promise<boolean> {
+    const { log } = this;
+    const { local, cutter } = this.log;
+    return this.onDisk(async () => {
+      if (
+        !local.leaderEpochCache.prepend(epochs.filter(({ startOffset }) => startOffset < log.logEndOffset))
+      ) {
+        return false;
+      }
+      cutter.maybeIncrementLogStartOffset(
+        min64(logStartOffset, log.localLogStartOffset),
+        'the start of the tier',
+      );
+      local.leaderEpochCache.truncateFromStart(log.logStartOffset);
+      await local.persistBesideSegments();
+      await cutter.persistLogStartOffset();
+      return true;
+    });
+  }
+
+  /** The state with which a copy of this log starts at `localLogStartOffset`. */
+  stateAtLocalStart(): Promise<RemoteState> {
+    const { log } = this;
+    return this.onDisk(async () => {
+      const nextOffset = log.localLogStartOffset;
+      const epochs = log.epochEntries.filter(({ startOffset }) => startOffset < nextOffset);
+      return { nextOffset, epochs, producerSnapshot: await snapshotAt(log, nextOffset) };
+    });
+  }
+
+  /**
+   * Removes all records. The log then continues at `state.nextOffset`, with a remote part from `logStartOffset` on. No
+   * append may be pending. Rejects, and leaves the log empty, if it gets an append or `isWanted` turns false meanwhile.
+   * A crash before the last step leaves an empty log at the log start, which begins again.
+   *
+   *     1 empty the log, and let it continue at the log start
+   *     2 make the log start, the epochs and the producer snapshot durable
+   *     3 replace the empty segment by one at the end of the state
+   */
+  startAfter(state: RemoteState, logStartOffset: Offset, isWanted: () => boolean): Promise<void> {
+    const { log } = this;
+    const { local, cutter } = log;
+    const { environment, leaderEpochCache, producerState } = local;
+    const { nextOffset } = state;
+    return this.onDisk(async () => {
+      const snapshot = checkedSnapshot(state.producerSnapshot, nextOffset);
+      const epochs = epochsBetween(state.epochs, logStartOffset, nextOffset);
+      cutter.truncateFullyAndStartAt(logStartOffset, logStartOffset);
+      if (nextOffset <= logStartOffset) return;
+      const { life } = log;
+      let producers: ProducerStateManager | undefined;
+      const steps = [
+        () => local.settled(),
+        () => (log.isFuture ? undefined : cutter.persistLogStartOffset()),
+        () => {
+          leaderEpochCache.announce(epochs);
+          producerState.addSnapshot(nextOffset, snapshot);
+          return local.persistBesideSegments();
+        },
+        () => log.syncSnapshot(nextOffset),
+        () => environment.disk.syncDirectory(log.directory),
+        async () => {
+          producers = await runInTurns(producerState.scratchSteps(logStartOffset, nextOffset));
+          if (producers.mapEndOffset !== nextOffset) throw logChangedError();
+        },
+      ];
+      try {
+        for (const step of steps) {
+          await step();
+          local.checkOnline();
+          if (!isWanted() || log.life !== life || log.stagedEndOffset !== logStartOffset)
+            throw logChangedError();
+        }
+      } catch (error) {
+        // A truncation has removed both already, and another start may have put its own in their place.
+        if (log.life === life && !local.dir.isOffline) {
+          leaderEpochCache.announce([]);
+          producerState.removeSnapshot(nextOffset);
+        }
+        throw error;
+      }
+      local.dir.onDisk(() => cutter.skipTo(nextOffset, epochs, producers!));
+      await local.syncNames();
+    });
+  }
+
+  /** Runs `work`, and converts its disk errors. The files of a log that was closed meanwhile may be gone. */
+  private async onDisk<T>(work: () => Promise<T>): Promise<T> {
+    const { local } = this.log;
+    local.checkOnline();
+    try {
+      return await work();
+    } catch (error) {
+      throw local.isClosed ? logChangedError() : local.dir.roomError(error);
+    }
+  }
+}

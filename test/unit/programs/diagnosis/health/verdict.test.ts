@@ -1,0 +1,89 @@
+import { expect, test } from 'vitest';
+import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
+import type { BrokerReport, Survey } from '../../../../../src/programs/diagnosis/health/survey.ts';
+import { problemsOf, statusOf } from '../../../../../src/programs/diagnosis/health/verdict.ts';
+import { suggestFor } from '../../../../../src/programs/diagnosis/suggest.ts';
+
+/* The verdict on what the brokers of Apache Kafka tell. */
+
+const UNSUPPORTED = new KafkaError(Errors.UNSUPPORTED_VERSION);
+const suggest = suggestFor({ bootstrapServer: 'localhost:9092', commandConfig: undefined });
+const brokers = [1, 2, 3].map(id => ({ id, host: `kafka-${id}`, port: 9092, rack: null, fenced: false }));
+const voter = (id: number) => ({ id, directoryId: '', lag: 0, silentMs: 0, behindMs: 0 });
+const quorumOf = (voters: ReturnType<typeof voter>[]) => ({
+  leaderId: 1,
+  leaderEpoch: 1,
+  isDynamic: false,
+  voters,
+});
+const orders = { topic: 'orders', partition: 0, leader: 1, replicas: [1, 2, 3], isr: [1, 2, 3] };
+
+function verdictOn(changes: Partial<Survey>) {
+  const reports = (changes.brokers ?? brokers).map(
+    (broker): BrokerReport => ({
+      ...{
+        broker,
+        silence: undefined,
+        version: null,
+        uptimeMs: undefined,
+        directories: [],
+        fullDirectories: [],
+      },
+      ...{ health: UNSUPPORTED, tier: UNSUPPORTED, healing: UNSUPPORTED },
+    }),
+  );
+  const survey: Survey = {
+    ...{
+      clusterId: 'c',
+      brokers,
+      reports,
+      quorum: quorumOf([1, 2, 3].map(voter)),
+      configuredVoters: undefined,
+    },
+    ...{ partitions: [orders], minimums: new Map([['orders', 2]]), reassigning: [], ...changes },
+  };
+  return problemsOf(survey, suggest);
+}
+
+const kindsOf = (changes: Partial<Survey>): string[] =>
+  verdictOn(changes)
+    .map(({ kind }) => kind)
+    .slice(0, -1);
+
+test('brokers that do not report everything are unknown, and never healthy', () => {
+  const problems = verdictOn({});
+  expect(problems).toMatchObject([
+    { message: expect.stringMatching(/Apache Kafka .*corruption.*nodes 1, 2, 3/) },
+  ]);
+  expect(statusOf(problems)).toBe('unknown');
+});
+
+test('a stopped broker that the cluster does not list is found by its replicas', () => {
+  const [first] = verdictOn({ brokers: brokers.slice(0, 2), partitions: [{ ...orders, isr: [1, 2] }] });
+  expect(first).toMatchObject({
+    severity: 'critical',
+    message: expect.stringMatching(/^Broker 3 is not running/),
+  });
+});
+
+test('a replica that a reassignment is adding is no problem', () => {
+  const partitions = [{ ...orders, isr: [1, 2] }];
+  const minimums = new Map([['orders', 1]]);
+  const reassigning = [{ ...orders, adding: [3], removing: [] }];
+  expect([kindsOf({ partitions, minimums }), kindsOf({ partitions, minimums, reassigning })]).toEqual([
+    ['under-replicated'],
+    [],
+  ]);
+});
+
+test('a missing voter is critical only if the quorum cannot lose another', () => {
+  const silent = { ...voter(9), silentMs: 60_000 };
+  expect(kindsOf({ quorum: quorumOf([...[1, 2].map(voter), silent]) })).toEqual(['voter-down']);
+  expect(kindsOf({ quorum: quorumOf([...[1, 2, 3, 4].map(voter), silent]) })).toEqual(['spare-node-down']);
+});
+
+test('a quorum fails the check while it cannot lose a controller', () => {
+  expect(kindsOf({ quorum: quorumOf([voter(1)]) })).toEqual(['no-redundancy']);
+  const behind = { ...voter(3), lag: 900, behindMs: -1 };
+  expect(kindsOf({ quorum: quorumOf([voter(1), voter(2), behind]) })).toEqual(['voter-behind']);
+});
