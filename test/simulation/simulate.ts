@@ -20,6 +20,8 @@ import {
  *                     --replacement       or clusters that replace lost replicas by themselves (replacement/)
  *                     --routine           or clusters that meet routine events only, and must end up tidy (routine/)
  *                     --scale             measures the controller of a large cluster instead (scale/scale.ts)
+ *                     --verify 10         runs every tenth seed twice, and compares the digests; 0 for none
+ *                     --json              prints one line of JSON for each seed
  * See docs/contributors/SIMULATION.md.
  */
 

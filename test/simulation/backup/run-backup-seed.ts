@@ -60,7 +60,11 @@ export async function runBackupSeed(
   };
 }
 
-/** The course of a backup seed. docs/contributors/SIMULATION.md tells it. */
+/**
+ * The course of a backup seed. A cluster writes its backup under faults, and ends. One of three endings follows: the
+ * newest and three earlier states are restored, a store with corrupt objects is restored, or a restored cluster takes
+ * the store over.
+ */
 class Story {
   private readonly stage: Stage;
   private isHarmed = false;

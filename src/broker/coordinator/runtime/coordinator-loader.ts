@@ -42,7 +42,8 @@ type Counts = { -readonly [name in 'records' | 'skipped' | 'unreadable']: LoadSu
 
 /**
  * Replays a coordinator's partition, from its start to its end, into a shard. The state gets a snapshot at the last
- * batch end that the high watermark has passed, and at every batch end after it.
+ * batch end that the high watermark has passed, and at every batch end after it. The end includes batches that this
+ * broker has fetched as a follower and is still writing, because they will be committed too.
  *
  * A record that cannot be read is skipped: one such record, written by a client, must not take all other groups or
  * transactions of the partition down. At damage the load waits, until the reader gives it up. Rejects with `KafkaError`
