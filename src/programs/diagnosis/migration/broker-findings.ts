@@ -100,8 +100,7 @@ function plugInAdvice(key: string): string {
   if (module === undefined) {
     return `Java plug-in: replace ${key} with a built-in feature while Apache Kafka still runs (docs/operators/MIGRATION.md lists them).`;
   }
-  const page = module.endsWith('.policy') ? 'SETTINGS.md' : 'MODULES.md';
-  return `Java plug-in: in place of the class in ${key}, write a module for ${module} (docs/operators/${page}). Swap the keys in each file just before its node moves.`;
+  return `Java plug-in: in place of the class in ${key}, write a module for ${module} (docs/operators/MODULES.md). Swap the keys in each file just before its node moves.`;
 }
 
 function inspect(overrides: readonly [string, string][]): ConfigReport {
