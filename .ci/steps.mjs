@@ -339,7 +339,6 @@ const FULL = [
       'config/',
       'src/native/',
       'docs/operators/CONTAINERS.md',
-      'README.md',
     ],
     ...checks({ paths: [`test/container/${file}.check.ts`] }),
   })),

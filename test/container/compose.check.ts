@@ -31,10 +31,7 @@ afterAll(() => engine.stop());
 const files = await parseYaml<ComposeFile>(
   readFileSync(join(projectRoot, 'test/container/environments.yaml'), 'utf8'),
 );
-for (const { place, text } of [
-  ...snippetsOf('docs/operators/CONTAINERS.md', 'yaml'),
-  ...snippetsOf('README.md', 'yaml'),
-]) {
+for (const { place, text } of snippetsOf('docs/operators/CONTAINERS.md', 'yaml')) {
   const { services } = (await parseYaml<ComposeFile>(text))[0]!;
   // The page also has values of the Helm chart.
   if (services === undefined) continue;

@@ -50,15 +50,12 @@ const programs = documentSnippets().filter(
 /** The snippets that no test runs, each by a part of its text, and why. */
 const NOT_RUN = {
   '^npm start\n': 'takes the default ports of the machine',
-  '^npm run cluster\n': 'takes the default ports of the machine',
   '^npm test\n': 'would run the tests themselves',
   '^npm run simulate': 'would run the simulator for over half an hour',
   '@opentelemetry/sdk-trace-node': 'needs the packages and a collector of OpenTelemetry',
   '/etc/odradek/tracing.mjs': 'needs the packages and a collector of OpenTelemetry',
   'sudo apt install ./odradek_':
     'would install the package on this machine; test/hosts/ installs it on others',
-  '--backup s3://bucket/kafka  ':
-    'needs machines and a bucket; test/hosts/ runs the same commands with a directory',
   NoncurrentVersionExpiration: 'is a rule for a bucket at Amazon',
 };
 
