@@ -18,6 +18,7 @@ export const OWN_KEYS = [
   'group.streams.num.warmup.replicas',
   'group.streams.max.warmup.replicas',
   'group.streams.acceptable.recovery.lag',
+  'log.compressed.batch.validation',
   'log.dirs.min.free.bytes',
   'log.durability',
   'metrics.listener',

@@ -55,6 +55,7 @@ export class LogAppender {
     const nowMs = local.environment.runtime.clock.wallMs();
     const valid = validateAndAssignOffsets(records, {
       origin,
+      topic: local.topicPartition.topic,
       firstOffset: local.stagedEndOffset,
       leaderEpoch,
       nowMs,

@@ -15,6 +15,7 @@ import {
 import { RecordCursor } from '../../../common/record/record-cursor.ts';
 import { type RecordScan, scanRecords } from '../../../common/record/record-scan.ts';
 import { recompressed, renumbered, targetCompression, targetLevel } from './batch-rewriter.ts';
+import { isHeaderEnough } from './header-validation.ts';
 import { validateMessageSet } from './message-set-validator.ts';
 import { scannedBatch } from './large-batches.ts';
 import {
@@ -200,8 +201,10 @@ function checkBatch(batch: RecordBatch, { origin, config, leaderEpoch }: Validat
  * rewritten, else `undefined`.
  */
 function validateBatch(batch: RecordBatch, append: ValidatedAppend): Buffer | undefined {
-  const { config } = append.context;
+  const { origin, topic, config, nowMs } = append.context;
   const { compressionType } = batch;
+  if (origin === 'client' && isHeaderEnough(batch, topic, config, nowMs))
+    return accept(batch, { maxTimestamp: batch.maxTimestamp, sequential: true }, append, compressionType);
   const target = targetCompression(config, compressionType, batch.isControlBatch);
   const mayBeScanned = batch.position === 0 && (batch.isCompressed || target !== compressionType);
   const scanned = mayBeScanned ? scannedBatch(batch.buffer) : undefined;

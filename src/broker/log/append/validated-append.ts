@@ -10,6 +10,7 @@ export type ValidatorConfig = Pick<
   | 'maxMessageBytes'
   | 'maxDecompressedMessageBytes'
   | 'cleanupPolicy'
+  | 'compressedBatchValidation'
   | 'compressionType'
   | 'compressionGzipLevel'
   | 'compressionLz4Level'
@@ -21,6 +22,7 @@ export type ValidatorConfig = Pick<
 
 export interface ValidationContext {
   readonly origin: Exclude<AppendOrigin, 'replication'>;
+  readonly topic: string;
   /** The offset that the first record will get. */
   readonly firstOffset: Offset;
   readonly leaderEpoch: LeaderEpoch;

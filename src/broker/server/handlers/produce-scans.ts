@@ -1,6 +1,8 @@
 import { type BatchJob, batchJob, OFFLOADED_BYTES_MIN } from '../../log/append/batch-offloader.ts';
+import { isHeaderEnough } from '../../log/append/header-validation.ts';
 import { isLargeBatch, scanLargeBatch, scannedBatch } from '../../log/append/large-batches.ts';
 import type { ProduceRequest } from '../../../common/protocol/messages/00-produce.ts';
+import { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import type { Rights } from './rights.ts';
 
@@ -23,8 +25,10 @@ export function scanInWorkers(
       // Records that will be refused need no scan.
       const topic = name !== '' ? name : broker.metadata().topics.topicById(topicId)?.name;
       if (topic === undefined) break;
-      const config = isLarge ? undefined : broker.logManager.getLog({ topic, partition: index })?.config;
-      const job = config && batchJob(records, config);
+      const config = broker.logManager.getLog({ topic, partition: index })?.config;
+      if (config && isHeaderEnough(new RecordBatch(records), topic, config, broker.runtime.clock.wallMs()))
+        continue;
+      const job = isLarge ? undefined : config && batchJob(records, config);
       if (!isLarge && job === undefined) continue;
       // The check against the schemas has decompressed and scanned the batch already.
       if (job?.target === undefined && scannedBatch(records) !== undefined) continue;

@@ -124,6 +124,17 @@ export const LOG_KEYS = [
       'memory, because it decompresses each batch to check it. A larger batch gets MESSAGE_TOO_LARGE.',
     { check: between(16777216, 1073741824) },
   ),
+  string(
+    'log.compressed.batch.validation',
+    'full',
+    'MEDIUM',
+    'How the broker checks a compressed batch of a producer. With full, it decompresses the batch and checks each ' +
+      'record, as Apache Kafka does. With header, it checks only the header and the checksum. That takes much less ' +
+      'CPU time, but a faulty producer can store a batch that consumers cannot read. A batch is still checked in ' +
+      'full if it has an old format, lacks its maximum timestamp or must be recompressed, and if its topic is ' +
+      'compacted, demands valid records, lowers max.decompressed.message.bytes or has a name that begins with _.',
+    { check: oneOf('full', 'header') },
+  ),
   TOPIC_TABLE.compressionType.inherits,
   TOPIC_TABLE.compressionGzipLevel.inherits,
   TOPIC_TABLE.compressionLz4Level.inherits,

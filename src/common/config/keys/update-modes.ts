@@ -63,6 +63,7 @@ const CLUSTER_WIDE: ReadonlySet<string> = new Set([
   'log.cleaner.io.buffer.size',
   'log.cleaner.io.max.bytes.per.second',
   'log.cleaner.threads',
+  'log.compressed.batch.validation',
   'log.dirs.min.free.bytes',
   'max.connection.creation.rate',
   'max.connections',

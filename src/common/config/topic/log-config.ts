@@ -25,6 +25,8 @@ export interface LogConfig extends Omit<TopicValues, 'cleanupPolicy'> {
    * all writes of one turn share an fsync.
    */
   readonly durability: 'page-cache' | 'fsync';
+  /** `log.compressed.batch.validation`, or `full` if the topic makes demands on single records. */
+  readonly compressedBatchValidation: 'full' | 'header';
   /**
    * The topic keys whose stored value cannot be read. While there is one, the log is not compacted, and
    * its total and local retention are -1. An unreadable `cleanup.policy` is empty.

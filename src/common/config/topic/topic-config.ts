@@ -256,6 +256,11 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
   const keepsAll =
     unreadableKeys.length > 0 || (values.remoteStorageEnable && tierConfigOf(broker) === undefined);
   const deliveryDelayMs = delayOf(overrides);
+  const needsRecords =
+    unreadableKeys.length > 0 ||
+    values.cleanupPolicy.includes('compact') ||
+    values.maxDecompressedMessageBytes < broker.int('batch.decompressed.max.bytes') ||
+    (demandOf(overrides, 'key') ?? demandOf(overrides, 'value')) !== undefined;
   const derived = {
     deliveryDelayMs,
     segmentBytes: topicValue(broker, overrides, 'internal.segment.bytes') ?? values.segmentBytes,
@@ -265,6 +270,7 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
     ...(keepsAll && { retentionBytes: -1, retentionMs: -1, localRetentionBytes: -1, localRetentionMs: -1 }),
     cleanupPolicy: new Set(unreadableKeys.includes('cleanup.policy') ? [] : values.cleanupPolicy),
     durability: broker.string('log.durability'),
+    compressedBatchValidation: needsRecords ? 'full' : broker.string('log.compressed.batch.validation'),
     unreadableKeys,
   } satisfies Partial<Record<keyof LogConfig, unknown>>;
   return Object.assign(values, derived) as LogConfig;

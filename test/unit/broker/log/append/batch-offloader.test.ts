@@ -58,7 +58,14 @@ function configWith(changes: Partial<ValidatorConfig> = {}): ValidatorConfig {
 /** The stored bytes, or the error. */
 function validate(records: Buffer, config = configWith()): Buffer | string {
   try {
-    const context = { origin: 'client', firstOffset: 100, leaderEpoch: 1, nowMs: NOW_MS, config } as const;
+    const context = {
+      origin: 'client',
+      topic: 'orders',
+      firstOffset: 100,
+      leaderEpoch: 1,
+      nowMs: NOW_MS,
+      config,
+    } as const;
     return validateAndAssignOffsets(records, context).records;
   } catch (error) {
     return String(error);

@@ -33,6 +33,7 @@ function batch(compression: CompressionType, valueBytes: number, count = 1): Buf
 function validate(records: Buffer, compressionType = 'producer') {
   return validateAndAssignOffsets(records, {
     origin: 'client',
+    topic: 'orders',
     firstOffset: 100,
     leaderEpoch: 1,
     nowMs: NOW_MS,

@@ -36,6 +36,7 @@ const CONFIG: ValidatorConfig = {
   maxMessageBytes: 1_048_588,
   maxDecompressedMessageBytes: 2_147_483_639,
   cleanupPolicy: new Set(['delete']),
+  compressedBatchValidation: 'full',
   compressionType: 'producer',
   compressionGzipLevel: -1,
   compressionLz4Level: 9,
@@ -51,6 +52,7 @@ function contextWith(
 ): ValidationContext {
   return {
     origin: 'client',
+    topic: 'orders',
     firstOffset: FIRST_OFFSET,
     leaderEpoch: 7,
     nowMs: NOW,

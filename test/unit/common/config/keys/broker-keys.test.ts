@@ -36,6 +36,7 @@ function cells(type: string, defaultText: string): string[] {
 }
 
 const OWN_DYNAMIC_KEYS = [
+  'log.compressed.batch.validation',
   'log.dirs.min.free.bytes',
   'backup.restored.from',
   'backup.max.bytes.per.second',

@@ -55,6 +55,7 @@ describe('the configuration of a log', () => {
       leaderReplicationThrottledReplicas: [],
       followerReplicationThrottledReplicas: [],
       durability: 'page-cache',
+      compressedBatchValidation: 'full',
       unreadableKeys: [],
     });
   });
