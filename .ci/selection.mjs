@@ -72,7 +72,7 @@ function stepsFor(steps, args, changedSince) {
 }
 
 /** Files that concern only the steps that run for every change. */
-const ALWAYS_COVERED = ['test/unit/', 'test/hostile/', 'test/tidy.test.ts', 'LICENSE'];
+const ALWAYS_COVERED = ['test/unit/', 'test/faults/hostile-input/', 'test/tidy.test.ts', 'LICENSE'];
 
 /** Steps without `concerns` run for every change. A file that is on no list, such as `package.json`, concerns all steps. */
 function stepsConcerning(steps, files) {

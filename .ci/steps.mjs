@@ -59,17 +59,17 @@ const PROGRAMS = [
 ];
 const PRODUCT = [...BROKER, ...PROGRAMS, 'bin/', 'config/', 'src/native/'];
 /** Checks with real programs share the helpers of these folders. */
-const DRIVERS = tests('clients', 'oracle', 'failover');
+const DRIVERS = tests('interop/clients', 'interop/kafka-comparison', 'faults/killed-brokers');
 
 /** One client of each family: kafkajs, librdkafka, Java and Go. */
 const FIRST_CLIENTS = ['kafkajs', 'kcat', 'java-client', 'franz-go'].map(
-  name => `test/clients/${name}.check.ts`,
+  name => `test/interop/clients/${name}.check.ts`,
 );
 
 /** Checks of other steps that create topics on demand, change configurations, and use each kind of coordinator. */
 const WITH_SEPARATE_CONTROLLER = [
-  ...['kcat', 'kafkajs', 'java-admin', 'share-groups'].map(name => `test/clients/${name}.check.ts`),
-  'test/oracle/config-tools.check.ts',
+  ...['kcat', 'kafkajs', 'java-admin', 'share-groups'].map(name => `test/interop/clients/${name}.check.ts`),
+  'test/interop/kafka-comparison/config-tools.check.ts',
 ];
 
 const INSTALLS = 'installs Debian packages';
@@ -135,15 +135,15 @@ const GATE = [
     summary: 'the data and the surface of the second release',
     limitMinutes: 10,
     needsRoot: INSTALLS,
-    concerns: [...PRODUCT, ...tests('released', 'oracle', 'clients')],
-    ...checks({ paths: ['test/released/stored-', 'test/released/surface.'] }),
+    concerns: [...PRODUCT, ...tests('release/compatibility', 'interop/kafka-comparison', 'interop/clients')],
+    ...checks({ paths: ['test/release/compatibility/stored-', 'test/release/compatibility/surface.'] }),
   },
   {
     name: 'first-clients',
     summary: 'kafkajs, kcat, the newest Java client and franz-go',
     limitMinutes: 10,
     needsRoot: INSTALLS,
-    concerns: [...BROKER, ...tests('clients')],
+    concerns: [...BROKER, ...tests('interop/clients')],
     ...checks({ paths: FIRST_CLIENTS }),
   },
 ];
@@ -157,7 +157,7 @@ const FULL = [
     shards: 2,
     concerns: [
       ...PRODUCT,
-      ...tests('unit/programs', 'unit/cluster', 'unit/bin', 'simulation', 'registry'),
+      ...tests('unit/programs', 'unit/cluster', 'unit/bin', 'simulation', 'programs/registry'),
       'docs/',
       'README.md',
     ],
@@ -168,9 +168,9 @@ const FULL = [
     summary: 'the data and the surface of the first release',
     limitMinutes: 10,
     needsRoot: INSTALLS,
-    concerns: [...PRODUCT, ...tests('released', 'oracle', 'clients')],
+    concerns: [...PRODUCT, ...tests('release/compatibility', 'interop/kafka-comparison', 'interop/clients')],
     run: checks({
-      paths: ['test/released/stored-records.', 'test/released/surface.'],
+      paths: ['test/release/compatibility/stored-records.', 'test/release/compatibility/surface.'],
       env: { RELEASE_FORMAT: '1' },
     }).run,
   },
@@ -178,18 +178,25 @@ const FULL = [
     name: 'package',
     summary: 'the package, installed outside the checkout',
     limitMinutes: 10,
-    concerns: [...PROGRAMS, 'bin/', 'config/', 'src/native/', 'test/released/package-install'],
-    ...checks({ paths: ['test/released/package-install'] }),
+    concerns: [...PROGRAMS, 'bin/', 'config/', 'src/native/', 'test/release/compatibility/package-install'],
+    ...checks({ paths: ['test/release/compatibility/package-install'] }),
   },
   {
     name: 'installs',
     summary:
       'all addons, the executable, Yarn 1, a git URL without scripts, old Nodes, fake timers, Bun and Deno',
     limitMinutes: 20,
-    concerns: [...PROGRAMS, ...common('runtime'), 'bin/', 'config/', 'src/native/', ...tests('released')],
+    concerns: [
+      ...PROGRAMS,
+      ...common('runtime'),
+      'bin/',
+      'config/',
+      'src/native/',
+      ...tests('release/compatibility'),
+    ],
     ...checks({
       paths: ['git-url', 'node-versions', 'release', 'test-runners'].map(
-        name => `test/released/${name}.check.ts`,
+        name => `test/release/compatibility/${name}.check.ts`,
       ),
     }),
   },
@@ -200,7 +207,7 @@ const FULL = [
     needsRoot: INSTALLS,
     shards: 4,
     concerns: [...PRODUCT, ...DRIVERS, 'docs/', 'README.md'],
-    ...checks({ paths: ['test/clients/'], without: FIRST_CLIENTS }),
+    ...checks({ paths: ['test/interop/clients/'], without: FIRST_CLIENTS }),
   },
   {
     name: 'oracle',
@@ -209,14 +216,14 @@ const FULL = [
     needsRoot: `${INSTALLS}, and creates namespaces`,
     shards: 4,
     concerns: [...PRODUCT, ...DRIVERS],
-    ...checks({ paths: ['test/oracle/'] }),
+    ...checks({ paths: ['test/interop/kafka-comparison/'] }),
   },
   {
     name: 'recovery',
     summary: "2,000 partitions after crashes and operators' changes, opened by Odradek and by Apache Kafka",
     limitMinutes: 20,
-    concerns: [...CORE, ...tests('recovery', 'oracle')],
-    ...checks({ paths: ['test/recovery/'] }),
+    concerns: [...CORE, ...tests('faults/broken-files', 'interop/kafka-comparison')],
+    ...checks({ paths: ['test/faults/broken-files/'] }),
   },
   {
     name: 'separate-controller',
@@ -232,8 +239,8 @@ const FULL = [
     summary: 'large groups and requests, and slow disks',
     limitMinutes: 20,
     needsRoot: MOUNTS,
-    concerns: [...BROKER, ...tests('stress')],
-    ...checks({ paths: ['test/stress/'] }),
+    concerns: [...BROKER, ...tests('faults/overload')],
+    ...checks({ paths: ['test/faults/overload/'] }),
   },
   {
     name: 'failover',
@@ -241,15 +248,15 @@ const FULL = [
     limitMinutes: 15,
     needsRoot: INSTALLS,
     concerns: [...CORE, ...DRIVERS],
-    ...checks({ paths: ['test/failover/'], env: { QUICK: '1' } }),
+    ...checks({ paths: ['test/faults/killed-brokers/'], env: { QUICK: '1' } }),
   },
   {
     name: 'reliability',
     summary: 'each fault of docs/operators/RELIABILITY.md once, in a phase that the seed selects',
     limitMinutes: 20,
     needsRoot: `${INSTALLS}, and ${MOUNTS}`,
-    concerns: [...CORE, ...programs('nodes', 'tools'), ...DRIVERS, ...tests('reliability')],
-    ...checks({ paths: ['test/reliability/faults.check.ts'], env: { QUICK: '1' } }),
+    concerns: [...CORE, ...programs('nodes', 'tools'), ...DRIVERS, ...tests('faults/disks-and-networks')],
+    ...checks({ paths: ['test/faults/disks-and-networks/faults.check.ts'], env: { QUICK: '1' } }),
   },
   {
     name: 'runbooks',
@@ -260,18 +267,18 @@ const FULL = [
       ...CORE,
       ...programs('nodes', 'tools'),
       ...DRIVERS,
-      ...tests('reliability'),
+      ...tests('faults/disks-and-networks'),
       'docs/operators/OPERATIONS.md',
     ],
     ...checks({
-      paths: ['test/reliability/'],
-      without: ['test/reliability/faults.check.ts'],
+      paths: ['test/faults/disks-and-networks/'],
+      without: ['test/faults/disks-and-networks/faults.check.ts'],
       env: { QUICK: '1' },
     }),
   },
   ...Array.from({ length: MONTH_PARTS }, (_, index) => {
     const [first, end] = [index, index + 1].map(part => Math.round((part * MONTHS) / MONTH_PARTS));
-    const paths = ['test/routine/'];
+    const paths = ['test/faults/month-of-routine/'];
     return {
       name: `routine-${index + 1}`,
       shardOf: 'routine',
@@ -282,7 +289,7 @@ const FULL = [
         ...BROKER,
         ...programs('nodes', 'tools'),
         ...DRIVERS,
-        ...tests('routine', 'reliability', 'tiered'),
+        ...tests('faults/month-of-routine', 'faults/disks-and-networks', 'interop/tiered-storage'),
         'config/prometheus-rules.yml',
       ],
       checks: { paths },
@@ -294,17 +301,17 @@ const FULL = [
     name: 'migration',
     summary: 'a cluster of Apache Kafka moves to Odradek and back under load, in two scenarios',
     limitMinutes: 20,
-    concerns: [...PRODUCT, ...DRIVERS, ...tests('migration'), 'docs/operators/MIGRATION.md'],
-    ...checks({ paths: ['test/migration/'], env: { QUICK: '1' } }),
+    concerns: [...PRODUCT, ...DRIVERS, ...tests('interop/migration'), 'docs/operators/MIGRATION.md'],
+    ...checks({ paths: ['test/interop/migration/'], env: { QUICK: '1' } }),
   },
   {
     name: 'take-over',
     summary: 'three brokers take over 4 GB from Apache Kafka, under traffic',
     limitMinutes: 20,
     needsRoot: INSTALLS,
-    concerns: [...CORE, ...DRIVERS, ...tests('take-over')],
+    concerns: [...CORE, ...DRIVERS, ...tests('interop/take-over')],
     // `npm run take-over` has more data than the machine has memory, and takes over half an hour.
-    ...checks({ paths: ['test/take-over/'], env: { TAKE_OVER_GB: '4' } }),
+    ...checks({ paths: ['test/interop/take-over/'], env: { TAKE_OVER_GB: '4' } }),
   },
   {
     name: 'kerberos',
@@ -316,10 +323,10 @@ const FULL = [
       ...common('runtime', 'config', 'security', 'client'),
       ...broker('access', 'server'),
       ...programs('diagnosis', 'tools'),
-      ...tests('kerberos'),
+      ...tests('interop/kerberos'),
       'docs/operators/KERBEROS.md',
     ],
-    ...checks({ paths: ['test/kerberos/'] }),
+    ...checks({ paths: ['test/interop/kerberos/'] }),
   },
   ...[
     ['container', 'compose', 'compose files'],
@@ -334,13 +341,13 @@ const FULL = [
     concerns: [
       ...CORE,
       ...programs('nodes', 'tools'),
-      ...tests('container'),
+      ...tests('release/container'),
       'bin/',
       'config/',
       'src/native/',
       'docs/operators/CONTAINERS.md',
     ],
-    ...checks({ paths: [`test/container/${file}.check.ts`] }),
+    ...checks({ paths: [`test/release/container/${file}.check.ts`] }),
   })),
   ...[
     ['hosts', 'docs/operators/PRODUCTION.md and the runbooks', ['production', 'install', 'runbooks']],
@@ -350,15 +357,15 @@ const FULL = [
     summary: `${subject}, on machines with systemd`,
     limitMinutes: 20,
     needsRoot: `${INSTALLS}, and boots machines in namespaces`,
-    concerns: [...PRODUCT, ...tests('hosts', 'reliability'), 'docs/operators/'],
-    ...checks({ paths: files.map(file => `test/hosts/${file}.check.ts`) }),
+    concerns: [...PRODUCT, ...tests('release/linux-hosts', 'faults/disks-and-networks'), 'docs/operators/'],
+    ...checks({ paths: files.map(file => `test/release/linux-hosts/${file}.check.ts`) }),
   })),
   {
     name: 'upgrade',
     summary: 'a cluster of each of the first two releases and of the latest one, upgraded under traffic',
     limitMinutes: 10,
-    concerns: [...CORE, ...DRIVERS, 'test/released/rolling-upgrade'],
-    ...checks({ paths: ['test/released/rolling-upgrade'] }),
+    concerns: [...CORE, ...DRIVERS, 'test/release/compatibility/rolling-upgrade'],
+    ...checks({ paths: ['test/release/compatibility/rolling-upgrade'] }),
   },
   {
     name: 'conformance',
@@ -366,12 +373,15 @@ const FULL = [
     limitMinutes: 20,
     needsRoot: INSTALLS,
     shards: 2,
-    concerns: [...BROKER, ...DRIVERS, ...tests('conformance')],
+    concerns: [...BROKER, ...DRIVERS, ...tests('interop/streams-and-connect')],
     // Each program once, for a short time. `npm run conformance` runs all sizes for minutes, and Streams' smoke test. The
     // step "clients" runs the bank.
     ...checks({
-      paths: ['test/conformance/'],
-      without: ['test/conformance/streams-smoke.check.ts', 'test/conformance/bank.check.ts'],
+      paths: ['test/interop/streams-and-connect/'],
+      without: [
+        'test/interop/streams-and-connect/streams-smoke.check.ts',
+        'test/interop/streams-and-connect/bank.check.ts',
+      ],
       env: { STREAMS_BROKERS: '3', CONNECT_BROKERS: '1', CONNECT_WORKERS: '2', COPIER_BROKERS: '3' },
     }),
   },
@@ -386,9 +396,9 @@ const FULL = [
       ...programs('nodes', 'restore', 'registry'),
       'config/prometheus-rules.yml',
       'docs/operators/TROUBLESHOOTING.md',
-      ...tests('tiered', 'simulation', 'released'),
+      ...tests('interop/tiered-storage', 'simulation', 'release/compatibility'),
     ],
-    ...checks({ paths: ['test/tiered/'] }),
+    ...checks({ paths: ['test/interop/tiered-storage/'] }),
   },
   {
     name: 'tiered-simulation',
@@ -401,7 +411,7 @@ const FULL = [
     name: 'routine-simulation',
     summary: `${FULL_ROUTINE_SEEDS} more seeds of the simulator with routine events only, which must leave nothing behind`,
     limitMinutes: 20,
-    concerns: [...BROKER, ...tests('simulation', 'routine')],
+    concerns: [...BROKER, ...tests('simulation', 'faults/month-of-routine')],
     run: (run, seed) => simulate(run, seed + GATE_ROUTINE_SEEDS, FULL_ROUTINE_SEEDS, '--routine'),
   },
   {
@@ -416,11 +426,15 @@ const FULL = [
     summary: 'the console in a browser and over HTTP, and the decoders with the serializers of real clients',
     limitMinutes: 15,
     needsRoot: INSTALLS,
-    concerns: [...PROGRAMS, ...common('client', 'runtime'), ...tests('console'), 'bin/'],
-    ...checks({ paths: ['test/console/'] }, run =>
-      run('npm', ['run', 'check', '--', 'test/console/browser', 'test/console/jobs-records'], {
-        env: { TARGET: 'apache-kafka-4.4.0' },
-      }),
+    concerns: [...PROGRAMS, ...common('client', 'runtime'), ...tests('programs/console'), 'bin/'],
+    ...checks({ paths: ['test/programs/console/'] }, run =>
+      run(
+        'npm',
+        ['run', 'check', '--', 'test/programs/console/browser', 'test/programs/console/jobs-records'],
+        {
+          env: { TARGET: 'apache-kafka-4.4.0' },
+        },
+      ),
     ),
   },
   {
@@ -431,9 +445,9 @@ const FULL = [
       ...PROGRAMS,
       ...common('client', 'schemas'),
       ...broker('record-checks', 'server'),
-      ...tests('registry'),
+      ...tests('programs/registry'),
     ],
-    ...checks({ paths: ['test/registry/'] }),
+    ...checks({ paths: ['test/programs/registry/'] }),
   },
   {
     name: 'more-simulation',
@@ -489,19 +503,19 @@ const FULL = [
     concerns: [
       ...common('base', 'runtime', 'compression'),
       ...programs('nodes', 'local-cluster', 'tools'),
-      ...tests('platforms'),
+      ...tests('release/platforms'),
       'bin/',
       'config/',
       'src/native/',
     ],
-    ...checks({ paths: [`test/platforms/${name}.check.ts`] }),
+    ...checks({ paths: [`test/release/platforms/${name}.check.ts`] }),
   })),
   {
     name: 'bench',
     summary: 'each case of the bench once, small: that it runs, not how fast',
     limitMinutes: 15,
     needsRoot: INSTALLS,
-    concerns: [...common('client'), ...tests('bench', 'clients')],
+    concerns: [...common('client'), ...tests('bench', 'interop/clients')],
     run: run => run('npm', ['run', 'bench', '--', '--quick', '--against', 'floor']),
   },
 ];
@@ -579,7 +593,11 @@ async function installWithoutCompiler(run) {
     }
     const options = { cwd: folder, env: { PATH: bin } };
     await run('npm', ['ci', '--no-audit', '--no-fund'], options);
-    await run('npx', [...VITEST, 'test/unit/common/compression/', 'crc32c', 'test/hostile/batches'], options);
+    await run(
+      'npx',
+      [...VITEST, 'test/unit/common/compression/', 'crc32c', 'test/faults/hostile-input/batches'],
+      options,
+    );
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -5,10 +5,12 @@ import { QUICK_LOADING } from './support/quick-loading.ts';
 
 /** The checks that measure time, memory or failures under load. Each has the machine to itself. */
 const ALONE = [
-  'test/{conformance,container,failover,kerberos,migration,platforms,recovery,reliability,stress,take-over}/**/*.check.ts',
-  'test/clients/{bank,delayed-topic,keyed-history,many-partitions,quotas}.check.ts',
-  'test/oracle/{broker-restart,crash,mixed-cluster,quota-tools}.check.ts',
-  'test/released/rolling-upgrade.check.ts',
+  'test/faults/{broken-files,disks-and-networks,killed-brokers,overload}/**/*.check.ts',
+  'test/interop/{kerberos,migration,streams-and-connect,take-over}/**/*.check.ts',
+  'test/release/{container,platforms}/**/*.check.ts',
+  'test/interop/clients/{bank,delayed-topic,keyed-history,many-partitions,quotas}.check.ts',
+  'test/interop/kafka-comparison/{broker-restart,crash,mixed-cluster,quota-tools}.check.ts',
+  'test/release/compatibility/rolling-upgrade.check.ts',
 ];
 
 /** The first check that needs a client fetches it, which may take minutes. */
@@ -31,10 +33,7 @@ export default defineConfig({
         test: {
           name: 'two at a time',
           // The key `exclude` would override the option --exclude.
-          include: [
-            'test/{clients,console,hosts,oracle,registry,released,tiered}/**/*.check.ts',
-            ...ALONE.map(pattern => `!${pattern}`),
-          ],
+          include: ['test/{interop,programs,release}/**/*.check.ts', ...ALONE.map(pattern => `!${pattern}`)],
           // Most of them wait for a client or for a virtual machine to start.
           maxWorkers: 2,
           sequence: { groupOrder: 0 },
@@ -56,7 +55,7 @@ export default defineConfig({
       {
         test: {
           name: 'routine',
-          include: ['test/routine/**/*.check.ts'],
+          include: ['test/faults/month-of-routine/**/*.check.ts'],
           // The seeds mostly wait, so several run side by side.
           maxConcurrency: 3,
           sequence: { groupOrder: 2 },

@@ -6,7 +6,7 @@ import { QUICK_LOADING } from './support/quick-loading.ts';
 const SLOW = 'test/**/*.slow.test.ts';
 /** The slow files that get a process of their own: they reset modules, or measure its memory or its turns. */
 const ALONE = [
-  'test/hostile/*.slow.test.ts',
+  'test/faults/hostile-input/*.slow.test.ts',
   'test/**/{frame-decoder,missed-codecs,real-time,zstd}.slow.test.ts',
 ];
 /** The slow files that the gate has no time for: of the programs around the broker, and the simulator's scenarios. */

@@ -21,7 +21,7 @@ contents:
   - { dst: /usr/share/licenses/odradek, packager: rpm, type: dir }
   - { src: copyright, dst: /usr/share/licenses/odradek/copyright, packager: rpm, type: license }
 
-# test/hosts/packages.check.ts compares the libraries and their versions with the ELF files.
+# test/release/linux-hosts/packages.check.ts compares the libraries and their versions with the ELF files.
 overrides:
   deb:
     depends: [libc6 (>= 2.28), libstdc++6 (>= 7), libgcc-s1 | libgcc1, passwd]

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
-import { batch } from '../oracle/raw-batch.ts';
+import { batch } from '../interop/kafka-comparison/raw-batch.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { fetchKcat, NEWEST_JAVA_CLIENT, runJava } from '../support/client-tools.ts';
@@ -84,7 +84,7 @@ const PRODUCERS: Record<Client, (bootstrap: string, jobs: readonly Job[]) => Pro
   java: (bootstrap, jobs) => runJava('batches', NEWEST_JAVA_CLIENT, [bootstrap, ...jobs.flat()]),
   'franz-go': (bootstrap, jobs) =>
     runCommand('go', ['run', './batches', bootstrap, ...jobs.flat()], {
-      cwd: join(projectRoot, 'test/clients/go'),
+      cwd: join(projectRoot, 'test/interop/clients/go'),
       timeoutMs: 400_000,
     }),
   async librdkafka(bootstrap, jobs) {

@@ -1,6 +1,6 @@
 import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
 import { ATTRIBUTES_POSITION, CRC_POSITION } from '../../src/common/record/record-batch.ts';
-import { batch } from '../oracle/raw-batch.ts';
+import { batch } from '../interop/kafka-comparison/raw-batch.ts';
 import { produceEach } from './load.ts';
 import { produceFrame } from './prebuilt-requests.ts';
 

@@ -3,7 +3,7 @@ import { codecOf } from '../../src/common/protocol/codec.ts';
 import { ProduceRequest } from '../../src/common/protocol/messages/00-produce.ts';
 import { FetchRequest } from '../../src/common/protocol/messages/01-fetch.ts';
 import type { Input, Message } from '../../src/common/protocol/schema.ts';
-import { batch } from '../oracle/raw-batch.ts';
+import { batch } from '../interop/kafka-comparison/raw-batch.ts';
 
 /** Produce and Fetch requests for one topic as bytes, and the least reading of their answers. */
 

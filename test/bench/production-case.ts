@@ -16,7 +16,7 @@ const LOADS = {
   quick: { recordsPerSecond: 1_000, warmUpMs: 1_000, lagMs: 500 },
 };
 
-/** Runs test/clients/go/production, which declares the options. */
+/** Runs test/interop/clients/go/production, which declares the options. */
 async function runClients(brokers: WarmBrokers, options: object): Promise<Figures> {
   const lines = new EventEmitter();
   const clients = runCommand(PROGRAM, [JSON.stringify(options)], {
@@ -57,7 +57,7 @@ export const production: WarmCase = {
     'resident memory': cost('MB'),
   },
   async prepare(brokers, scale) {
-    const cwd = join(projectRoot, 'test/clients/go');
+    const cwd = join(projectRoot, 'test/interop/clients/go');
     await runCommand('go', ['build', '-buildvcs=false', '-o', PROGRAM, './production'], {
       cwd,
       timeoutMs: 400_000,

@@ -1,5 +1,5 @@
 import { tmpdir } from 'node:os';
-import { LoopProbe } from '../stress/loop-watch.ts';
+import { LoopProbe } from '../faults/overload/loop-watch.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';

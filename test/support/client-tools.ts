@@ -39,28 +39,32 @@ export function atLeast(version: string, minimum: string): boolean {
 
 /** Fetches one version of the Java client. Returns the folder of its jars. */
 export function fetchJavaClient(version: JavaClientVersion): Promise<string> {
-  const pom = join(projectRoot, 'test/clients/java/pom.xml');
+  const pom = join(projectRoot, 'test/interop/clients/java/pom.xml');
   return fetchWithMaven(pom, 'client.version', version, join(toolsDirectory, 'java-client', version));
 }
 
 /** Fetches Kafka Streams and its published tests. Returns the folder of their jars. */
 export function fetchKafkaStreams(version: '4.4.0' | '4.3.0' = '4.4.0'): Promise<string> {
-  const pom = join(projectRoot, 'test/conformance/java/streams-pom.xml');
+  const pom = join(projectRoot, 'test/interop/streams-and-connect/java/streams-pom.xml');
   return fetchWithMaven(pom, 'streams.version', version, join(toolsDirectory, 'kafka-streams', version));
 }
 
 /**
- * Compiles the Java program of `test/clients/java/<program>/` against one client version (once for each state of
+ * Compiles the Java program of `test/interop/clients/java/<program>/` against one client version (once for each state of
  * its sources) and returns the class path that runs it.
  */
 export async function compileJava(program: string, version: JavaClientVersion): Promise<string> {
   const libraries = await fetchJavaClient(version);
-  return compileAgainst(libraries, join(projectRoot, 'test/clients/java', program), version);
+  return compileAgainst(libraries, join(projectRoot, 'test/interop/clients/java', program), version);
 }
 
-/** As `compileJava`, of a program of `test/conformance/java/<program>/` against what was fetched to `libraries`. */
+/** As `compileJava`, of a program of `test/interop/streams-and-connect/java/<program>/` against what was fetched to `libraries`. */
 export function compileConformanceProgram(program: string, libraries: string): Promise<string> {
-  return compileAgainst(libraries, join(projectRoot, 'test/conformance/java', program), 'conformance');
+  return compileAgainst(
+    libraries,
+    join(projectRoot, 'test/interop/streams-and-connect/java', program),
+    'conformance',
+  );
 }
 
 /** Compiles the Java files of a folder against the jars in `libraries`. Returns the class path that runs them. */
@@ -85,16 +89,20 @@ export async function compileAgainst(
 
 const SPRING_KAFKA = { newest: '4.2.0', older: '3.2.4' } as const;
 
-/** Compiles `test/clients/java/spring` against one version of spring-kafka. Returns the class path that runs it. */
+/** Compiles `test/interop/clients/java/spring` against one version of spring-kafka. Returns the class path that runs it. */
 export async function compileSpring(age: keyof typeof SPRING_KAFKA): Promise<string> {
   const version = SPRING_KAFKA[age];
-  const pom = join(projectRoot, 'test/clients/java/spring-pom.xml');
+  const pom = join(projectRoot, 'test/interop/clients/java/spring-pom.xml');
   const folder = join(toolsDirectory, 'spring-kafka', version);
   const libraries = await fetchWithMaven(pom, 'spring.version', version, folder);
-  return compileAgainst(libraries, join(projectRoot, 'test/clients/java/spring'), `spring-kafka-${version}`);
+  return compileAgainst(
+    libraries,
+    join(projectRoot, 'test/interop/clients/java/spring'),
+    `spring-kafka-${version}`,
+  );
 }
 
-/** Runs the class `Main` of a Java program under `test/clients/java/`. */
+/** Runs the class `Main` of a Java program under `test/interop/clients/java/`. */
 export async function runJava(
   program: string,
   version: JavaClientVersion,
@@ -192,11 +200,11 @@ export async function fetchPython(version = CONFLUENT_KAFKA_VERSION): Promise<st
 }
 
 /**
- * A Python environment with the packages of a file of `test/clients/surface/python/`, in which every version is pinned.
+ * A Python environment with the packages of a file of `test/interop/clients/surface/python/`, in which every version is pinned.
  * Returns its interpreter.
  */
 export async function fetchPythonClients(age: 'newest' | 'older'): Promise<string> {
-  const requirements = join(projectRoot, 'test/clients/surface/python', `${age}.txt`);
+  const requirements = join(projectRoot, 'test/interop/clients/surface/python', `${age}.txt`);
   const digest = createHash('sha256').update(readFileSync(requirements)).digest('hex').slice(0, 16);
   const folder = join(toolsDirectory, `python-${age}`);
   return pythonEnvironment(folder, ['--no-compile', '--no-deps', '-r', requirements], `-${digest}`);
@@ -226,12 +234,12 @@ export async function pythonEnvironment(folder: string, install: string[], editi
   return interpreter;
 }
 
-/** Builds a franz-go program: that of `test/clients/go`, or of a folder in it. Returns the program's path. */
+/** Builds a franz-go program: that of `test/interop/clients/go`, or of a folder in it. Returns the program's path. */
 export async function buildFranzGo(
   program?: 'traffic' | 'transactions' | 'steps' | 'login' | 'ledger',
 ): Promise<string> {
   const output = join(toolsDirectory, 'franz-go', program ?? 'franzgo');
-  const cwd = join(projectRoot, 'test/clients/go');
+  const cwd = join(projectRoot, 'test/interop/clients/go');
   const folder = program === undefined ? '.' : `./${program}`;
   return goProgram(output, [folder], cwd);
 }
@@ -239,33 +247,37 @@ export async function buildFranzGo(
 /** Builds the walk through franz-go's admin client against its newest version or an older one. Returns its path. */
 export async function buildKadmWalk(age: 'newest' | 'older'): Promise<string> {
   const output = join(toolsDirectory, 'franz-go', `kadm-${age}`);
-  const cwd = join(projectRoot, 'test/clients/surface/go');
+  const cwd = join(projectRoot, 'test/interop/clients/surface/go');
   const versions = age === 'newest' ? 'go.mod' : 'older.mod';
   return goProgram(output, [`-modfile=${versions}`, '.'], cwd);
 }
 
 /** Builds the member of groups of any type, which needs the newest franz-go. Returns its path. */
 export function buildFranzGoMember(): Promise<string> {
-  const cwd = join(projectRoot, 'test/clients/surface/go');
+  const cwd = join(projectRoot, 'test/interop/clients/surface/go');
   return goProgram(join(toolsDirectory, 'franz-go', 'member'), ['./member'], cwd);
 }
 
 /** Builds the program of segmentio's kafka-go. Returns its path. */
 export function buildKafkaGo(): Promise<string> {
-  const cwd = join(projectRoot, 'test/clients/go/segmentio');
+  const cwd = join(projectRoot, 'test/interop/clients/go/segmentio');
   return goProgram(join(toolsDirectory, 'segmentio', 'check'), ['.'], cwd);
 }
 
 /** Builds the program that uses franz-go's client of a schema registry. Returns its path. */
 export function buildFranzGoSerde(): Promise<string> {
-  const cwd = join(projectRoot, 'test/registry/clients/go');
+  const cwd = join(projectRoot, 'test/programs/registry/clients/go');
   return goProgram(join(toolsDirectory, 'franz-go-sr', 'serde'), ['.'], cwd);
 }
 
 /** Builds the program that logs in by Kerberos with the newest or older franz-go and sarama. Returns its path. */
 export function buildKerberosClients(age: 'newest' | 'older'): Promise<string> {
   const args = [`-modfile=${age === 'newest' ? 'go.mod' : 'older.mod'}`, '.'];
-  return goProgram(join(toolsDirectory, 'kerberos-go', age), args, join(projectRoot, 'test/kerberos/go'));
+  return goProgram(
+    join(toolsDirectory, 'kerberos-go', age),
+    args,
+    join(projectRoot, 'test/interop/kerberos/go'),
+  );
 }
 
 /** Builds the bench's program that opens many TLS connections. Returns its path. */

@@ -51,7 +51,7 @@ import {
   DescribeTransactionsResponse,
 } from '../../src/common/protocol/messages/65-describe-transactions.ts';
 import type { Infer } from '../../src/common/protocol/schema.ts';
-import { WireClient } from '../oracle/wire-client.ts';
+import { WireClient } from '../interop/kafka-comparison/wire-client.ts';
 import type { ClusterNode, ClusterProcess } from './cluster-process.ts';
 
 /* What a check asks of a living cluster, each at one version of the API that every broker of today knows. */

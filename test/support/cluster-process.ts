@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
 import type { Infer } from '../../src/common/protocol/schema.ts';
-import { WireClient } from '../oracle/wire-client.ts';
+import { WireClient } from '../interop/kafka-comparison/wire-client.ts';
 import { type BrokerLaunch, BrokerProcess } from './broker-process.ts';
 import { freePort } from './free-ports.ts';
 

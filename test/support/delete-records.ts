@@ -2,7 +2,7 @@ import {
   DeleteRecordsRequest,
   DeleteRecordsResponse,
 } from '../../src/common/protocol/messages/21-delete-records.ts';
-import { WireClient } from '../oracle/wire-client.ts';
+import { WireClient } from '../interop/kafka-comparison/wire-client.ts';
 
 const VERSION = 1;
 const TIMEOUT_MS = 10_000;

@@ -1,7 +1,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { Infer, Message } from '../../src/common/protocol/schema.ts';
 import { FrameDecoder } from '../../src/common/protocol/frame-decoder.ts';
-import { decodeAnswer } from '../oracle/wire-client.ts';
+import { decodeAnswer } from '../interop/kafka-comparison/wire-client.ts';
 import { freePorts } from './free-ports.ts';
 
 const HOST = '127.0.0.1';

@@ -32,7 +32,7 @@ export const RELEASES = [
   { commit: 'f678fee8', format: 10 },
 ] as const;
 
-/** The releases without tiered storage. test/tiered/ checks the later ones. */
+/** The releases without tiered storage. test/interop/tiered-storage/ checks the later ones. */
 export const EARLY_RELEASES = RELEASES.filter(({ format }) => format <= 2);
 
 /** The gate has time to build one release. `RELEASE_FORMAT=1` repeats its checks with the first one. */

@@ -15,7 +15,7 @@ import {
 } from '../../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
-import { tracer } from '../../routine/leftovers.ts';
+import { tracer } from '../../faults/month-of-routine/leftovers.ts';
 import { HOUSEHOLD_TOPIC } from '../checkers/compaction.ts';
 import { type KnownPartition, NO_BROKER } from '../clients/cluster-client.ts';
 import { createTopic, ifAnswered, TIMEOUT_MS } from '../clients/plain-requests.ts';

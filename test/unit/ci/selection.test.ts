@@ -76,7 +76,7 @@ describe('the steps for changed files', () => {
       'slow-tests',
       ...selected(['slow-tools', 'clients']).names.slice(1),
     ]);
-    expect(stepsFor('test/stress/groups.check.ts')).toEqual([
+    expect(stepsFor('test/faults/overload/groups.check.ts')).toEqual([
       'install',
       'test',
       'lint',
@@ -111,7 +111,7 @@ test('every check belongs to exactly one step, but for the long runs of npm run 
       ).map(step => step.shardOf ?? step.name),
     ).size;
   expect(files.filter(file => stepCount(file) !== 1).sort()).toEqual([
-    'test/conformance/bank.check.ts',
-    'test/conformance/streams-smoke.check.ts',
+    'test/interop/streams-and-connect/bank.check.ts',
+    'test/interop/streams-and-connect/streams-smoke.check.ts',
   ]);
 });

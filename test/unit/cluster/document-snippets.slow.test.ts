@@ -55,7 +55,7 @@ const NOT_RUN = {
   '@opentelemetry/sdk-trace-node': 'needs the packages and a collector of OpenTelemetry',
   '/etc/odradek/tracing.mjs': 'needs the packages and a collector of OpenTelemetry',
   'sudo apt install ./odradek_':
-    'would install the package on this machine; test/hosts/ installs it on others',
+    'would install the package on this machine; test/release/linux-hosts/ installs it on others',
   NoncurrentVersionExpiration: 'is a rule for a bucket at Amazon',
 };
 

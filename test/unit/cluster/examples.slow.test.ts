@@ -32,7 +32,7 @@ async function valuesUpTo(topic: string, last: string, onlyCommitted: boolean): 
 
 test('the index lists every example, and this file or a check runs it', () => {
   const programs = readdirSync(cwd).filter(name => name !== 'README.md');
-  const checks = ['dev', 'modules'].map(name => join(projectRoot, `test/clients/${name}.check.ts`));
+  const checks = ['dev', 'modules'].map(name => join(projectRoot, `test/interop/clients/${name}.check.ts`));
   const tests = [import.meta.filename, ...checks];
   for (const files of [[join(cwd, 'README.md')], tests]) {
     const text = files.map(file => readFileSync(file, 'utf8')).join();

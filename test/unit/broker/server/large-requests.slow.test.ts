@@ -6,7 +6,7 @@ import { EncodedList } from '../../../../src/common/protocol/codec-support.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { type ArrayType, f, type Input, type Message } from '../../../../src/common/protocol/schema.ts';
 import { brokerHandlers } from '../../../../src/broker/server/handlers/index.ts';
-import { names, type Values } from '../../../stress/large-requests.ts';
+import { names, type Values } from '../../../faults/overload/large-requests.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { requestFrame } from './fake-network.ts';
 import { RawClient } from './raw-client.ts';

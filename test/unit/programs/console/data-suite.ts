@@ -10,7 +10,7 @@ import { ProducerTransaction } from '../../../../src/common/client/producer/prod
 import { RecordProducer } from '../../../../src/common/client/producer/record-producer.ts';
 import type { Change, Produce } from '../../../../src/programs/console/api.ts';
 import { BenchConnection } from '../../../bench/bench-connection.ts';
-import { consumerMember, settle, streamsThread } from '../../../stress/large-groups.ts';
+import { consumerMember, settle, streamsThread } from '../../../faults/overload/large-groups.ts';
 import { ConsoleClient } from '../../../support/console-client.ts';
 import { springHeaders } from '../../../support/dead-letter-headers.ts';
 import { wordsOfAdvice } from '../../../support/suggested-commands.ts';

@@ -7,7 +7,7 @@ import { encodedRecordOfJson } from '../../../../src/programs/tools/odradek/reco
 import { recordOfJson } from '../../../../src/programs/tools/odradek/records/record-lines.ts';
 import { framed, type RegisteredSchema, SchemaRegistryMock } from '../../../support/schema-registry-mock.ts';
 
-/* test/console/serializers.check.ts compares the bytes with those of Confluent's serializers. */
+/* test/programs/console/serializers.check.ts compares the bytes with those of Confluent's serializers. */
 
 let registry: SchemaRegistryMock;
 let decoders: Decoders;

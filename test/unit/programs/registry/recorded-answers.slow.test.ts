@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 
 function linesOf(name: string) {
-  const text = readFileSync(join(projectRoot, 'test/registry/answers', `${name}.jsonl`), 'utf8');
+  const text = readFileSync(join(projectRoot, 'test/programs/registry/answers', `${name}.jsonl`), 'utf8');
   return text
     .trim()
     .split('\n')

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { heartbeatRefusals } from '../../../../oracle/heartbeat-refusals.ts';
-import { WireClient } from '../../../../oracle/wire-client.ts';
+import { heartbeatRefusals } from '../../../../interop/kafka-comparison/heartbeat-refusals.ts';
+import { WireClient } from '../../../../interop/kafka-comparison/wire-client.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 
 let broker: TestBroker;

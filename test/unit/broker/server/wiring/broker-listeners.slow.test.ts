@@ -14,7 +14,7 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import { WireClient } from '../../../../oracle/wire-client.ts';
+import { WireClient } from '../../../../interop/kafka-comparison/wire-client.ts';
 import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
 import { TestCluster, type TestNode, until } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { KIB, MIB, STORE_MS, WideTopic } from './wide-reads-fixture.ts';
 
-/* test/tiered/wide-reads.check.ts has the larger cases. */
+/* test/interop/tiered-storage/wide-reads.check.ts has the larger cases. */
 
 test('a consumer of 100 partitions makes the broker download each byte once', async () => {
   const topic = new WideTopic({ partitions: 100, partitionBytes: 600 * KIB, batchBytes: 64 * KIB });

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../../src/cluster/create-cluster.ts';
-import { StreamsBeats } from '../../../../../oracle/streams-beats.ts';
-import { WireClient } from '../../../../../oracle/wire-client.ts';
+import { StreamsBeats } from '../../../../../interop/kafka-comparison/streams-beats.ts';
+import { WireClient } from '../../../../../interop/kafka-comparison/wire-client.ts';
 import { runTool } from '../../../../../support/tool-runner.ts';
 import { subtopology } from '../../../../broker/coordinator/group/streams/streams-members.ts';
 import { TestBroker, type TestBrokerOptions } from '../../../../../support/test-broker.ts';

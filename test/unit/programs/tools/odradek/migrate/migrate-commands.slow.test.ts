@@ -5,7 +5,7 @@ import { type Cluster, createCluster } from '../../../../../../src/cluster/creat
 import { temporaryFolder } from '../../../../../support/broker-target.ts';
 import { runTool } from '../../../../../support/tool-runner.ts';
 
-/* `odradek migrate` on our own nodes. test/migration/ runs it on Apache Kafka. */
+/* `odradek migrate` on our own nodes. test/interop/migration/ runs it on Apache Kafka. */
 
 const folder = temporaryFolder('migrate');
 const PATIENT = { timeout: 120_000 };

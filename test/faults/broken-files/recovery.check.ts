@@ -1,0 +1,122 @@
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { parseScrubState } from '../../../src/broker/log/directories/scrub-checkpoint.ts';
+import { SCRUB_CHECKPOINT } from '../../../src/broker/log/format/log-file-names.ts';
+import { SimRandom } from '../../simulation/sim-random.ts';
+import { temporaryFolder } from '../../support/broker-target.ts';
+import { applyFaults, missedFaults } from './apply-faults.ts';
+import type { BulkClient, ByPartition } from './bulk-client.ts';
+import { Ledger } from './ledger.ts';
+import { CHECKPOINT_MS, NodeFolder, readFiles } from './node-folder.ts';
+import { KAFKA, readWithKafka } from './read-with-kafka.ts';
+import { Verdict } from './verdict.ts';
+import { type Plan, TOPICS, writeHistory } from './write-history.ts';
+
+/** Odradek and Apache Kafka start on copies of directories with faults. docs/contributors/CONTRIBUTING.md has the rules. */
+const SEED = Number(process.env['SEED'] ?? 7);
+const PARTITIONS = Number(process.env['PARTITIONS'] ?? 2_000);
+/** A smaller run may miss a fault by chance. */
+const PARTITIONS_FOR_ALL_FAULTS = 2_000;
+/** A repair begins within a second after the corruption is found. */
+const REPAIR_MS = 2_000;
+
+const OURS = 'odradek';
+const [ONE_ENDING, OTHER_ENDING] = SEED % 2 === 0 ? (['stop', 'kill'] as const) : (['kill', 'stop'] as const);
+const PLANS: Readonly<Record<string, Plan>> = {
+  'a clean stop': { writers: [OURS, OURS, OURS], ending: 'stop' },
+  'a crash': { writers: [OURS, OURS, OURS], ending: 'kill' },
+  'Apache Kafka in between': { writers: [OURS, KAFKA, OURS], ending: OTHER_ENDING },
+  'Apache Kafka as the last writer': { writers: [OURS, OURS, KAFKA], ending: ONE_ENDING },
+};
+
+test.each(Object.entries(PLANS))(
+  `after %s, Odradek serves what Apache Kafka serves and keeps every valid batch (seed ${SEED})`,
+  { timeout: 600_000 },
+  async (title, plan) => {
+    const folder = temporaryFolder('recovery');
+    const ours = new NodeFolder(join(folder.path, 'ours'));
+    const theirs = new NodeFolder(join(folder.path, 'theirs'));
+    onTestFinished(async () => {
+      for (const node of [ours, theirs]) await node.end('kill');
+      folder.remove();
+    });
+    const random = new SimRandom(SEED, title);
+    const ledgers = Array.from(
+      { length: Math.max(TOPICS.length, Math.ceil(PARTITIONS / Object.keys(PLANS).length)) },
+      (_, count) =>
+        new Ledger(TOPICS[count % TOPICS.length]!, Math.floor(count / TOPICS.length), random.fork('ledger')),
+    );
+    const snapshots = await writeHistory(ours, ledgers, plan);
+    const cases = applyFaults(ours, ledgers, snapshots, plan.ending === 'kill', random);
+    if (PARTITIONS >= PARTITIONS_FOR_ALL_FAULTS)
+      expect(missedFaults(cases, plan), 'faults without effect').toEqual([]);
+    const epochs = cases.flatMap(({ written }) => written.map(batch => batch.partitionLeaderEpoch));
+    expect(new Set(epochs).size, 'leader epochs').toBeGreaterThanOrEqual(plan.writers.length);
+    if (process.env['KEEP'] === '1') cpSync(ours.path, join(folder.path, 'before'), { recursive: true });
+
+    const verdicts = cases.map(each => new Verdict(each));
+    for (const readings of await readWithKafka(ours, theirs, ledgers))
+      for (const verdict of verdicts) verdict.takeStandard(readings.get(verdict.name)!);
+    await examine(ours, ledgers, verdicts);
+
+    const lines = verdicts.flatMap(verdict => verdict.lines).sort();
+    expect(lines.length, `findings in ${folder.path}, which KEEP=1 keeps:\n${lines.join('\n')}\n`).toBe(0);
+  },
+);
+
+/** Takes Odradek through a startup, a pass of the scrubber, two kills and a clean stop. */
+async function examine(
+  node: NodeFolder,
+  ledgers: readonly Ledger[],
+  verdicts: readonly Verdict[],
+): Promise<void> {
+  let client = await node.start(OURS);
+  const writes: ByPartition<number>[] = [];
+  const check = async (stage: string): Promise<void> => {
+    for (const readings of await client.readFromStart(ledgers))
+      for (const verdict of verdicts) verdict.checkServed(stage, readings.get(verdict.name)!);
+    for (const offsets of writes) {
+      const readings = await client.read(ledgers, offsets, false);
+      for (const verdict of verdicts)
+        verdict.checkWritten(stage, offsets.get(verdict.name), readings.get(verdict.name)!);
+    }
+  };
+  const end = async (how: 'stop' | 'kill', stage: string): Promise<void> => {
+    await node.end(how);
+    for (const verdict of verdicts) verdict.checkKept(stage, readFiles(node.folderOf(verdict.name)));
+  };
+
+  await check('after the first startup');
+  writes.push(await client.produce(ledgers));
+  await scrub(node, client);
+  await check('after the scrubber');
+  await end('kill', 'in the first process');
+  for (const verdict of verdicts) verdict.allowForRecovery();
+
+  await node.start(OURS);
+  await sleep(2 * CHECKPOINT_MS);
+  await node.end('kill');
+  client = await node.start(OURS);
+  writes.push(await client.produce(ledgers));
+  await check('after two kills');
+  await node.end('stop');
+
+  client = await node.start(OURS);
+  await check('after a clean restart');
+  await end('kill', 'after the restarts');
+}
+
+/** Waits for a whole pass over each log directory, and for the repairs that follow. */
+async function scrub(node: NodeFolder, client: BulkClient): Promise<void> {
+  const sinceMs = Date.now();
+  const isDue = (path: string): boolean => {
+    const [text = ''] = readFiles(path, name => name === SCRUB_CHECKPOINT).values();
+    return (parseScrubState(String(text)).completedMs ?? 0) < sinceMs;
+  };
+  await client.configure('', { 'healing.scrub.interval.ms': '1000' });
+  await expect.poll(() => node.logDirectories.filter(isDue)).toEqual([]);
+  await client.configure('', { 'healing.scrub.interval.ms': '86400000' });
+  await sleep(REPAIR_MS);
+}

@@ -1,0 +1,176 @@
+import type { RecordBatch } from '../../../src/common/record/record-batch.ts';
+import { isTemporary, missingFrom } from '../../support/valid-batches.ts';
+import { type Case, OVERLAP } from './apply-faults.ts';
+import type { Ledger } from './ledger.ts';
+import type { Files } from './node-folder.ts';
+import { CORRUPT_BYTES, EMPTY_RESPONSES, type Reading } from './reading.ts';
+
+/** Apache Kafka's result at one isolation level. */
+interface Standard {
+  readonly reading: Reading;
+  /** The records that Odradek has to serve. */
+  readonly required: Map<number, string>;
+}
+
+/** Judges Odradek's handling of one partition, by its ledger and by the records that Apache Kafka serves. */
+export class Verdict {
+  readonly name: string;
+  private readonly case: Case;
+  /** The offset of the first batch that corruption has destroyed or moved. */
+  private readonly corruptOffset: number;
+  /** The first offset of the transactions that are open there. `read_committed` stops at it. */
+  private readonly undecidedOffset: number;
+  private readonly standards = new Map<boolean, Standard>();
+  /** The first finding for each rule. */
+  private readonly findings = new Map<string, string>();
+
+  constructor(subject: Case) {
+    this.case = subject;
+    this.name = subject.ledger.name;
+    const { faults, written, valid } = subject;
+    const corrupt = written.find(
+      ({ crc, baseOffset }, index) => valid[index]?.crc !== crc || valid[index].baseOffset !== baseOffset,
+    );
+    this.corruptOffset =
+      faults[0]?.kind === 'corruption' ? Number(corrupt?.baseOffset ?? Infinity) : Infinity;
+    this.undecidedOffset =
+      this.corruptOffset < Infinity ? firstOpenAt(subject, this.corruptOffset) : Infinity;
+  }
+
+  get lines(): string[] {
+    const circumstances = this.case.circumstances.join(', ');
+    return Array.from(this.findings, ([rule, detail]) => `${rule} [${circumstances}] ${this.name} ${detail}`);
+  }
+
+  report(rule: string, detail: string): void {
+    if (!this.findings.has(rule)) this.findings.set(rule, detail);
+  }
+
+  takeStandard(reading: Reading): void {
+    const { ledger, faults, circumstances, written, valid, lostEndOffset } = this.case;
+    // Apache Kafka skips some corrupt batches and lost ends silently. It also forgets open transactions with its
+    // producer snapshots, and takes the markers behind a corrupt base offset.
+    const brokenOffset = Math.min(this.corruptOffset, lostEndOffset);
+    const trusted = faults[0]?.mayMislead
+      ? valid.filter(({ baseOffset }) => baseOffset < brokenOffset)
+      : valid;
+    const endOffset = Math.min(
+      brokenOffset,
+      reading.isCommitted ? firstOpenOffset(ledger, trusted) : Infinity,
+      reading.isCommitted && faults[0]?.mayMislead ? this.undecidedOffset : Infinity,
+    );
+    // An old copy of a segment brings back records that the cleaner has removed.
+    const current = new Set(offsetsIn(written));
+    const isOutdated = (offset: number): boolean => circumstances.includes(OVERLAP) && !current.has(offset);
+    const required = new Map(
+      [...reading.records].filter(
+        ([offset]) =>
+          offset >= ledger.deletedBelow &&
+          offset < endOffset &&
+          !isOutdated(offset) &&
+          this.isRight(reading, offset),
+      ),
+    );
+    this.standards.set(reading.isCommitted, { reading, required });
+    if (reading.isCommitted || faults.some(({ kind }) => kind !== 'harmless')) return;
+    // The comparison would prove nothing if Apache Kafka served nothing.
+    const lacking = [...current].filter(offset => offset >= ledger.deletedBelow && !required.has(offset));
+    if (lacking.length > 0)
+      this.report('Apache Kafka lacks records of a whole log', `${span(lacking)}; ${endOf(reading)}`);
+  }
+
+  /** A recovery cannot know how the transactions ended that are open at a corrupt batch. Nor can that of Apache Kafka. */
+  allowForRecovery(): void {
+    const { required } = this.standards.get(true)!;
+    for (const offset of required.keys()) if (offset >= this.undecidedOffset) required.delete(offset);
+  }
+
+  /** Odradek serves at least the right records that Apache Kafka serves, and no wrong ones. */
+  checkServed(stage: string, ours: Reading): void {
+    const { faults } = this.case;
+    const { reading: theirs, required } = this.standards.get(ours.isCommitted)!;
+    const level = ours.isCommitted ? 'read_committed' : 'read_uncommitted';
+    const context = `${stage}, ${level}: Odradek ${endOf(ours)}, Apache Kafka ${endOf(theirs)}`;
+    const missing = [...required.keys()].filter(offset => ours.records.get(offset) !== required.get(offset));
+    const mayStop = theirs.obstacle !== undefined || this.corruptOffset < Infinity || this.waitsInGap(ours);
+    if (missing.length > 0) this.report('records not served', `${span(missing)} ${context}`);
+    else if (ours.obstacle !== undefined && !mayStop) this.report('consumer stuck', context);
+    if (ours.obstacle === CORRUPT_BYTES) this.report('corrupt bytes served', context);
+
+    const misleadsBoth = (offset: number): boolean =>
+      faults.some(({ mayMislead }) => mayMislead) && theirs.records.get(offset) === ours.records.get(offset);
+    const wrong = [...ours.records.keys()].filter(
+      offset => !this.isRight(ours, offset) && !misleadsBoth(offset),
+    );
+    if (wrong.length > 0) this.report('wrong records served', `${span(wrong)} ${context}`);
+  }
+
+  /** A record that was acknowledged after the faults can be read at its offset. */
+  checkWritten(stage: string, offset: number | undefined, ours: Reading): void {
+    if (offset === undefined) this.report('write refused', stage);
+    else if (!this.isRight(ours, offset))
+      this.report('new record not served', `${offset} ${stage}: ${endOf(ours)}`);
+  }
+
+  /** Each batch with a valid checksum is still in the log, or is set aside. */
+  checkKept(stage: string, files: Files): void {
+    const { ledger, valid } = this.case;
+    const undeleted = valid.filter(({ lastOffset }) => lastOffset >= ledger.deletedBelow);
+    const lasting = [...files].flatMap(([name, bytes]) => (isTemporary(name) ? [] : [bytes]));
+    const gone = missingFrom(lasting, undeleted).map(({ baseOffset }) => Number(baseOffset));
+    if (gone.length > 0) this.report('valid batches destroyed', `${span(gone)} ${stage}`);
+  }
+
+  /** Whether the consumer has every batch before a transaction that is still open and begins in a lost segment. */
+  private waitsInGap({ isCommitted, obstacle, position, endOffset }: Reading): boolean {
+    const { ledger, valid } = this.case;
+    if (!isCommitted || obstacle !== EMPTY_RESPONSES) return false;
+    const transaction = ledger.records.get(Number(endOffset))?.transaction;
+    if (transaction?.outcome !== 'open' || transaction.firstOffset !== endOffset) return false;
+    return !valid.some(({ baseOffset, nextOffset }) => nextOffset > position && baseOffset <= endOffset);
+  }
+
+  private isRight({ records, isCommitted }: Reading, offset: number): boolean {
+    const written = this.case.ledger.records.get(offset);
+    if (written === undefined || written.content !== records.get(offset)) return false;
+    return !isCommitted || (written.transaction?.outcome ?? 'committed') === 'committed';
+  }
+}
+
+/** The first offset of the transactions that have no marker among `batches`. */
+function firstOpenOffset({ records }: Ledger, batches: readonly RecordBatch[]): number {
+  const open = batches.filter(
+    ({ isTransactional, producerId, baseOffset }) =>
+      isTransactional &&
+      !batches.some(
+        each => each.isControlBatch && each.producerId === producerId && each.baseOffset >= baseOffset,
+      ),
+  );
+  const offsets = open.map(({ baseOffset }) => Number(baseOffset));
+  return Math.min(...offsets.map(offset => records.get(offset)?.transaction?.firstOffset ?? offset));
+}
+
+/** The first offset of the transactions that are open at `offset`. Compaction may have left them no batch below it. */
+function firstOpenAt({ ledger, written }: Pick<Case, 'ledger' | 'written'>, offset: number): number {
+  const markers = written.filter(({ isControlBatch, baseOffset }) => isControlBatch && baseOffset < offset);
+  const open = [...ledger.records].filter(
+    ([at, { transaction }]) =>
+      transaction !== undefined &&
+      !markers.some(({ producerId, baseOffset }) => producerId === transaction.producerId && baseOffset > at),
+  );
+  return Math.min(offset, ...open.map(([at]) => at));
+}
+
+function offsetsIn(batches: readonly RecordBatch[]): number[] {
+  return batches.flatMap(batch =>
+    batch.isControlBatch ? [] : Array.from(batch.records(), ({ offset }) => Number(offset)),
+  );
+}
+
+function span(offsets: readonly number[]): string {
+  return `(${offsets.length} from ${offsets[0]} to ${offsets.at(-1)})`;
+}
+
+function endOf({ position, obstacle }: Reading): string {
+  return obstacle === undefined ? `ends at ${position}` : `stops at ${position} with ${obstacle}`;
+}

@@ -1,0 +1,172 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Arena } from '../killed-brokers/arena.ts';
+import type { ClientName } from '../killed-brokers/client-history.ts';
+import type { Traffic } from '../killed-brokers/traffic.ts';
+import type { BrokerLaunch } from '../../support/broker-process.ts';
+import { launchOf, targetName } from '../../support/broker-target.ts';
+import type { ClusterNode, ClusterProcess, NodeOptions } from '../../support/cluster-process.ts';
+import { Disk, type DiskKind } from './disk.ts';
+import { LEDGER_TOPIC, Ledger } from './ledger.ts';
+import { addressOf, createNetwork, onHostOf } from './network.ts';
+import { holdsWithin, waitUntil } from './wait-until.ts';
+
+export const VOTERS = [1, 2, 3];
+/** A broker that is no controller, and has no replicas of the clients' topics until a reassignment. */
+export const SPARE_BROKER = 4;
+export const NODES = [...VOTERS, SPARE_BROKER];
+/** Each voter leads one partition of each topic of the clients. */
+export const ASSIGNMENTS = [
+  [1, 2, 3],
+  [2, 3, 1],
+  [3, 1, 2],
+];
+
+/** One of these runs beside franz-go. */
+export const SECOND_CLIENTS = ['java', 'librdkafka'] as const;
+
+/** These follow the short timeouts of `ClusterProcess`. */
+const PROPERTIES = {
+  'replica.lag.time.max.ms': '4000',
+  'transaction.state.log.num.partitions': '4',
+  'log.dirs.min.free.bytes': `${8 * 1024 * 1024}`,
+};
+/** Small answers, so that a throttle can hold a reassignment of a few kilobytes. */
+const SMALL_FETCHES = { 'replica.fetch.max.bytes': '2048' };
+
+export interface TestbedOptions {
+  /** Keeps the metadata log off the disk with the partitions. */
+  readonly hasMetadataDisk?: boolean;
+  readonly disks?: DiskKind;
+  /** For every node; they follow the usual ones. */
+  readonly properties?: Readonly<Record<string, string>>;
+  /** Runs the nodes under libfaketime, so that {@link Testbed.setClock} works. */
+  readonly hasOwnClocks?: boolean;
+}
+
+/**
+ * Four nodes in a sandbox, each with a network namespace and a disk of its own, under the load of an idempotent
+ * producer, a consumer group and transactions.
+ */
+export class Testbed {
+  readonly arena: Arena;
+  readonly cluster: ClusterProcess;
+  /** That of franz-go. */
+  readonly traffic: Traffic;
+  readonly ledger: Ledger;
+  private readonly disks: ReadonlyMap<number, Disk>;
+
+  private constructor(arena: Arena, ledger: Ledger, disks: ReadonlyMap<number, Disk>) {
+    this.arena = arena;
+    this.cluster = arena.cluster;
+    this.traffic = arena.traffics[0]!;
+    this.ledger = ledger;
+    this.disks = disks;
+  }
+
+  static async start(options: TestbedOptions, secondClient?: ClientName): Promise<Testbed> {
+    const launch = await launchOf(targetName());
+    await createNetwork(NODES);
+    const disks = new Map<number, Disk>();
+    const nodes: NodeOptions[] = [];
+    for (const id of NODES) {
+      const disk = await Disk.create(join(tmpdir(), `disk-${id}`), options.disks ?? 'plain');
+      disks.set(id, disk);
+      nodes.push({
+        id,
+        roles: id === SPARE_BROKER ? ['broker'] : ['broker', 'controller'],
+        launch: inSandbox(launch, id, options),
+        host: addressOf(id),
+        dataDirectory: join(disk.mountPoint, 'data'),
+        properties: {
+          ...PROPERTIES,
+          ...(id === SPARE_BROKER ? SMALL_FETCHES : {}),
+          ...(options.hasMetadataDisk ? { 'metadata.log.dir': join(tmpdir(), `metadata-${id}`) } : {}),
+          ...options.properties,
+        },
+      });
+    }
+    const arena = await Arena.start({
+      nodes,
+      clients: secondClient === undefined ? ['franz-go'] : ['franz-go', secondClient],
+      assignments: ASSIGNMENTS,
+      strictCommits: targetName() === 'odradek',
+    });
+    return new Testbed(arena, await Ledger.start(arena.cluster, ASSIGNMENTS), disks);
+  }
+
+  /** The topics of the clients. */
+  get topics(): string[] {
+    return [...this.arena.topics, LEDGER_TOPIC];
+  }
+
+  diskOf({ id }: ClusterNode): Disk {
+    return this.disks.get(id)!;
+  }
+
+  /** Sets a node's wall clock off by `seconds`, within a second. Its monotonic clock stays right, as under NTP. */
+  setClock({ id }: ClusterNode, seconds: number): void {
+    writeFileSync(clockFile(id), `${seconds < 0 ? '' : '+'}${seconds}\n`);
+  }
+
+  logOf({ process }: ClusterNode): string {
+    return readFileSync(process.logFile, 'utf8');
+  }
+
+  waitForLog(node: ClusterNode, text: RegExp): Promise<void> {
+    return waitUntil(`${text} in the log of node ${node.id}`, () => text.test(this.logOf(node)));
+  }
+
+  /**
+   * Waits until the cluster serves: from now on, each client's record is acknowledged on every partition, and a new transaction is
+   * committed and read. Returns the milliseconds that this took. Throws after `limitMs`.
+   */
+  async waitForService(limitMs: number): Promise<number> {
+    const { ledger, arena } = this;
+    const since = performance.now();
+    // The transaction with the number `size` may have begun already.
+    const next = ledger.outcomes.size + 1;
+    const waiting = () => arena.traffics.filter(({ history }) => history.silentSince(since).length > 0);
+    const serves = () => waiting().length === 0 && ledger.hasShown(next);
+    if (await holdsWithin(limitMs, serves)) return performance.now() - since;
+    const silent = waiting().map(
+      ({ topic, history }) => `silent partitions [${history.silentSince(since)}] of ${topic}`,
+    );
+    throw new Error(`no service within ${limitMs} ms: ${[...silent, ledger.describe()].join('; ')}`);
+  }
+
+  /** Waits until every broker is back and every replica of every topic is in sync. */
+  async waitUntilHealthy(): Promise<void> {
+    const { topics } = await this.cluster.metadata();
+    await this.cluster.waitUntilHealthy(topics.map(({ name }) => name!));
+  }
+
+  /** Ends the load, and returns the findings of all checkers. */
+  async verify(): Promise<string[]> {
+    await this.ledger.drain();
+    const ended = this.cluster.nodes.filter(({ process }) => process.unexpectedExit !== undefined);
+    if (ended.length > 0) return ended.map(({ id }) => `node ${id} has ended by itself`);
+    return [...(await this.ledger.verify()), ...(await this.arena.verify())];
+  }
+}
+
+function clockFile(id: number): string {
+  return join(tmpdir(), `clock-${id}`);
+}
+
+function inSandbox(launch: BrokerLaunch, id: number, { hasOwnClocks }: TestbedOptions): BrokerLaunch {
+  writeFileSync(clockFile(id), '+0\n');
+  const clock = {
+    // The loader replaces $LIB by the folder of this architecture's libraries.
+    LD_PRELOAD: '/usr/$LIB/faketime/libfaketimeMT.so.1',
+    FAKETIME_TIMESTAMP_FILE: clockFile(id),
+    FAKETIME_CACHE_DURATION: '1',
+    FAKETIME_DONT_FAKE_MONOTONIC: '1',
+    FAKETIME_FORCE_MONOTONIC_FIX: '0',
+    FAKETIME_DISABLE_SHM: '1',
+    NO_FAKE_STAT: '1',
+  };
+  const env = { ...process.env, ...(hasOwnClocks ? clock : {}) };
+  return { ...launch, command: (...args) => onHostOf(id, { ...launch.command(...args), env }) };
+}

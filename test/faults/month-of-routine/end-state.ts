@@ -1,0 +1,98 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { listReassignments, reassign } from '../../../src/common/client/admin/reassignments.ts';
+import { ElectionType, electLeaders } from '../../../src/common/client/admin/elections.ts';
+import { listPartitions } from '../../../src/common/client/admin/topics.ts';
+import { manifestsIn } from '../../support/restore-site.ts';
+import type { Prometheus } from '../../interop/tiered-storage/prometheus.ts';
+import { type Applications, COMPACT } from './applications.ts';
+import { configureTopic, nameOf } from './chores.ts';
+import { deletedBytes, unusedPaths } from './leftovers.ts';
+import type { Site } from './site.ts';
+
+/** Several times the longest of the shortened periods. */
+const SETTLE_MS = 60_000;
+
+/** Lets the cluster come to rest without an operator. Yields everything that is wrong then. */
+export async function* judgeEndState(
+  site: Site,
+  applications: Applications,
+  prometheus: Prometheus,
+): AsyncGenerator<string[]> {
+  await configureTopic(site, applications.changing.name, COMPACT);
+  await site.admin('the end of all reassignments', async client => {
+    const moves = await listReassignments(client);
+    if (moves.length > 0) throw new Error(JSON.stringify(moves));
+  });
+  await site.untilAll('all replicas in sync', ({ replicas, isr }) => isr.length === replicas.length);
+  yield await applications.finishStreams();
+
+  // Only further records roll the segments with the last tombstones.
+  yield await lasting(() => deletedBytes(site.listDisks(), applications.deleted));
+  await applications.stopKeyedWrites();
+  const stoppedMs = Date.now();
+  yield await problemsOfEachReplica(site, applications);
+  yield await lasting(async () => {
+    const placement = new Map((await site.partitions()).map(each => [nameOf(each), each.replicas]));
+    return [
+      ...unusedPaths(site.listDisks(), placement),
+      ...lateBackups(site, stoppedMs),
+      ...(await holdingAlerts(site, prometheus)),
+    ];
+  });
+  const fired = await prometheus.series('max_over_time(ALERTS{alertstate="firing"}[1h])', Date.now());
+  yield fired.map(labels => `an alert has fired: ${JSON.stringify(labels)}`);
+}
+
+/** Returns no problems as soon as `look` finds none, and otherwise its last ones. */
+async function lasting(look: () => string[] | Promise<string[]>): Promise<string[]> {
+  const deadline = performance.now() + SETTLE_MS;
+  for (;;) {
+    const problems = await look();
+    if (problems.length === 0 || performance.now() > deadline) return problems;
+    await sleep(1_500);
+  }
+}
+
+/** Lets each replica of each partition lead once, while the clients read everything. */
+async function problemsOfEachReplica(site: Site, applications: Applications): Promise<string[]> {
+  const partitions = await site.partitions();
+  const problems: string[] = [];
+  for (let turn = 0; turn < Math.max(...partitions.map(({ replicas }) => replicas.length)); turn++) {
+    const targets = partitions.map(({ topic, partition, replicas }) => ({
+      topic,
+      partition,
+      replicas: replicas.map((_, index) => replicas[(index + turn) % replicas.length]!),
+    }));
+    const leaders = new Map(targets.map(each => [nameOf(each), each.replicas[0]]));
+    await site.admin('the next leaders', async client => {
+      await reassign(client, targets);
+      await electLeaders(client, ElectionType.PREFERRED, undefined);
+      const wrong = (await listPartitions(client)).filter(each => each.leader !== leaders.get(nameOf(each)));
+      if (wrong.length > 0) throw new Error(JSON.stringify(wrong));
+    });
+    await site.untilAll('the next leaders', each => each.leader === leaders.get(nameOf(each)));
+    for (const problem of await applications.problems())
+      problems.push(`with replica ${turn} as the leader, ${problem}`);
+  }
+  return problems;
+}
+
+function lateBackups(site: Site, sinceMs: number): string[] {
+  const manifests = manifestsIn(site.store).filter(({ capturedMs }) => capturedMs > sinceMs);
+  const late = [...site.members].filter(id => !manifests.some(({ brokerId }) => brokerId === id));
+  return late.map(id => `broker ${id} has made no backup since the last write`);
+}
+
+/** The shipped alerts whose expression is true now, however long their `for` is. */
+async function holdingAlerts(site: Site, prometheus: Prometheus): Promise<string[]> {
+  const nowMs = Date.now();
+  const problems: string[] = [];
+  // Without metrics most expressions are false.
+  const scraped = await prometheus.series('up == 1', nowMs);
+  if (scraped.length !== site.members.size) problems.push(`Prometheus scrapes ${JSON.stringify(scraped)}`);
+  for (const [name, expression] of prometheus.alerts) {
+    for (const labels of await prometheus.series(expression, nowMs))
+      problems.push(`the alert ${name} holds: ${JSON.stringify(labels)}`);
+  }
+  return problems;
+}

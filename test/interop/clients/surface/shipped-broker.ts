@@ -1,0 +1,92 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { answersMetadata } from '../../../support/broker-process.ts';
+import { launchOf, targetName, temporaryFolder } from '../../../support/broker-target.ts';
+import { freePorts } from '../../../support/free-ports.ts';
+import { projectRoot } from '../../../support/project.ts';
+import { type ServerCommand, ServerProcess } from '../../../support/server-process.ts';
+
+const CLUSTER_ID = 'c2hpcHBlZC1jb25maWd1cg';
+
+/** By default a new group waits 3 s for more members, and each client here makes several. */
+const NO_WAITING = '\ngroup.initial.rebalance.delay.ms=0\n';
+
+/** Apache Kafka needs these lines on a single node for what our broker serves with the shipped file alone. */
+const APACHE_KAFKA_ALONE = `
+offsets.topic.replication.factor=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
+`;
+
+export interface ShippedBrokers {
+  readonly bootstrap: string;
+  readonly count: number;
+  dispose(): Promise<void>;
+}
+
+/**
+ * Starts the nodes of a shipped configuration: `config/server.properties`, or the three of `config/cluster`. Only the
+ * ports and the data directories are replaced, and no group waits for more members. With `TARGET=apache-kafka-4.4.0`,
+ * Apache Kafka runs on the same files.
+ */
+export async function startShipped(which: 'server.properties' | 'cluster'): Promise<ShippedBrokers> {
+  const alone = which === 'server.properties';
+  const files = alone
+    ? [which]
+    : readdirSync(join(projectRoot, 'config', which)).map(name => `${which}/${name}`);
+  const ports = await freePorts(2 * files.length);
+  const portOf = new Map(
+    files.flatMap((_, i) => [
+      [`9${i}92`, ports[2 * i]!],
+      [`9${i}93`, ports[2 * i + 1]!],
+    ]),
+  );
+  const folder = temporaryFolder('shipped');
+  const launch = await launchOf(targetName());
+  const nodes: ShippedNode[] = [];
+  const dispose = async () => {
+    await Promise.all(nodes.map(node => node.dispose()));
+    folder.remove();
+  };
+  try {
+    for (const [i, file] of files.entries()) {
+      const shipped = readFileSync(join(projectRoot, 'config', file), 'utf8');
+      const placed = shipped
+        .replaceAll(/(?<=localhost:)\d+/g, port => `${portOf.get(port)}`)
+        .replace(/(?<=^log\.dirs=).*/m, join(folder.path, `data-${i + 1}`));
+      const config = join(folder.path, `server-${i + 1}.properties`);
+      const more = alone && launch.name !== 'odradek' ? APACHE_KAFKA_ALONE : '';
+      writeFileSync(config, placed + NO_WAITING + more);
+      await launch.format(config, CLUSTER_ID, alone ? ['--standalone'] : []);
+      const command = launch.command(config, folder.path);
+      nodes.push(new ShippedNode(join(folder.path, `node-${i + 1}.log`), ports[2 * i]!, command));
+    }
+    await Promise.all(nodes.map(node => node.start()));
+  } catch (error) {
+    await dispose();
+    throw error;
+  }
+  const bootstrap = files.map((_, i) => `localhost:${ports[2 * i]}`).join(',');
+  return { bootstrap, count: files.length, dispose };
+}
+
+class ShippedNode extends ServerProcess {
+  private readonly port: number;
+  private readonly serverCommand: ServerCommand;
+
+  constructor(logFile: string, port: number, command: ServerCommand) {
+    super('a broker of the shipped configuration', logFile);
+    this.port = port;
+    this.serverCommand = command;
+  }
+
+  protected command(): ServerCommand {
+    return this.serverCommand;
+  }
+
+  protected isReady(): Promise<boolean> {
+    return answersMetadata(this.port, 1_000);
+  }
+}

@@ -1,0 +1,189 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
+import {
+  CreateDelegationTokenRequest,
+  CreateDelegationTokenResponse,
+} from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
+import {
+  RenewDelegationTokenRequest,
+  RenewDelegationTokenResponse,
+} from '../../../src/common/protocol/messages/39-renew-delegation-token.ts';
+import {
+  ExpireDelegationTokenRequest,
+  ExpireDelegationTokenResponse,
+} from '../../../src/common/protocol/messages/40-expire-delegation-token.ts';
+import {
+  DescribeDelegationTokenRequest,
+  DescribeDelegationTokenResponse,
+} from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
+import { tokenHmac } from '../../../src/common/security/delegation-token.ts';
+import type { RawClient } from '../../unit/broker/server/raw-client.ts';
+import { logInByPlain, logInByScram } from '../../unit/broker/server/sasl-login.ts';
+import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
+import { freePort } from '../../support/free-ports.ts';
+
+/* The same requests for delegation tokens go to our broker and to Apache Kafka: the answers must be equal. */
+
+const CREATE = [CreateDelegationTokenRequest, CreateDelegationTokenResponse] as const;
+const RENEW = [RenewDelegationTokenRequest, RenewDelegationTokenResponse] as const;
+const EXPIRE = [ExpireDelegationTokenRequest, ExpireDelegationTokenResponse] as const;
+const DESCRIBE = [DescribeDelegationTokenRequest, DescribeDelegationTokenResponse] as const;
+
+const SECRET = 'a secret';
+const HOUR = 3_600_000;
+
+interface Side {
+  readonly target: StartedTarget;
+  readonly port: number;
+}
+
+let sides: readonly Side[];
+
+async function start(name: 'odradek' | 'apache-kafka-4.4.0'): Promise<Side> {
+  const [port, controllerPort, clientPort] = [await freePort(), await freePort(), await freePort()];
+  const listeners = `PLAINTEXT://127.0.0.1:${port},CLIENTS://127.0.0.1:${clientPort}`;
+  const users = ['alice', 'bob'].map(user => `user_${user}="secret"`).join(' ');
+  const modules = 'org.apache.kafka.common.security';
+  const properties = {
+    listeners: `${listeners},CONTROLLER://127.0.0.1:${controllerPort}`,
+    'advertised.listeners': listeners,
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CLIENTS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT',
+    'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256',
+    'listener.name.clients.plain.sasl.jaas.config': `${modules}.plain.PlainLoginModule required ${users};`,
+    'listener.name.clients.scram-sha-256.sasl.jaas.config': `${modules}.scram.ScramLoginModule required;`,
+    'delegation.token.secret.key': SECRET,
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS',
+  };
+  const target = await startTarget(`tokens-${name}`, { port, controllerPort, properties }, name);
+  return { target, port: clientPort };
+}
+
+beforeAll(async () => {
+  sides = await Promise.all([start('odradek'), start('apache-kafka-4.4.0')]);
+}, 120_000);
+
+afterAll(async () => {
+  await Promise.all((sides ?? []).map(({ target }) => target.dispose()));
+});
+
+/** Answers with what differs from run to run replaced: times as their distance from the issue, in hours. */
+class Transcript {
+  readonly lines: unknown[] = [];
+  private issued = 0;
+
+  async ask<Q extends Message, A extends Message>(
+    client: RawClient,
+    messages: readonly [Q, A],
+    version: number,
+    body: Input<Q>,
+  ): Promise<Infer<A>> {
+    const answer = await client.ask(messages, version, body);
+    const { issueTimestampMs } = (answer ?? {}) as { issueTimestampMs?: number };
+    if (issueTimestampMs !== undefined && issueTimestampMs > 0) this.issued = issueTimestampMs;
+    this.lines.push([messages[0].name, this.masked(answer, '')]);
+    return answer!;
+  }
+
+  private masked(value: unknown, name: string): unknown {
+    if (/timestamp/i.test(name) && (value as number) > 0) {
+      return `${Math.round((Number(value) - this.issued) / HOUR)} hours after the issue`;
+    }
+    if (name === 'tokenId' && value !== '') return 'an id';
+    if (Buffer.isBuffer(value)) return `${value.length} bytes`;
+    if (Array.isArray(value)) return value.map(item => this.masked(item, ''));
+    if (typeof value !== 'object' || value === null) return value;
+    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, this.masked(item, key)]));
+  }
+}
+
+/**
+ * Asks again until the answer is the expected one, or for 20 s. Apache Kafka answers a change of a token before its broker
+ * and its controller know of it.
+ */
+async function eventually<T>(ask: () => Promise<T>, isExpected: (answer: T) => boolean): Promise<T | string> {
+  for (let attempt = 0; ; attempt++) {
+    const answer = await ask().catch((error: Error) => error.message);
+    if ((typeof answer !== 'string' && isExpected(answer)) || attempt === 200) return answer;
+    await new Promise(resolve => setTimeout(resolve, 100));
+  }
+}
+
+const user = (principalName: string) => ({ principalType: 'User', principalName });
+
+async function transcriptOf({ port }: Side, version: number): Promise<unknown[]> {
+  const transcript = new Transcript();
+  const [alice, bob] = [
+    await logInByPlain(port, 'alice', 'secret'),
+    await logInByPlain(port, 'bob', 'secret'),
+  ];
+  const shared = Math.min(version, 2);
+  const create = (client: RawClient, changes: Partial<Input<typeof CreateDelegationTokenRequest>> = {}) => {
+    const owner = version < 3 ? {} : { ownerPrincipalType: null, ownerPrincipalName: null };
+    const body = { ...owner, renewers: [], maxLifetimeMs: -1, ...changes };
+    return transcript.ask(client, CREATE, version, body);
+  };
+  const describe = (client: RawClient, owners: ReturnType<typeof user>[] | null) =>
+    transcript.ask(client, DESCRIBE, version, { owners });
+
+  const token = await create(alice, { renewers: [user('bob'), user('bob')] });
+  expect(token.hmac).toEqual(tokenHmac(SECRET, token.tokenId));
+  const { hmac } = token;
+  const short = await create(alice, { maxLifetimeMs: 2 * HOUR });
+  const tokens = [token, short];
+  await create(alice, { renewers: [{ principalType: 'Group', principalName: 'g' }] });
+  if (version >= 3) {
+    await create(alice, { ownerPrincipalType: 'User', ownerPrincipalName: 'bob' });
+    tokens.push(await create(alice, { ownerPrincipalType: 'User', ownerPrincipalName: 'alice' }));
+  }
+  const logIn = async ({ tokenId, hmac: password }: { tokenId: string; hmac: Buffer }, hours: number) => {
+    const login = await eventually(
+      () => logInByScram(port, tokenId, password.toString('base64'), { isToken: true }),
+      ({ lifetimeMs }) => Math.round(lifetimeMs / HOUR) === hours,
+    );
+    if (typeof login === 'string') throw new Error(login);
+    transcript.lines.push(`a session of ${Math.round(login.lifetimeMs / HOUR)} hours`);
+    return login.client;
+  };
+  for (const client of [await logIn(short, 2), await logIn(token, 24)]) client.close();
+  await eventually(
+    async () => (await alice.ask(RENEW, 2, { hmac: short.hmac, renewPeriodMs: -1 }))!,
+    ({ errorCode }) => errorCode === Errors.NONE,
+  );
+  for (const owners of [[], [user('alice')], [user('bob')], [user('carol')]]) await describe(bob, owners);
+  for (const renewPeriodMs of [HOUR, -1, 0, 1000 * HOUR]) {
+    await transcript.ask(bob, RENEW, shared, { hmac, renewPeriodMs });
+  }
+  await transcript.ask(bob, RENEW, shared, { hmac: short.hmac, renewPeriodMs: -1 });
+  await transcript.ask(bob, EXPIRE, shared, { hmac: short.hmac, expiryTimePeriodMs: -1 });
+  await transcript.ask(bob, RENEW, shared, { hmac: Buffer.from('x'), renewPeriodMs: -1 });
+  await transcript.ask(bob, EXPIRE, shared, { hmac: Buffer.alloc(0), expiryTimePeriodMs: -1 });
+  for (const expiryTimePeriodMs of [HOUR, 1000 * HOUR]) {
+    await transcript.ask(alice, EXPIRE, shared, { hmac, expiryTimePeriodMs });
+  }
+
+  // A client that has logged in with a token.
+  const withToken = await logIn(token, 7 * 24);
+  await create(withToken);
+  await describe(withToken, null);
+  await transcript.ask(withToken, RENEW, shared, { hmac, renewPeriodMs: -1 });
+  await transcript.ask(withToken, EXPIRE, shared, { hmac, expiryTimePeriodMs: -1 });
+
+  for (const each of tokens) {
+    await transcript.ask(alice, EXPIRE, shared, { hmac: each.hmac, expiryTimePeriodMs: -1 });
+  }
+  await eventually(
+    async () => (await alice.ask(DESCRIBE, 3, { owners: null }))!,
+    answer => answer.tokens.length === 0,
+  );
+  await describe(alice, null);
+  for (const client of [alice, bob, withToken]) client.close();
+  return transcript.lines;
+}
+
+test.each([1, 2, 3])('version %i', async version => {
+  const [ours, theirs] = await Promise.all(sides.map(side => transcriptOf(side, version)));
+  expect(theirs!.length).toBeGreaterThan(20);
+  expect(ours).toEqual(theirs);
+});

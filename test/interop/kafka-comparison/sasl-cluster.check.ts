@@ -1,0 +1,140 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Kafka, logLevel, Partitioners } from 'kafkajs';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import {
+  CreateDelegationTokenRequest,
+  CreateDelegationTokenResponse,
+} from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
+import type { RawClient } from '../../unit/broker/server/raw-client.ts';
+import { logInByScram } from '../../unit/broker/server/sasl-login.ts';
+import { apacheKafka } from '../../support/apache-kafka.ts';
+import { BrokerProcess } from '../../support/broker-process.ts';
+import { temporaryFolder } from '../../support/broker-target.ts';
+import { freePort } from '../../support/free-ports.ts';
+import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
+import { odradek } from '../../support/odradek-process.ts';
+
+/* Two nodes of ours and one of Apache Kafka, each broker and controller, that log in to each other. */
+
+const MODULES = 'org.apache.kafka.common.security';
+const SCRAM = `${MODULES}.scram.ScramLoginModule required`;
+const PLAIN = `${MODULES}.plain.PlainLoginModule required`;
+
+const CREATE_TOKEN = [CreateDelegationTokenRequest, CreateDelegationTokenResponse] as const;
+
+const folder = temporaryFolder('sasl-cluster');
+const nodes: BrokerProcess[] = [];
+let clients: string[];
+/** Of the listeners at which brokers log in. */
+let loginPorts: number[];
+
+beforeAll(async () => {
+  const launches = [odradek(), odradek(), await apacheKafka()];
+  const ports = await Promise.all(
+    launches.map(async () => [await freePort(), await freePort(), await freePort()]),
+  );
+  const voters = ports.map(([, controller], i) => `${i + 1}@127.0.0.1:${controller}`).join(',');
+  loginPorts = ports.map(([, , port]) => port!);
+  clients = ports.map(([broker]) => `127.0.0.1:${broker}`);
+  for (const [i, launch] of launches.entries()) {
+    const [port, controllerPort, brokersPort] = ports[i]!;
+    const listeners = `PLAINTEXT://127.0.0.1:${port},BROKERS://127.0.0.1:${brokersPort}`;
+    const node = await BrokerProcess.create(launch, {
+      workDirectory: join(folder.path, `node-${i + 1}`),
+      port: port!,
+      controllerPort: controllerPort!,
+      formatArguments: [
+        '--add-scram',
+        'SCRAM-SHA-256=[name=node,password=secret]',
+        '--release-version',
+        '4.3',
+      ],
+      properties: {
+        'node.id': String(i + 1),
+        'controller.quorum.voters': voters,
+        listeners: `${listeners},CONTROLLER://127.0.0.1:${controllerPort}`,
+        'advertised.listeners': listeners,
+        'listener.security.protocol.map':
+          'PLAINTEXT:PLAINTEXT,BROKERS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+        'inter.broker.listener.name': 'BROKERS',
+        'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+        'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-256',
+        'listener.name.brokers.scram-sha-256.sasl.jaas.config': `${SCRAM} username="node" password="secret";`,
+        'sasl.mechanism.controller.protocol': 'PLAIN',
+        'listener.name.controller.sasl.enabled.mechanisms': 'PLAIN',
+        'listener.name.controller.plain.sasl.jaas.config': `${PLAIN} username="node" password="x" user_node="x";`,
+        'connections.max.reauth.ms': '5000',
+        'delegation.token.secret.key': 'a secret',
+        'default.replication.factor': '3',
+        'min.insync.replicas': '3',
+      },
+    });
+    nodes.push(node);
+  }
+  await Promise.all(nodes.map(node => node.start()));
+});
+
+afterAll(async () => {
+  await Promise.all(nodes.map(node => (node.running ? node.kill() : undefined)));
+  folder.remove();
+});
+
+test('nodes of both kinds log in to each other, and again, and every leader has its followers', async () => {
+  const kafka = new Kafka({ brokers: clients, logLevel: logLevel.NOTHING, retry: { retries: 10 } });
+  const admin = kafka.admin();
+  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner, idempotent: true });
+  await Promise.all([admin.connect(), producer.connect()]);
+  await createTopicsWithLeaders(admin, [{ topic: 'events', numPartitions: 6, replicationFactor: 3 }]);
+  // Longer than the logins are valid.
+  for (let second = 0; second < 8; second++) {
+    const messages = [0, 1, 2, 3, 4, 5].map(partition => ({ partition, value: String(second) }));
+    // If one broker of a send fails, kafkajs repeats the pending requests to the others with new sequence numbers.
+    for (const message of messages) await producer.send({ topic: 'events', acks: -1, messages: [message] });
+    await new Promise(resolve => setTimeout(resolve, 1_000));
+  }
+  const { topics } = await admin.fetchTopicMetadata({ topics: ['events'] });
+  expect(new Set(topics[0]!.partitions.map(({ leader }) => leader)).size).toBe(3);
+  expect(topics[0]!.partitions.map(({ isr }) => isr.length)).toEqual([3, 3, 3, 3, 3, 3]);
+  const offsets = await admin.fetchTopicOffsets('events');
+  expect(offsets.map(({ offset }) => offset)).toEqual(['8', '8', '8', '8', '8', '8']);
+  await Promise.all([admin.disconnect(), producer.disconnect()]);
+  for (const { logFile } of nodes) {
+    expect(readFileSync(logFile, 'utf8')).not.toMatch(
+      /session has ended|cannot log in|closed the connection/,
+    );
+  }
+});
+
+test('a delegation token of any node is one of all of them', async () => {
+  const forItself = { ownerPrincipalType: null, ownerPrincipalName: null, renewers: [], maxLifetimeMs: -1 };
+  const logIn = async (
+    port: number,
+    user: string,
+    password: string,
+    isToken: boolean,
+  ): Promise<RawClient> => {
+    // Apache Kafka's broker may hear of a token a little later than the client does.
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return (await logInByScram(port, user, password, { isToken })).client;
+      } catch (error) {
+        if (attempt === 200) throw error;
+        await new Promise(resolve => setTimeout(resolve, 100));
+      }
+    }
+  };
+  for (const port of loginPorts) {
+    const owner = await logIn(port, 'node', 'secret', false);
+    const token = (await owner.ask(CREATE_TOKEN, 3, forItself))!;
+    owner.close();
+    expect(token).toMatchObject({ errorCode: 0, principalName: 'node' });
+    for (const other of loginPorts) {
+      const client = await logIn(other, token.tokenId, token.hmac.toString('base64'), true);
+      const refused = (await client.ask(CREATE_TOKEN, 3, forItself))!;
+      expect(refused.errorCode).toBe(Errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+      client.close();
+    }
+  }
+});

@@ -1,0 +1,83 @@
+import { expect, test } from 'vitest';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import {
+  FindCoordinatorRequest,
+  FindCoordinatorResponse,
+} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { BrokerProcess } from '../../support/broker-process.ts';
+import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
+import { freePort } from '../../support/free-ports.ts';
+import { ShareGroup, TOPICS } from './share-group-requests.ts';
+import { WireClient } from './wire-client.ts';
+
+const PROPERTIES = {
+  'offsets.topic.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+  'share.coordinator.state.topic.replication.factor': '1',
+  'share.coordinator.state.topic.min.isr': '1',
+  'group.share.assignment.interval.ms': '0',
+};
+
+async function createTopics(client: WireClient): Promise<void> {
+  const topics = Object.entries(TOPICS).map(([name, numPartitions]) => ({
+    name,
+    numPartitions,
+    replicationFactor: 1,
+  }));
+  const answer = await client.send(CreateTopicsRequest, CreateTopicsResponse, 7, {
+    topics,
+    timeoutMs: 20_000,
+  });
+  expect(answer.topics.map(({ errorCode }) => errorCode)).toEqual(topics.map(() => Errors.NONE));
+}
+
+test('share groups live as with Apache Kafka, and go on when the broker is changed for it and back', async () => {
+  const folder = temporaryFolder('share-groups');
+  const ports = { port: await freePort(), controllerPort: await freePort() };
+  const dataDirectory = `${folder.path}/data`;
+  const turn = async <T>(name: TargetName, label: string, use: (client: WireClient) => Promise<T>) => {
+    const workDirectory = `${folder.path}/${label}`;
+    const options = { workDirectory, dataDirectory, properties: PROPERTIES, ...ports };
+    const broker = await BrokerProcess.create(await launchOf(name), options);
+    try {
+      await broker.start();
+      const client = await WireClient.open(broker.port, 20_000);
+      if (label === 'first') await createTopics(client);
+      await client.send(FindCoordinatorRequest, FindCoordinatorResponse, 4, { coordinatorKeys: ['probe'] });
+      const probe = new ShareGroup(client, 'probe');
+      while ((await probe.beat('p', 0))[2] !== 'NONE') await new Promise(resolve => setTimeout(resolve, 100));
+      await probe.settle(TOPICS.t);
+      const result = await use(client);
+      client.close();
+      return result;
+    } finally {
+      await broker.dispose();
+    }
+  };
+  try {
+    const kafka = await turn('apache-kafka-4.4.0', 'first', async client => {
+      const left = new ShareGroup(client, 'left-by-kafka');
+      await left.beat('m', 0);
+      const described = await left.settle(TOPICS.t);
+      return { described, said: await new ShareGroup(client, 'g').life() };
+    });
+    const ours = await turn(targetName(), 'second', async client => {
+      const taken = new ShareGroup(client, 'left-by-kafka');
+      expect(await taken.describe()).toEqual(kafka.described);
+      expect(await new ShareGroup(client, 'g').delete()).toEqual(['NONE']);
+      const said = await new ShareGroup(client, 'g').life();
+      await taken.beat('n', 0);
+      return { said, described: await taken.settle(TOPICS.t) };
+    });
+    expect(ours.said).toEqual(kafka.said);
+    await turn('apache-kafka-4.4.0', 'third', async client => {
+      expect(await new ShareGroup(client, 'left-by-kafka').describe()).toEqual(ours.described);
+    });
+  } finally {
+    folder.remove();
+  }
+});

@@ -1,0 +1,84 @@
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { Arena } from '../../faults/killed-brokers/arena.ts';
+import { replaceable } from '../../support/broker-process.ts';
+import { temporaryFolder } from '../../support/broker-target.ts';
+import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
+import { writeTopic } from '../../support/kcat-records.ts';
+import { odradek } from '../../support/odradek-process.ts';
+import { EARLY_RELEASES, RELEASES, releasedOdradek } from '../../support/released-odradek.ts';
+import { runTool } from '../../support/tool-runner.ts';
+
+const TEST_MS = 420_000;
+
+test.each([...EARLY_RELEASES, RELEASES.at(-1)!])(
+  'three nodes of release $commit are replaced by this version, one after another, under load',
+  async ({ commit }) => {
+    const program = replaceable(await releasedOdradek(commit), odradek());
+    const arena = await Arena.start({
+      clients: ['java', 'kafkajs'],
+      strictCommits: true,
+      nodes: combinedNodes(program.launch),
+    });
+    try {
+      program.replace();
+      for (const { process } of arena.cluster.nodes) {
+        await process.stop();
+        await process.start();
+        await arena.waitUntilHealthy();
+        await arena.waitForProgress(performance.now());
+      }
+      expect(await arena.verify()).toEqual([]);
+    } finally {
+      await arena.dispose();
+    }
+  },
+  TEST_MS,
+);
+
+test(
+  'the records that release f678fee8 keeps for a replica without its oldest segment outlast the upgrade',
+  async () => {
+    const program = replaceable(await releasedOdradek('f678fee8'), odradek());
+    const folder = temporaryFolder('kept-range');
+    const cluster = await ClusterProcess.create({
+      workDirectory: folder.path,
+      nodes: combinedNodes(program.launch),
+      properties: { 'log.retention.check.interval.ms': '200', 'log.initial.task.delay.ms': '200' },
+    });
+    onTestFinished(() => cluster.dispose().then(folder.remove));
+    const tool = (line: string) => runTool([...line.split(' '), '--bootstrap-server', cluster.bootstrap]);
+    const pathOf = (id: number, name = '') => join(cluster.node(id).process.dataDirectory, 'kept-0', name);
+    const oldest = `${'0'.repeat(20)}.log`;
+    async function restart(id: number, change = () => {}): Promise<void> {
+      await cluster.node(id).process.stop();
+      change();
+      await cluster.node(id).process.start();
+      await cluster.waitUntilHealthy(['kept']);
+    }
+
+    await cluster.start();
+    await tool('kafka-topics --create --topic kept --replica-assignment 1:2:3 --config segment.ms=100');
+    for (const value of ['<first>', '<second>', '<third>']) {
+      await writeTopic(cluster.bootstrap, 'kept', [{ key: 'key', value }]);
+      await sleep(200);
+    }
+    await restart(1, () => rmSync(pathOf(1, oldest)));
+    for (const id of [2, 3])
+      await expect.poll(() => readFileSync(pathOf(id, '.manifest.deleted'), 'utf8')).toContain('"keptEnd":1');
+
+    program.replace();
+    for (const id of [1, 2, 3]) await restart(id);
+    await tool('kafka-leader-election --election-type preferred --topic kept --partition 0');
+    for (const id of [2, 3]) {
+      await expect.poll(() => existsSync(pathOf(id, oldest))).toBe(false);
+      expect(readdirSync(pathOf(id)).filter(name => name.endsWith('.bytes'))).toEqual([
+        'set-aside-0-kept.bytes',
+      ]);
+      expect(readFileSync(pathOf(id, 'set-aside-0-kept.bytes'), 'latin1')).toContain('<first>');
+    }
+  },
+  TEST_MS,
+);

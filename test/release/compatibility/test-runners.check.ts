@@ -1,0 +1,106 @@
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { userEnvironment } from '../../support/fresh-clone.ts';
+import { fetchNpmTool } from '../../support/npm-tools.ts';
+import { projectRoot } from '../../support/project.ts';
+import { type CommandResult, runCommand } from '../../support/run-command.ts';
+
+/* `createCluster` where tests run: under the fake timers of three test runners, and in Bun and Deno. */
+
+let project: string;
+
+beforeAll(() => {
+  project = mkdtempSync(join(tmpdir(), 'odradek-runners-'));
+  cpSync(join(projectRoot, 'test/release/compatibility/programs'), project, { recursive: true });
+  writeFileSync(join(project, 'package.json'), '{ "private": true }');
+  // A copy, because test runners treat a linked package as a part of the project.
+  const installed = join(project, 'node_modules/odradek');
+  mkdirSync(installed, { recursive: true });
+  for (const name of ['package.json', 'bin', 'dist', 'src/native/build']) {
+    cpSync(join(projectRoot, name), join(installed, name), { recursive: true });
+  }
+  symlinkSync(join(projectRoot, 'node_modules'), join(installed, 'node_modules'));
+  for (const name of ['kafkajs', 'vitest']) {
+    symlinkSync(join(projectRoot, 'node_modules', name), join(project, 'node_modules', name));
+  }
+});
+
+afterAll(() => rmSync(project, { recursive: true, force: true }));
+
+function run(file: string, ...args: string[]): Promise<CommandResult> {
+  const env = { ...userEnvironment(), DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' };
+  return runCommand(file, args, { cwd: project, env, timeoutMs: 200_000 });
+}
+
+/** The fakes start in 1970: a certificate with that date would have expired, and the console could not connect. */
+const ALL_FAKES = `{ now: 0, toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'setImmediate',
+  'clearImmediate', 'Date', 'performance', 'hrtime', 'nextTick', 'queueMicrotask'] }`;
+
+interface Runner {
+  readonly file: string;
+  readonly head: string;
+  readonly load: string;
+  readonly fake: string;
+  readonly restore: string;
+  args(): Promise<string[]>;
+}
+
+const ES_HEAD = `import { failOver, OPTIONS } from './fail-over.cjs';`;
+
+const RUNNERS: Readonly<Record<string, Runner>> = {
+  'node:test': {
+    file: 'node.mjs',
+    head: `${ES_HEAD}\nimport { mock, test } from 'node:test';`,
+    load: `await import('odradek')`,
+    fake: 'mock.timers.enable()',
+    restore: 'mock.timers.reset()',
+    args: async () => ['--test'],
+  },
+  vitest: {
+    file: 'vitest.test.mjs',
+    head: `${ES_HEAD}\nimport { test, vi } from 'vitest';`,
+    load: `await import('odradek')`,
+    fake: `vi.useFakeTimers(${ALL_FAKES})`,
+    restore: 'vi.useRealTimers()',
+    // Only the pool of threads allows a fake nextTick.
+    args: async () => ['node_modules/vitest/vitest.mjs', 'run', '--pool=threads', '--testTimeout=150000'],
+  },
+  Jest: {
+    file: 'jest.test.js',
+    head: `const { failOver, OPTIONS } = require('./fail-over.cjs');`,
+    load: `require('odradek')`,
+    fake: 'jest.useFakeTimers({ now: 0 })',
+    restore: 'jest.useRealTimers()',
+    args: async () => [await fetchNpmTool('jest'), '--testTimeout=150000', '--no-cache'],
+  },
+};
+
+describe.each(Object.entries(RUNNERS))('under the fake timers of %s', (_name, runner) => {
+  const start = `const cluster = await (${runner.load}).createCluster(OPTIONS)`;
+
+  test.each([
+    ['before the import', [runner.fake, start]],
+    ['while it runs', [start, runner.fake]],
+  ])('a cluster fails over, with fakes that are installed %s', async (_when, steps) => {
+    const body = [
+      ...steps,
+      'await failOver(cluster)',
+      'if (Date.now() !== 0) throw new Error("the fake time has moved")',
+      runner.restore,
+    ];
+    const program = `${runner.head}\ntest('fails over', async () => {\n${body.join(';\n')};\n});`;
+    writeFileSync(join(project, runner.file), program);
+    const { stdout, stderr } = await run(process.execPath, ...(await runner.args()), runner.file);
+    expect(stdout + stderr).toMatch(/pass 1|1 passed/);
+  });
+});
+
+test.each([
+  ['bun', ['--no-install']],
+  ['deno', ['run', '--allow-all', '--no-remote', '--node-modules-dir=manual']],
+] as const)('a cluster in %s serves, fails over and lets the process end', async (runtime, flags) => {
+  const { stdout } = await run(await fetchNpmTool(runtime), ...flags, 'use-cluster.mjs');
+  expect(stdout).toBe('done\n');
+});

@@ -1,0 +1,48 @@
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { VERSION } from '../../../src/common/base/version.ts';
+import { preparedFolder } from '../../support/prepared-folder.ts';
+import { projectRoot } from '../../support/project.ts';
+import { runCommand } from '../../support/run-command.ts';
+
+const SOURCES = ['src', 'bin', 'config', 'package.json', 'package-lock.json'];
+
+/**
+ * Builds this checkout's package for this machine's processor, once for each state of the sources. Returns its path. With
+ * another `version`, which `odradek --version` then prints, the same code serves as an upgrade.
+ */
+export async function builtPackage(format: 'deb' | 'rpm', version = VERSION): Promise<string> {
+  const folder = await releasedFiles(`${format}-${version}`, [
+    '--host',
+    '--only',
+    format,
+    '--version',
+    version,
+  ]);
+  const name = readdirSync(folder).find(each => each.endsWith(`.${format}`));
+  if (name === undefined) throw new Error(`the release has no .${format} file`);
+  return join(folder, name);
+}
+
+/** Returns the folder with the files of `npm run release -- FLAGS`, which are built once for each state of the sources. */
+export async function releasedFiles(name: string, flags: readonly string[]): Promise<string> {
+  const build = async (path: string) => {
+    await runCommand(process.execPath, ['bin/build/release.mjs', ...flags, path], {
+      cwd: projectRoot,
+      timeoutMs: 800_000,
+    });
+  };
+  return preparedFolder(join(projectRoot, 'release', 'checks', name), build, await digestOfSources());
+}
+
+async function digestOfSources(): Promise<string> {
+  const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard', ...SOURCES];
+  const { stdout } = await runCommand('git', args, { cwd: projectRoot });
+  const hash = createHash('sha256');
+  for (const name of stdout.split('\0').filter(Boolean).sort()) {
+    const path = join(projectRoot, name);
+    if (existsSync(path)) hash.update(name).update(readFileSync(path));
+  }
+  return `-${hash.digest('hex').slice(0, 16)}`;
+}

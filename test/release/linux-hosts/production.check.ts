@@ -1,0 +1,305 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { VERSION } from '../../../src/common/base/version.ts';
+import { propertiesOf, snippetsOf } from '../../support/document-snippets.ts';
+import { OPERATOR } from './base-system.ts';
+import { builtPackage } from './built-packages.ts';
+import { LEDGER_PARTITIONS, LEDGER_TOPIC, Ledger } from './ledger.ts';
+import type { Machine, MachineCommandOptions } from './machine.ts';
+import { Machines } from './machines.ts';
+import { Prometheus } from './prometheus.ts';
+
+/*
+ * The life of one cluster, made and run by the blocks of the production guide, unchanged, under a producer with acks=all.
+ * The tests run in order.
+ */
+
+const BLOCKS = new Map(
+  snippetsOf('docs/operators/PRODUCTION.md', 'sh').map(({ text }) => [text.split('\n')[0]!.slice(2), text]),
+);
+const FIRST = ['kafka-1', 'kafka-2', 'kafka-3'];
+const BOOTSTRAP = FIRST.map(name => `${name}:9092`).join(',');
+const ADMIN = `--bootstrap-server ${BOOTSTRAP} --command-config secure/admin.conf`;
+const CHECK = `odradek cluster status --check ${ADMIN}`;
+const NEXT_VERSION = VERSION.replace(/\d+$/, patch => `${Number(patch) + 1}`);
+const STORE = '/mnt/backup/kafka';
+const PATIENCE = { timeout: 150_000, interval: 2000 };
+
+let machines: Machines;
+let workstation: Machine;
+let prometheus: Prometheus;
+let ledger: Ledger;
+const followed = new Set<string>();
+
+const nodes = () => machines.running.filter(machine => machine !== workstation);
+const onNodes = (script: string) => Promise.all(nodes().map(node => node.output(script)));
+const operate = (script: string, options: MachineCommandOptions = {}) =>
+  workstation.run(script, { ...options, user: OPERATOR });
+const json = async (script: string) => JSON.parse((await operate(script)).stdout);
+const check = () => operate(CHECK, { allowedExitCodes: [1, 2, 3] });
+/** systemd gives each start of a service a new id. */
+const starts = () => onNodes('systemctl show odradek --value --property InvocationID');
+
+/** Runs a block of the page as the operator. VERBOSE=1 prints its output. */
+async function follow(title: string): Promise<void> {
+  const block = BLOCKS.get(title);
+  if (block === undefined) throw new Error(`the page has no block '${title}'`);
+  followed.add(title);
+  // A loop of the page ends with `break` after a failure, and its exit code would be 0.
+  const { stdout, stderr } = await operate(`break() { exit 1; }\n${block}`);
+  if (process.env['VERBOSE'] !== undefined) console.log(`# ${title}\n${stdout}${stderr}`);
+}
+
+/** Waits until the cluster has no problem and takes writes, and then reads every acknowledged record. */
+async function expectServing(): Promise<void> {
+  await vi.waitFor(() => operate(CHECK), PATIENCE);
+  await ledger.advances();
+  expect(await ledger.problems()).toEqual([]);
+}
+
+/** The voters must be the first three machines, each with the disk that it has now. */
+async function expectVoters(): Promise<void> {
+  const { stdout } = await operate(`kafka-metadata-quorum.sh ${ADMIN} describe --status`);
+  const voters: { id: number; directoryId: string }[] = JSON.parse(/^CurrentVoters:(.*)$/m.exec(stdout)![1]!);
+  const disks = await Promise.all(
+    FIRST.map(async name =>
+      propertiesOf(await machines.get(name).output('cat /var/lib/odradek/data/meta.properties')),
+    ),
+  );
+  expect(voters.map(({ id, directoryId }) => `${id} ${directoryId}`).sort()).toEqual(
+    disks.map(disk => `${disk['node.id']} ${disk['directory.id']}`),
+  );
+}
+
+async function brokers(): Promise<{ address: string; version: string; leaders: number }[]> {
+  return (await json(`odradek cluster status --json ${ADMIN}`)).brokers;
+}
+
+async function restorePoints(): Promise<{ until: string; pin: { label: string } | null }[]> {
+  const { stdout } = await operate('sudo odradek cluster points secure/node-100.properties --json');
+  return JSON.parse(stdout).backups.flatMap(({ points }: { points: unknown[] }) => points);
+}
+
+async function awaitNewBackup(): Promise<void> {
+  const now = Date.now();
+  const newestMs = async () => Math.max(...(await restorePoints()).map(({ until }) => Date.parse(until)));
+  await expect.poll(newestMs, PATIENCE).toBeGreaterThan(now);
+}
+
+/** Every node's process must be able to read the whole store, and to write into each of its folders. */
+async function expectSharedStore(): Promise<void> {
+  const denied = await onNodes(`
+    ids() { awk -v key="$1:" '$1 == key { $1 = ""; print }' /proc/$(systemctl show odradek --value -p MainPID)/status | xargs; }
+    setpriv --reuid "$(ids Uid | cut -d ' ' -f 1)" --regid "$(ids Gid | cut -d ' ' -f 1)" --groups "$(ids Groups | tr ' ' ,)" \\
+      env -C ${STORE} find . -ignore_readdir_race '(' ! -readable -o -type d ! -writable ')' -ls`);
+  expect(denied).toEqual(nodes().map(() => ''));
+}
+
+async function startLedger(): Promise<Ledger> {
+  await workstation.run('apt-get install -y kcat python3-confluent-kafka');
+  await operate(`odradek topic create ${LEDGER_TOPIC} -p ${LEDGER_PARTITIONS} ${ADMIN}`);
+  const admin = propertiesOf((await operate('cat secure/admin.conf')).stdout);
+  return new Ledger(workstation, {
+    'bootstrap.servers': BOOTSTRAP,
+    'security.protocol': 'sasl_ssl',
+    'ssl.ca.location': (await operate('realpath secure/authority.pem')).stdout.trim(),
+    'ssl.endpoint.identification.algorithm': 'https',
+    'sasl.mechanism': admin['sasl.mechanism']!,
+    'sasl.username': 'admin',
+    'sasl.password': /password="([^"]*)"/.exec(admin['sasl.jaas.config']!)![1]!,
+  });
+}
+
+async function printJournals(): Promise<void> {
+  const journal =
+    'journalctl --unit odradek --unit odradek-install --priority warning --lines 15 | cut -c -400';
+  for (const text of await onNodes(journal)) console.log(text);
+}
+
+beforeAll(async () => {
+  const [file, opened] = await Promise.all([builtPackage('deb'), Machines.open()]);
+  machines = opened;
+  workstation = await machines.boot('workstation');
+  prometheus = new Prometheus(workstation);
+  await Promise.all(FIRST.map(name => machines.boot(name)));
+  await machines.get('kafka-2').run('useradd --system --uid 777 --user-group odradek');
+  await operate(`cp ${workstation.upload(file)} odradek.deb`);
+  try {
+    for (const title of ['Make the cluster', 'Monitor it', 'Use it']) await follow(title);
+    ledger = await startLedger();
+  } catch (error) {
+    await printJournals();
+    throw error;
+  }
+}, 900_000);
+
+beforeEach(({ onTestFailed }) => onTestFailed(printJournals));
+
+afterAll(() => machines?.close());
+
+test('at most ten commands and no editor lead from bare machines to a secured, monitored cluster with a backup', async () => {
+  const commands = ['Make the cluster', 'Monitor it'].flatMap(title =>
+    BLOCKS.get(title)!.trim().split('\n').slice(1),
+  );
+  expect(commands.length).toBeLessThanOrEqual(10);
+  expect(commands.filter(line => />|<<|\b(sed|tee|edit|sudoedit)\b/.test(line))).toEqual([]);
+  await expectServing();
+  await expectVoters();
+  const { stdout: topic } = await operate(`kafka-topics.sh ${ADMIN} --describe --topic orders`);
+  expect(topic).toContain('ReplicationFactor: 3');
+  expect((await operate(`odradek consume orders -e ${ADMIN}`)).stdout).toBe('hello\n');
+  const anonymous =
+    'kcat -L -m 3 -b kafka-1:9092 -X security.protocol=ssl -X ssl.ca.location=secure/authority.pem';
+  expect(await operate(anonymous, { allowedExitCodes: [1] })).toMatchObject({ exitCode: 1 });
+  const secrets = `{ grep -rlE 'PRIVATE KEY|password=' /etc/odradek; find /etc/odradek -name '*.key'; } |
+    while read -r file; do runuser -u nobody -- test -r "$file" && echo "readable $file" || echo hidden; done | sort -u`;
+  expect(await onNodes(secrets)).toEqual(FIRST.map(() => 'hidden'));
+  await expect.poll(() => prometheus.scrapedHosts(), PATIENCE).toEqual(FIRST);
+  await awaitNewBackup();
+  expect(await onNodes('id -u odradek')).toEqual(['9092', '777', '9092']);
+  await expectSharedStore();
+});
+
+test('a second installation changes no file and restarts nothing', async () => {
+  const files = () =>
+    onNodes(`find /etc/odradek /etc/systemd/system /etc/passwd /etc/group /var/lib/odradek/data/meta.properties \\
+      ! -type d -printf '%p %i %m %U %G %T@\\n' | sort`);
+  const before = [await files(), await starts()];
+  for (const name of FIRST) {
+    const again = `scp secure/${name}.bundle ${name}: && ssh ${name} sudo odradek node install ${name}.bundle --json`;
+    expect(await json(again)).toMatchObject({ changed: false });
+  }
+  expect([await files(), await starts()]).toEqual(before);
+});
+
+test('the cluster comes back by itself after a reboot of all machines', async () => {
+  await Promise.all(nodes().map(node => node.reboot()));
+  await expectServing();
+});
+
+test('an upgrade and a rollback restart each node with the other package, and a pin of root blocks no broker', async () => {
+  const changeTo = async (version: string) => {
+    await operate(`cp ${workstation.upload(await builtPackage('deb', version))} odradek.deb`);
+    await follow('Change the version');
+    await expectServing();
+    expect((await brokers()).map(broker => broker.version)).toEqual(FIRST.map(() => version));
+  };
+  const pins = async () => (await restorePoints()).flatMap(({ pin }) => pin?.label ?? []);
+
+  await expect.poll(restorePoints, PATIENCE).not.toEqual([]);
+  await follow('Pin a restore point');
+  await expectSharedStore();
+  await changeTo(NEXT_VERSION);
+  await changeTo(VERSION);
+  expect(await pins()).toEqual(['before-upgrade']);
+  await follow('Release the pin');
+  expect(await pins()).toEqual([]);
+}, 600_000);
+
+test('renewed certificates are served without a restart', async () => {
+  const serialOf = async (source: string) =>
+    (await operate(`${source} | openssl x509 -noout -serial`)).stdout;
+  const served = () =>
+    Promise.all(
+      FIRST.flatMap(name =>
+        [9092, 9093].map(port => serialOf(`{ openssl s_client -connect ${name}:${port} || true; }`)),
+      ),
+    );
+  const [old, before] = [await served(), await starts()];
+  await follow('Renew the certificates');
+  await expect
+    .poll(async () => (await served()).filter(serial => old.includes(serial)), PATIENCE)
+    .toEqual([]);
+  expect(await starts()).toEqual(before);
+  await expectServing();
+});
+
+test('a machine with a new disk copies its replicas and votes again', async () => {
+  const machine = machines.get('kafka-3');
+  await machine.replaceDisk();
+  await ledger.advances();
+  await machine.powerOn();
+  await follow('Replace a disk');
+  await expectVoters();
+  await expectServing();
+});
+
+test('a new machine with the bundle of a lost one takes its place, so that another machine may fail', async () => {
+  const [lost, other] = [machines.get('kafka-3'), machines.get('kafka-1')];
+  await lost.wipe();
+  await ledger.advances();
+  await lost.powerOn();
+  await follow('Replace a machine');
+  await expectVoters();
+  await other.powerOff();
+  await ledger.advances();
+  expect(await ledger.problems()).toEqual([]);
+  expect(await check()).toMatchObject({ stdout: expect.stringContaining('kafka-1') });
+  await other.powerOn();
+  await expectServing();
+});
+
+test('a fourth machine gets a share of the partitions, backs them up, and is monitored', async () => {
+  await machines.boot('kafka-4');
+  await follow('Add a machine');
+  const added = async () => (await brokers()).find(({ address }) => address === 'kafka-4:9092');
+  await expect.poll(async () => (await added())?.leaders, PATIENCE).toBeGreaterThan(0);
+  await expectServing();
+  await expectVoters();
+  await expect.poll(() => prometheus.scrapedHosts(), PATIENCE).toEqual([...FIRST, 'kafka-4']);
+  await awaitNewBackup();
+  await expectSharedStore();
+});
+
+test('the rehearsal of a restore passes', async () => {
+  await awaitNewBackup();
+  await follow('Rehearse a restore');
+});
+
+test('routine has paged nobody, and leaves no alert', async () => {
+  const restless = async () =>
+    (await prometheus.rules()).filter(({ state, health }) => state !== 'inactive' || health !== 'ok');
+  expect(await prometheus.rules()).not.toEqual([]);
+  await expect.poll(restless, PATIENCE).toEqual([]);
+  expect(
+    await prometheus.select('count_over_time(ALERTS{alertstate="firing", severity="critical"}[1h])'),
+  ).toEqual([]);
+});
+
+test('full disks page somebody and fail the check of the cluster, until there is room again', async () => {
+  const paging = async () =>
+    (await prometheus.rules())
+      .filter(({ state, labels }) => state === 'firing' && labels['severity'] === 'critical')
+      .map(({ name }) => name);
+  await onNodes(`cd /var/lib/odradek
+    fallocate --length $(($(df --output=avail --block-size=1 . | tail -1) - 30 * 2 ** 20)) filler`);
+  await expect.poll(paging, { ...PATIENCE, timeout: 240_000 }).toContain('KafkaDiskRefusesWrites');
+  const acknowledged = ledger.acknowledged.length;
+  const [verdict] = await Promise.all([check(), sleep(2000)]);
+  expect(ledger.acknowledged).toHaveLength(acknowledged);
+  expect(verdict.exitCode).toBe(2);
+  expect(verdict.stdout).toMatch(/disk.* full|full.* disk/i);
+
+  await onNodes('rm /var/lib/odradek/filler');
+  await expectServing();
+  await expect.poll(paging, PATIENCE).toEqual([]);
+}, 600_000);
+
+// The nodes cannot know that the page cache has survived. They report a possible loss, so this follows the tests of alerts.
+test('the cluster takes writes again after a power cut of all machines', async () => {
+  const all = nodes();
+  await Promise.all(all.map(node => node.powerOff()));
+  await Promise.all(all.map(node => node.powerOn()));
+  await ledger.advances();
+});
+
+test('the topic has exactly the acknowledged records', async () => {
+  await ledger.drain();
+  expect(await ledger.problems()).toEqual([]);
+  expect(await ledger.read()).toHaveLength(ledger.acknowledged.length);
+});
+
+test('every block of the page has run', () => {
+  expect([...followed].sort()).toEqual([...BLOCKS.keys()].sort());
+  expect(snippetsOf('docs/operators/PRODUCTION.md', 'sh')).toHaveLength(BLOCKS.size);
+});
