@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import {
   CreateTopicsRequest,
   CreateTopicsResponse,
@@ -13,18 +12,14 @@ import {
   IncrementalAlterConfigsResponse,
 } from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import type { Infer } from '../../src/common/protocol/schema.ts';
-import { projectRoot } from '../support/project.ts';
-import { runCommand } from '../support/run-command.ts';
 import { BenchConnection, check } from './bench-connection.ts';
-import type { LoadResult } from './load.ts';
-import type { LoadOptions } from './load-generator.ts';
 
 const PATIENCE_MS = 120_000;
 const TOPIC_RESOURCE = 2;
 const SET = 0;
 
 /** Creates topics one after the other, as a tool would, over one connection. They get the default number of replicas. */
-export async function createTopics(
+async function createTopics(
   port: number,
   names: readonly string[],
   partitions: number,
@@ -103,10 +98,7 @@ async function leadersOf(
   return new Map([...leaders.values()].filter(({ led }) => led.size > 0).map(({ port, led }) => [port, led]));
 }
 
-export async function metadataOf(
-  port: number,
-  names: readonly string[],
-): Promise<Infer<typeof MetadataResponse>> {
+async function metadataOf(port: number, names: readonly string[]): Promise<Infer<typeof MetadataResponse>> {
   const client = await BenchConnection.open(port);
   const body = { topics: names.map(name => ({ name })), allowAutoTopicCreation: false };
   return client.send(MetadataRequest, MetadataResponse, 8, body).finally(() => client.close());
@@ -134,21 +126,4 @@ export async function createServingTopics(
 ): Promise<void> {
   await createTopics(port, names, partitions, settings);
   await waitForLeaders(port, names, partitions);
-}
-
-/** The usual shape of a load of the load generator. */
-export const RAW = {
-  topic: 'raw',
-  connections: 4,
-  window: 5,
-  recordBytes: 100,
-  recordsPerRequest: 160,
-} as const;
-
-/** Runs the load generator in a process of its own. */
-export async function load(options: LoadOptions): Promise<LoadResult> {
-  const program = join(projectRoot, '.bench/build/test/bench/load-generator.js');
-  const timeoutMs = options.maxSeconds * 1000 + 120_000;
-  const { stdout } = await runCommand(process.execPath, [program, JSON.stringify(options)], { timeoutMs });
-  return JSON.parse(stdout) as LoadResult;
 }

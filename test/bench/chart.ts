@@ -25,7 +25,7 @@ export function barChart(title: string, rows: readonly { label: string; row: Fig
         text(MARGIN + width + 6, y, `${name}: ${formatNumber(value)} ${row.unit}`),
       ];
     });
-    return [text(MARGIN, top, label), ...bars];
+    return [text(MARGIN, top, `${label}: ${row.figure}`), ...bars];
   });
   const size = `width="${WIDTH}" height="${44 + rows.length * ROW_HEIGHT}"`;
   return [

@@ -5,7 +5,6 @@ import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
 import { batch } from '../interop/kafka-comparison/raw-batch.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
-import { fetchKcat, NEWEST_JAVA_CLIENT, runJava } from '../support/client-tools.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { preparedFolder } from '../support/prepared-folder.ts';
 import { projectRoot, toolsDirectory } from '../support/project.ts';
@@ -13,12 +12,10 @@ import { runCommand } from '../support/run-command.ts';
 import { createServingTopics } from './bench-client.ts';
 import { jsonRecords, SHAPES, type ShapeName } from './json-records.ts';
 
-export const CLIENTS = ['java', 'librdkafka', 'franz-go'] as const;
 /** In the order of their ids in a batch's attributes, which begin at 1. */
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'] as const;
-const COMPRESSED_SHAPES = ['small', 'large', 'keyed'] as const;
+const COMPRESSED_SHAPES = ['small', 'large'] as const;
 
-export type Client = (typeof CLIENTS)[number];
 export type Codec = (typeof CODECS)[number];
 export type CompressedShape = (typeof COMPRESSED_SHAPES)[number];
 
@@ -28,11 +25,11 @@ export function plainBatches(shape: ShapeName): Buffer[] {
 }
 
 /**
- * Batches as a real client compresses them. Clients differ in block sizes, checksums and size fields, and these decide
- * much of a broker's work. The clients produce the batches once; `.tools/bench-batches/` keeps the segment files.
+ * Batches as franz-go compresses them. Its lz4 frames have a checksum of their content, which costs Odradek more than
+ * the frames of other clients. franz-go produces the batches once; `.tools/bench-batches/` keeps the segment files.
  */
-export async function clientBatches(client: Client, codec: Codec, shape: CompressedShape): Promise<Buffer[]> {
-  const segment = readFileSync(join(await batchFolder(), `${client}-${codec}-${shape}.log`));
+export async function clientBatches(codec: Codec, shape: CompressedShape): Promise<Buffer[]> {
+  const segment = readFileSync(join(await batchFolder(), `${codec}-${shape}.log`));
   const batches: Buffer[] = [];
   for (let start = 0; start < segment.length; start += batches.at(-1)!.length) {
     batches.push(segment.subarray(start, start + 12 + segment.readInt32BE(start + 8)));
@@ -40,7 +37,7 @@ export async function clientBatches(client: Client, codec: Codec, shape: Compres
   for (const stored of batches) {
     const [records, codecId] = [stored.readInt32BE(57), stored.readInt16BE(21) & 7];
     if (records !== SHAPES[shape].records || CODECS[codecId - 1] !== codec) {
-      throw new Error(`${client} made a ${shape} ${codec} batch of ${records} records with codec ${codecId}`);
+      throw new Error(`franz-go made a ${shape} ${codec} batch of ${records} records with codec ${codecId}`);
     }
     makeRepeatable(stored);
   }
@@ -61,7 +58,7 @@ function makeRepeatable(stored: Buffer): void {
 function linesOf(shape: CompressedShape): string {
   return jsonRecords(SHAPES[shape])
     .flat()
-    .map(({ key, value }) => `${key ?? ''}\t${value}\n`)
+    .map(({ value }) => `\t${value}\n`)
     .join('');
 }
 
@@ -69,7 +66,7 @@ let prepared: Promise<string> | undefined;
 
 function batchFolder(): Promise<string> {
   if (prepared !== undefined) return prepared;
-  const hash = createHash('sha256').update(NEWEST_JAVA_CLIENT);
+  const hash = createHash('sha256');
   for (const shape of COMPRESSED_SHAPES) hash.update(linesOf(shape));
   prepared = preparedFolder(
     join(toolsDirectory, 'bench-batches', hash.digest('hex').slice(0, 16)),
@@ -78,50 +75,30 @@ function batchFolder(): Promise<string> {
   return prepared;
 }
 
-type Job = readonly [topic: string, codec: Codec, recordsPerBatch: string, file: string];
-
-const PRODUCERS: Record<Client, (bootstrap: string, jobs: readonly Job[]) => Promise<unknown>> = {
-  java: (bootstrap, jobs) => runJava('batches', NEWEST_JAVA_CLIENT, [bootstrap, ...jobs.flat()]),
-  'franz-go': (bootstrap, jobs) =>
-    runCommand('go', ['run', './batches', bootstrap, ...jobs.flat()], {
-      cwd: join(projectRoot, 'test/interop/clients/go'),
-      timeoutMs: 400_000,
-    }),
-  async librdkafka(bootstrap, jobs) {
-    for (const [topic, codec, records, file] of jobs) {
-      const target = ['-P', '-b', bootstrap, '-t', topic, '-p', '0'];
-      const settings = [`compression.codec=${codec}`, `batch.num.messages=${records}`, 'linger.ms=10000'];
-      const input = ['-K', '\t', '-Z', '-l', file];
-      await runCommand(await fetchKcat(), [...target, ...settings.flatMap(each => ['-X', each]), ...input]);
-    }
-  },
-};
-
 async function produceAll(destination: string): Promise<void> {
-  process.stderr.write('the Java client, librdkafka and franz-go make the compressed batches, once\n');
+  process.stderr.write('franz-go makes the compressed batches, once\n');
   const folder = temporaryFolder('bench-batches');
   const broker = await BrokerProcess.create(odradek(), { workDirectory: folder.path });
   try {
     await broker.start();
     for (const shape of COMPRESSED_SHAPES) writeFileSync(join(folder.path, shape), linesOf(shape));
-    for (const client of CLIENTS) {
-      const jobs = CODECS.flatMap(codec =>
-        COMPRESSED_SHAPES.map(
-          (shape): Job => [
-            `${client}-${codec}-${shape}`,
-            codec,
-            `${SHAPES[shape].records}`,
-            join(folder.path, shape),
-          ],
-        ),
-      );
-      const topics = jobs.map(([topic]) => topic);
-      await createServingTopics(broker.port, topics, 1);
-      await PRODUCERS[client](broker.bootstrap, jobs);
-      for (const topic of topics) {
-        const segment = join(broker.dataDirectory, `${topic}-0`, '00000000000000000000.log');
-        copyFileSync(segment, join(destination, `${topic}.log`));
-      }
+    const jobs = CODECS.flatMap(codec =>
+      COMPRESSED_SHAPES.map(shape => [
+        `${codec}-${shape}`,
+        codec,
+        `${SHAPES[shape].records}`,
+        join(folder.path, shape),
+      ]),
+    );
+    const topics = jobs.map(([topic]) => topic!);
+    await createServingTopics(broker.port, topics, 1);
+    await runCommand('go', ['run', './batches', broker.bootstrap, ...jobs.flat()], {
+      cwd: join(projectRoot, 'test/interop/clients/go'),
+      timeoutMs: 400_000,
+    });
+    for (const topic of topics) {
+      const segment = join(broker.dataDirectory, `${topic}-0`, '00000000000000000000.log');
+      copyFileSync(segment, join(destination, `${topic}.log`));
     }
   } finally {
     await broker.dispose();

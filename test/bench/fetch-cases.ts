@@ -1,13 +1,13 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { writeOldTopic } from '../support/old-broker.ts';
 import { runCommand } from '../support/run-command.ts';
-import type { Scale, WarmCase, WarmRound } from './bench-case.ts';
-import { clientBatches } from './client-batches.ts';
+import { cost, type Figures, type Scale, type WarmCase, type WarmRound } from './bench-case.ts';
+import { waitForLeaders } from './bench-client.ts';
 import { ConsumerThread } from './consumer-thread.ts';
-import { proveFloor } from './floor-proof.ts';
-import { Load, type Reader } from './load.ts';
-import { produceFrame } from './prebuilt-requests.ts';
-import { cost, leadIn, measure, sendersTo, UNCOMPRESSED, WINDOW } from './produce-cases.ts';
+import { provenFloor } from './floor-proof.ts';
+import { Load, type LoadResult } from './load.ts';
+import { leadIn, measure, sendersTo, UNCOMPRESSED, WINDOW } from './produce-cases.ts';
 import { type LoadTarget, ONE_BROKER, writeBack } from './warm-brokers.ts';
 
 /** Loads of prebuilt Fetch requests. */
@@ -16,20 +16,16 @@ const GB = 1e9;
 const MB = 1e6;
 const PARTITIONS = [0, 1, 2, 3];
 
-/** A topic with uncompressed batches, all written back to the disk. Also returns the number of batches. */
-export async function filledTopic(
-  brokers: LoadTarget,
-  partitions: number,
-  bytes: number,
-): Promise<{ topic: string; requests: number }> {
+/** A topic with uncompressed batches, all written back to the disk. */
+async function filledTopic(brokers: LoadTarget, partitions: number, bytes: number): Promise<string> {
   const shape = { ...UNCOMPRESSED, partitions, connections: partitions };
   const topic = await brokers.createTopic(shape);
   const load = Load.produce(await sendersTo(brokers, topic, shape), WINDOW);
   await load.run(600, bytes);
-  const requests = await load.stop();
+  await load.stop();
   brokers.checkStored?.(load.acknowledgedBytes);
   await writeBack(brokers.folder.path);
-  return { topic, requests };
+  return topic;
 }
 
 function segmentsBelow(folder: string): string[] {
@@ -38,7 +34,7 @@ function segmentsBelow(folder: string): string[] {
 }
 
 /** Drops the segments below these folders from the page cache. They must have been written back. */
-export async function dropFromCache(folders: readonly string[]): Promise<void> {
+async function dropFromCache(folders: readonly string[]): Promise<void> {
   for (const path of folders.flatMap(segmentsBelow))
     await runCommand('dd', [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none']);
 }
@@ -48,61 +44,85 @@ export async function readIntoCache(paths: readonly string[]): Promise<void> {
   for (const path of paths) await runCommand('dd', [`if=${path}`, 'of=/dev/null', 'bs=1M', 'status=none']);
 }
 
+const READ_FIGURES: WarmCase['figures'] = {
+  throughput: { unit: 'MB/s', better: 'more', barRatio: 1 },
+  'broker CPU': cost('s/GB', 1.5),
+  'latency p99': cost('ms'),
+};
+
+function readFigures([{ bytes, seconds, p99Ms }, cpu]: [LoadResult, number]): Figures {
+  return { throughput: bytes / MB / seconds, 'broker CPU': cpu / (bytes / GB), 'latency p99': p99Ms };
+}
+
 async function fetchRound(target: LoadTarget, scale: Scale): Promise<WarmRound> {
-  const { topic } = await filledTopic(target, PARTITIONS.length, GB * scale.share);
+  const topic = await filledTopic(target, PARTITIONS.length, GB * scale.share);
   const readers = PARTITIONS.map(partition => ({ port: target.port, topic, partitions: [partition] }));
   return async () => {
     await readIntoCache(segmentsBelow(target.folder.path));
-    const [{ bytes, seconds, p99Ms }, cpu] = await measure(target, Load.fetch(readers, 'rewind'), scale);
-    return { throughput: bytes / MB / seconds, 'broker CPU': cpu / (bytes / GB), 'latency p99': p99Ms };
+    return readFigures(await measure(target, Load.fetch(readers, 'rewind'), scale));
   };
 }
 
 export const rawFetch: WarmCase = {
   name: 'raw-fetch',
-  about: 'fetches of up to 1 MiB from 1 GB in the page cache, 4 connections',
+  about: '4 consumers read 1 GB of new records again and again',
   setup: ONE_BROKER,
-  figures: {
-    throughput: { unit: 'MB/s', better: 'more', barRatio: 1.1 },
-    'broker CPU': cost('s/GB', 1.1),
-    'latency p99': cost('ms'),
-  },
+  figures: READ_FIGURES,
   prepare: fetchRound,
-  async prepareFloor(floor, scale) {
-    await proveFloor(floor, (await UNCOMPRESSED.batches())[0]!);
-    return fetchRound(floor, scale);
-  },
+  prepareFloor: async (scale, atEnd) =>
+    fetchRound(await provenFloor((await UNCOMPRESSED.batches())[0]!, atEnd), scale),
 };
 
-const FOLLOWERS = 100;
+/** Each round needs four partitions that no earlier round has read. */
+const UNREAD_PARTITIONS = { full: 320, quick: 16 };
 
-export const manyFollowers: WarmCase = {
-  name: 'followers',
-  about: `${FOLLOWERS} consumers follow the same 4 partitions; a producer of lz4 batches stays ${WINDOW} batches ahead of them`,
+/**
+ * The segments are written while the broker is stopped, and no record is fetched twice, so the broker cannot rely on an
+ * earlier check. All partitions share the same files by hard links, which keeps them in the page cache.
+ */
+export const firstFetch: WarmCase = {
+  name: 'first-fetch',
+  about: '4 consumers read old records that the process has never written or read',
   setup: ONE_BROKER,
-  figures: {
-    delivered: { unit: 'MB/s', better: 'more', barRatio: 1 },
-    'broker CPU': cost('s/GB', 1),
-  },
-  async prepare(brokers, scale) {
-    const { port } = brokers;
-    const batches = await clientBatches('java', 'lz4', 'small');
-    return () =>
-      brokers.withTopic({ partitions: PARTITIONS.length }, async topic => {
-        const requests = batches.map((records, turn) =>
-          produceFrame(topic, [{ index: turn % PARTITIONS.length, records }]),
-        );
-        const readers = Array.from(
-          { length: FOLLOWERS },
-          (): Reader => ({ port, topic, partitions: PARTITIONS }),
-        );
-        const [{ bytes, seconds }, cpu] = await measure(
-          brokers,
-          Load.follow(readers, { port, requests }, WINDOW),
-          scale,
-        );
-        return { delivered: bytes / MB / seconds, 'broker CPU': cpu / (bytes / GB) };
-      });
+  warmUpSeconds: 8,
+  figures: READ_FIGURES,
+  async prepare(brokers, scale, atEnd) {
+    const [broker, partitions] = [brokers.nodes[0]!, UNREAD_PARTITIONS[scale.name]];
+    const topic = await brokers.createTopic({ partitions });
+    await broker.stop();
+    const { endOffset } = writeOldTopic([broker.dataDirectory], {
+      topic,
+      partitions,
+      firstOffset: 0,
+      closedSegments: 2,
+      segmentBytes: Math.round(GB * Math.min(1, scale.share)),
+      activeBytes: 0,
+      batchBytes: (await UNCOMPRESSED.batches())[0]!.length,
+    });
+    await writeBack(brokers.folder.path);
+    await broker.start();
+    await waitForLeaders(broker.port, [topic], partitions);
+    // The start has discarded the compiled code, so the next case warms the broker up as a new one.
+    atEnd(() => {
+      brokers.isWarm = false;
+    });
+    let unread = 0;
+    return async () => {
+      if (unread === partitions) throw new Error('all partitions have been read: use fewer rounds');
+      await readIntoCache(segmentsBelow(brokers.partitionFolders(topic)[0]!));
+      // The readers are far apart in the shared files, so that none finds another's bytes in the processor's cache.
+      const readers = PARTITIONS.map(at => ({
+        port: broker.port,
+        topic,
+        partitions: [unread++],
+        offset: Math.floor((at * endOffset) / 8),
+      }));
+      const readOnce = async (): Promise<LoadResult> => {
+        const load = Load.fetch(readers, 'end');
+        return load.run(scale.roundSeconds).finally(() => load.stop());
+      };
+      return readFigures(await brokers.withCpu(readOnce));
+    };
   },
 };
 
@@ -117,7 +137,7 @@ export const oldData: WarmCase = {
     'broker CPU': cost('s/GB of both', 1),
   },
   async prepare(brokers, scale, onClose) {
-    const { topic: old } = await filledTopic(brokers, PARTITIONS.length, GB * scale.share);
+    const old = await filledTopic(brokers, PARTITIONS.length, GB * scale.share);
     const reader = { port: brokers.port, topic: old, partitions: PARTITIONS };
     const consumer = new ConsumerThread();
     onClose(() => consumer.close());

@@ -1,7 +1,8 @@
 import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
 import { Errors } from '../../src/common/protocol/errors.ts';
+import type { AtEnd } from './bench-case.ts';
 import { Channel } from './channel.ts';
-import type { Floor } from './floor.ts';
+import { Floor } from './floor.ts';
 import { checkProduced, MovingFetch, produceErrorOf, produceFrame } from './prebuilt-requests.ts';
 
 /** Positions in a record batch. */
@@ -14,10 +15,12 @@ const LZ4 = 3;
 const LZ4_CONTENT_CHECKSUM = 4;
 
 /**
- * Throws unless the floor does its work on this batch: it must refuse damaged copies, store only the sound ones, and
+ * Returns a floor that has done its work on this batch: it must refuse corrupt copies, store only the sound ones, and
  * return a stored batch with its offset.
  */
-export async function proveFloor(floor: Floor, batch: Buffer): Promise<void> {
+export async function provenFloor(batch: Buffer, atEnd: AtEnd): Promise<Floor> {
+  const floor = new Floor();
+  atEnd(() => floor.deleteTopics());
   await floor.withTopic({ partitions: 1 }, async topic => {
     const produce = (records: Buffer) => answerTo(floor.port, produceFrame(topic, [{ index: 0, records }]));
     for (const [damage, copy] of damagedCopies(batch)) {
@@ -34,6 +37,7 @@ export async function proveFloor(floor: Floor, batch: Buffer): Promise<void> {
     if (!fetched.subarray(-2 * batch.length).equals(Buffer.concat([batch, second])))
       throw new Error('the floor does not return the batches that it has stored');
   });
+  return floor;
 }
 
 /** Each copy but the first has a correct CRC, so its fault shows only in the decompressed records. */

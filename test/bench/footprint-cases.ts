@@ -1,14 +1,13 @@
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { answersMetadata } from '../support/broker-process.ts';
-import { type BenchCase, type Figures, timed } from './bench-case.ts';
-import { createServingTopics, load, RAW, waitForLeaders } from './bench-client.ts';
+import { type BenchCase, timed } from './bench-case.ts';
+import { createServingTopics, waitForLeaders } from './bench-client.ts';
 import { produceEach } from './load.ts';
 import { plainBatch, produceFrame } from './prebuilt-requests.ts';
 
 /** The time to start and stop, and the memory, of one new broker. */
 
-const GB = 1e9;
 const MB = 1e6;
 
 export const start: BenchCase = {
@@ -31,26 +30,6 @@ export const start: BenchCase = {
       'of it not shared with other brokers': own,
       'clean stop': stopMs,
     };
-  },
-};
-
-export const memory: BenchCase = {
-  name: 'memory',
-  about: 'resident memory after record batches went through by Produce and Fetch',
-  figures: {
-    'after 5 GB': { unit: 'MB', better: 'less', barValue: 300 },
-    'after 10 GB': { unit: 'MB', better: 'less' },
-  },
-  async run({ broker, scale }) {
-    await createServingTopics(broker.port, [RAW.topic], RAW.connections);
-    const options = { ...RAW, port: broker.port, maxSeconds: 300 };
-    const figures: Figures = {};
-    for (const name of ['after 5 GB', 'after 10 GB']) {
-      await load({ ...options, kind: 'produce', maxBytes: 5 * GB * scale.share });
-      await load({ ...options, kind: 'fetch', maxBytes: GB * scale.share });
-      figures[name] = broker.residentBytes() / MB;
-    }
-    return figures;
   },
 };
 

@@ -47,18 +47,18 @@ async function hashOfSources(): Promise<string> {
   const { stdout } = await run(projectRoot, 'git', 'ls-files', '-co', '--exclude-standard', ...SOURCES);
   const hash = createHash('sha256');
   for (const name of stdout.trim().split('\n').sort()) {
-    const path = join(projectRoot, name);
+    const path = join(projectRoot);
     if (existsSync(path)) hash.update(name).update(readFileSync(path));
   }
   return hash.digest('hex');
 }
 
 /** Installs the project's files as a user would. The installation is kept until one of them changes. */
-export async function installed(kind: Installation, name: string): Promise<BrokerLaunch> {
-  if (kind === 'checkout') return odradek(projectRoot, name);
+export async function installed(kind: Installation): Promise<BrokerLaunch> {
+  if (kind === 'checkout') return odradek(projectRoot);
   const folder = await preparedFolder(join(FOLDER, kind), INSTALLERS[kind], await hashOfSources());
-  if (kind === 'clone') return odradek(folder, name);
-  if (kind === 'tarball') return odradek(join(folder, 'node_modules/odradek'), name);
+  if (kind === 'clone') return odradek(folder);
+  if (kind === 'tarball') return odradek(join(folder, 'node_modules/odradek'));
   const file = fileIn(folder, new RegExp(`-linux-${process.arch}$`));
-  return { ...odradek(projectRoot, name), command: config => ({ file, args: ['server', 'start', config] }) };
+  return { ...odradek(projectRoot), command: config => ({ file, args: ['server', 'start', config] }) };
 }

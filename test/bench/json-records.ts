@@ -4,7 +4,6 @@ import type { RawRecord } from '../interop/kafka-comparison/raw-batch.ts';
 export interface BatchShape {
   readonly records: number;
   readonly valueBytes: number;
-  readonly hasKeys?: boolean;
   /** A load takes turns among this many batches, so that the processor cannot learn the branches of one. */
   readonly batches: number;
 }
@@ -12,7 +11,6 @@ export interface BatchShape {
 export const SHAPES = {
   small: { records: 160, valueBytes: 100, batches: 32 },
   large: { records: 500, valueBytes: 1_000, batches: 4 },
-  keyed: { records: 40, valueBytes: 200, hasKeys: true, batches: 32 },
   four: { records: 4, valueBytes: 100, batches: 32 },
   one: { records: 1, valueBytes: 100, batches: 32 },
 } as const satisfies Record<string, BatchShape>;
@@ -46,7 +44,7 @@ export function jsonRecords(shape: BatchShape): RawRecord[][] {
   const record = (): RawRecord => {
     let value = '';
     while (value.length < shape.valueBytes) value += event();
-    return { key: shape.hasKeys ? `user-${draw(1e6)}` : null, value: value.slice(0, shape.valueBytes) };
+    return { key: null, value: value.slice(0, shape.valueBytes) };
   };
   return Array.from({ length: shape.batches }, () => Array.from({ length: shape.records }, record));
 }

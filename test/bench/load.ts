@@ -8,9 +8,7 @@ export interface LoadResult {
   readonly requests: number;
   /** Bytes of Produce requests that were acknowledged, or of record batches that were fetched. */
   readonly bytes: number;
-  readonly p50Ms: number;
   readonly p99Ms: number;
-  readonly p999Ms: number;
 }
 
 /** One connection of producers. It takes turns among its requests. */
@@ -22,6 +20,8 @@ export interface Sender extends Endpoint {
 export interface Reader extends Endpoint {
   readonly topic: string;
   readonly partitions: readonly number[];
+  /** Where it begins in each partition. Default 0. */
+  readonly offset?: number;
 }
 
 /** One request for each batch. A request has a batch for each of the partitions. */
@@ -57,39 +57,22 @@ export class Load {
   static produce(senders: readonly Sender[], window: number): Load {
     const load = new Load();
     for (const sender of senders) {
-      const send = load.producer(sender, () => send());
+      const send = load.producer(sender);
       for (let i = 0; i < window; i++) send();
     }
     return load;
   }
 
-  /** Reads from the start of the partitions. At their end a reader starts again, or the load ends. */
+  /** At the end of its partitions a reader starts again at offset 0, or the load ends. */
   static fetch(readers: readonly Reader[], atEnd: 'rewind' | 'end'): Load {
     const load = new Load();
     for (const reader of readers) {
-      load.consumer(reader, 0, fetch => {
+      load.consumer(reader, fetch => {
         if (fetch.bytes > 0) return;
         if (atEnd === 'rewind') fetch.rewind();
         else load.ended.abort();
       });
     }
-    return load;
-  }
-
-  /**
-   * Readers that wait at the end of the log. The sender stays `lead` batches ahead of the average reader, so the rate is
-   * the one at which the broker can serve all readers. Only the Fetch requests are counted.
-   */
-  static follow(readers: readonly Reader[], sender: Sender, lead: number): Load {
-    const load = new Load();
-    const send = load.producer(sender, undefined);
-    let delivered = 0;
-    for (const reader of readers) {
-      load.consumer(reader, 500, ({ batches }) => {
-        for (delivered += batches; delivered >= readers.length; delivered -= readers.length) send();
-      });
-    }
-    for (let i = 0; i < lead; i++) send();
     return load;
   }
 
@@ -103,21 +86,20 @@ export class Load {
     const tookSeconds = (performance.now() - startedAt) / 1000;
     if (this.failure !== undefined) throw this.failure;
     const { bytes, latencies } = this;
-    const [p50Ms, p99Ms, p999Ms] = percentiles(latencies, [0.5, 0.99, 0.999]);
-    return { seconds: tookSeconds, requests: latencies.length, bytes, p50Ms, p99Ms, p999Ms };
+    const [p99Ms] = percentiles(latencies, [0.99]);
+    return { seconds: tookSeconds, requests: latencies.length, bytes, p99Ms };
   }
 
-  /** Waits for the answers in flight and closes the connections. Returns the number of requests since `run` began. */
-  async stop(): Promise<number> {
+  /** Waits for the answers in flight and closes the connections. */
+  async stop(): Promise<void> {
     this.ended.abort();
     while (this.inFlight > 0 && this.failure === undefined) await sleep(2);
     for (const channel of this.channels) channel.end();
     if (this.failure !== undefined) throw this.failure;
-    return this.latencies.length;
   }
 
-  /** Returns the function that sends the next request. Answers are counted only if there is `onAnswer`. */
-  private producer({ requests, ...endpoint }: Sender, onAnswer: (() => void) | undefined): () => void {
+  /** Returns the function that sends the next request. */
+  private producer({ requests, ...endpoint }: Sender): () => void {
     let sent = 0;
     let answered = 0;
     const batchBytes = requests.map(batchBytesIn);
@@ -125,15 +107,16 @@ export class Load {
       checkProduced(answer, start);
       const turn = answered++ % requests.length;
       this.acknowledgedBytes += batchBytes[turn]!;
-      if (onAnswer === undefined) return;
       this.count(requests[turn]!.length, tookMs);
-      onAnswer();
+      sendNext();
     });
-    return () => send(requests[sent++ % requests.length]!);
+    const sendNext = (): void => send(requests[sent++ % requests.length]!);
+    return sendNext;
   }
 
-  private consumer(reader: Reader, maxWaitMs: number, onAnswer: (fetch: MovingFetch) => void): void {
-    const fetch = new MovingFetch(reader.topic, reader.partitions, maxWaitMs);
+  private consumer(reader: Reader, onAnswer: (fetch: MovingFetch) => void): void {
+    const fetch = new MovingFetch(reader.topic, reader.partitions, 0);
+    for (const partition of reader.partitions) fetch.moveTo(partition, reader.offset ?? 0);
     const send = this.connect(reader, (answer, start, tookMs) => {
       fetch.take(answer, start);
       this.count(fetch.bytes, tookMs);

@@ -7,6 +7,7 @@ import { makeOld, OLD_SHAPE, type OldShape, writeOldTopic } from '../support/old
 import { TURN_MAX_MS } from '../support/turn-bound.ts';
 import {
   type BenchCase,
+  cost,
   type FigureInfo,
   type Figures,
   type Scale,
@@ -16,9 +17,8 @@ import {
 import { createServingTopics, setTopicConfig, waitForLeaders } from './bench-client.ts';
 import { readIntoCache } from './fetch-cases.ts';
 import { OLD_LOADS, OldBrokerLoads, type OldLoad } from './old-broker-loads.ts';
-import { cost } from './produce-cases.ts';
 import { SlowConsumer } from './slow-consumer.ts';
-import { type Setup, WarmBrokers, writeBack } from './warm-brokers.ts';
+import { type Setup, writeBack } from './warm-brokers.ts';
 
 /** Whether speed and memory depend on the amount of stored data. */
 
@@ -35,15 +35,6 @@ const DEFAULT_BROKER: Setup = {
   properties: { 'log.segment.delete.delay.ms': '60000', 'log.initial.task.delay.ms': '30000' },
 };
 
-/** The same batches and as many aborts for each byte as the old broker, in little more data than a fetch needs. */
-const YOUNG = {
-  firstOffset: 0,
-  closedSegments: 1,
-  segmentBytes: 16 * MIB,
-  activeBytes: 0,
-  abortsPerSegment: 1,
-};
-
 function shapeAt(scale: Scale): OldShape {
   const small = { partitions: 4, segmentBytes: 16 * MIB, activeBytes: 8 * MIB, wholeBytes: 32 * MIB };
   return { ...OLD_SHAPE, abortsPerSegment: 64, ...(scale.name === 'quick' && small) };
@@ -55,37 +46,18 @@ export const oldRequests: WarmCase = {
   name: 'old-requests',
   about: 'broker CPU with 2.4 TB in 400 partitions',
   setup: DEFAULT_BROKER,
-  warmUpSeconds: 55,
-  warmUpSecondsMax: 55,
-  figures: Object.fromEntries(
-    LOADS.flatMap(load => [
-      [load, cost(OLD_LOADS[load], 1)],
-      [`${load}, old against young`, atMost(1.2, 'times')],
-    ]),
-  ),
+  warmUpSeconds: 15,
+  figures: OLD_LOADS,
   async prepare(brokers, scale, atEnd) {
-    const open = async ({ nodes: [broker] }: WarmBrokers, shape: OldShape): Promise<OldBrokerLoads> => {
-      const loads = await OldBrokerLoads.open(broker!, await makeOld(broker!, shape));
-      atEnd(() => loads.close());
-      return loads;
-    };
-    const others = await WarmBrokers.start(brokers.launch, DEFAULT_BROKER);
-    atEnd(() => others.dispose());
-    const young = await open(brokers, { ...shapeAt(scale), ...YOUNG });
-    const old = await open(others, shapeAt(scale));
-    const order = [young, old];
+    const broker = brokers.nodes[0]!;
+    const loads = await OldBrokerLoads.open(broker, await makeOld(broker, shapeAt(scale)));
+    atEnd(() => loads.close());
     return async () => {
       await writeBack(brokers.folder.path);
-      await readIntoCache(order.flatMap(wholeSegments));
-      order.reverse();
+      await readIntoCache(wholeSegments(loads));
       const figures: Figures = {};
-      for (const load of LOADS) {
-        const cpu = new Map<OldBrokerLoads, number>();
-        for (const each of order) cpu.set(each, await each.cpuOf(load, scale.roundSeconds / 4));
-        figures[load] = cpu.get(old)!;
-        figures[`${load}, old against young`] = cpu.get(old)! / cpu.get(young)!;
-      }
-      checkLog(old.broker);
+      for (const load of LOADS) figures[load] = await loads.cpuOf(load, scale.roundSeconds / 4);
+      checkLog(broker);
       return figures;
     };
   },

@@ -5,6 +5,7 @@ import {
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import type { BrokerProcess } from '../support/broker-process.ts';
 import type { OldTopic } from '../support/old-broker.ts';
+import { cost } from './bench-case.ts';
 import { BenchConnection, check } from './bench-connection.ts';
 import { Channel, type ChannelListener } from './channel.ts';
 import { checkProduced, MovingFetch, produceFrame } from './prebuilt-requests.ts';
@@ -18,14 +19,14 @@ const READ_COMMITTED = 1;
 /** Its multiples, less their whole parts, spread evenly and never repeat. */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
-/** The loads, each with the unit of its CPU time. */
+/** The loads, each with the unit and the target of its CPU time. */
 export const OLD_LOADS = {
-  produce: 'µs/request',
-  'fetch at the end': 'µs/request',
-  'lagging fetch': 'µs/MB',
-  'lagging read_committed fetch': 'µs/MB',
-  'latest offset': 'µs/request',
-  'offset by time': 'µs/request',
+  produce: cost('µs/request', 1),
+  'fetch at the end': cost('µs/request', 1),
+  'lagging fetch': cost('µs/MB', 1.5),
+  'lagging read_committed fetch': cost('µs/MB', 1.5),
+  'latest offset': cost('µs/request'),
+  'offset by time': cost('µs/request', 2),
 } as const;
 
 export type OldLoad = keyof typeof OLD_LOADS;
@@ -33,7 +34,7 @@ export type OldLoad = keyof typeof OLD_LOADS;
 /** Asks about one group of partitions, and checks the answer. Returns the requests or the MB that were served. */
 type Step = () => Promise<number>;
 
-/** Ordinary requests for all partitions of an old or a young topic, one request at a time. */
+/** Ordinary requests for all partitions of an old topic, one request at a time. */
 export class OldBrokerLoads {
   readonly broker: BrokerProcess;
   readonly old: OldTopic;

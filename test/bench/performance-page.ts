@@ -2,89 +2,91 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectRoot } from '../support/project.ts';
 import type { AnyBenchCase } from './bench-case.ts';
-import { CASES, casesNamed, GROUPS } from './cases.ts';
+import { casesNamed, GROUPS } from './cases.ts';
 import { barChart } from './chart.ts';
-import { rowsOf, storedResult } from './results.ts';
-import {
-  figureTable,
-  formatNumber,
-  installationTable,
-  loadTable,
-  type Measured,
-  markdown,
-  placeOf,
-  slowerList,
-  targetTable,
-} from './tables.ts';
+import { INSTALLATIONS } from './installations.ts';
+import { type FigureRow, rowsOf, storedResult } from './results.ts';
+import { figureTable, formatNumber, type Measured, markdown } from './tables.ts';
 
 /** The pages with blocks that are written from the stored results. */
 export const PAGES: readonly string[] = [
+  'README.md',
   'docs/reference/PERFORMANCE.md',
   'docs/reference/BENCHMARKS.md',
-  'docs/contributors/SPEED.md',
-  'README.md',
 ];
 export const CHART = 'docs/reference/performance.svg';
 const BLOCK = /(<!-- bench: ([a-z-]+) -->\n).*?(<!-- end -->)/gs;
-/** The groups that have only loads of Produce requests. */
-const LOAD_GROUPS = ['requests', 'codecs'];
 
-/** The cases of the README's table and of the chart, each with its figures in the table. */
-const HEADLINES: readonly (readonly [name: string, label: string, ...figures: string[]])[] = [
+/** Where a figure is shown. PERFORMANCE.md has all headlines; the README and its chart have those that name them. */
+type Place = 'performance' | 'readme' | 'chart';
+
+const HEADLINES: readonly (readonly [
+  name: string,
+  label: string,
+  figures: Record<string, readonly Place[]>,
+])[] = [
   [
-    'production',
-    'three brokers with TLS, 10,000 records/s, two groups',
-    'broker CPU',
-    'produce p99',
-    'produce p99.9',
-    'resident memory',
+    'everyday',
+    'everyday traffic',
+    {
+      'CPU at 100/s': ['readme', 'chart'],
+      'p99 at 100/s': [],
+      'CPU at 500/s': [],
+      'p99 at 500/s': [],
+      'resident memory': ['readme'],
+    },
   ],
-  ['sustained-produce', 'uncompressed, 160 × 100 B a request, for 35 s', 'rate'],
-  ['sustained-wide', '50 partitions a request, for 35 s', 'rate'],
-  ['single-records', 'one record a request, for 2 s', 'rate', 'resident memory'],
-  ['lz4-small-franz-go', 'lz4, 160 × 100 B a request, for 2 s', 'rate'],
-  ['lz4-large-franz-go', 'lz4, 500 × 1 KB a request, for 2 s', 'rate'],
-  ['zstd-large-franz-go', 'zstd, 500 × 1 KB a request, for 2 s', 'rate'],
-  ['raw-fetch', 'consumers that catch up on recent records, for 2 s', 'throughput'],
-  ['start', 'startup', 'first Metadata answer', 'resident memory, idle'],
+  ['sustained-produce', 'sustained writes', { throughput: ['readme'], 'broker CPU': ['chart'] }],
+  ['lz4-large-franz-go', 'large lz4 batches', { rate: ['readme'], 'broker CPU': ['chart'] }],
+  ['lz4-large-header', 'large lz4 batches, header-only validation (not the default)', { rate: ['readme'] }],
+  ['zstd-large-franz-go', 'large zstd batches', { rate: [] }],
+  ['zstd-large-header', 'large zstd batches, header-only validation', { rate: [] }],
+  ['raw-fetch', 'reads of new records', { throughput: ['readme'], 'broker CPU': [] }],
+  ['first-fetch', 'reads of old records', { throughput: ['readme'], 'broker CPU': ['chart'] }],
+  ['old-requests', 'CPU with 2.4 TB', { produce: [], 'offset by time': [] }],
+  [
+    'start',
+    'start',
+    { 'first Metadata answer': ['readme', 'chart'], 'resident memory, idle': ['readme', 'chart'] },
+  ],
 ];
 
-/** Leaves out the cases that were not measured on the same machine and installation as the first one. */
-function headlines() {
-  const all = HEADLINES.flatMap(([name, label, ...figures]) =>
-    measuredOf(casesNamed(name)).map(({ bench, result }) => ({
-      label,
-      figures,
-      place: placeOf(result),
-      rows: rowsOf(bench, result),
-    })),
+/** The figures of a place. A case without a stored result has none. */
+function headlines(place: Place): (Measured & { label: string; row: FigureRow })[] {
+  return HEADLINES.flatMap(([name, label, figures]) =>
+    measuredOf(casesNamed(name)).flatMap(({ bench, result }) =>
+      Object.entries(figures)
+        .filter(([, places]) => place === 'performance' || places.includes(place))
+        .map(([figure]) => {
+          const row = rowsOf(bench, result).find(each => each.figure === figure);
+          if (!row?.apacheKafka || !row.odradek)
+            throw new Error(`the stored result of ${name} lacks "${figure}"`);
+          return { bench, result, label, row };
+        }),
+    ),
   );
-  return all.filter(({ place }) => place === all[0]!.place);
 }
 
-function headlineTable(): string {
-  const all = headlines();
-  const cells = all.flatMap(({ label, figures, rows }) =>
-    figures.map((figure, index) => {
-      const row = rows.find(each => each.figure === figure);
-      if (!row?.apacheKafka || !row.odradek)
-        throw new Error(`the README needs "${figure}" of "${label}", which is not stored`);
-      return [
-        index === 0 ? label : '',
-        `${figure}, ${row.unit}`,
-        formatNumber(row.apacheKafka[0]),
-        formatNumber(row.odradek[0]),
-      ];
-    }),
+function headlineTable(place: Place): string {
+  const cells = headlines(place).map(({ label, row }, index, all) => [
+    label === all[index - 1]?.label ? '' : label,
+    `${row.figure}, ${row.unit}`,
+    formatNumber(row.apacheKafka![0]),
+    formatNumber(row.odradek![0]),
+  ]);
+  return markdown(['load', 'figure', 'Apache Kafka', 'Odradek'], 2, cells);
+}
+
+function headlineConditions(): string {
+  const all = headlines('performance').map(
+    ({ result }) =>
+      `at commit ${result.commit} on ${result.machine}, with ${INSTALLATIONS[result.installation]}`,
   );
-  return `${markdown(['load', 'figure', 'Apache Kafka', 'Odradek'], 2, cells)}\n\nMeasured on ${all[0]!.place}.`;
+  return `Measured ${[...new Set(all)].join(', and ')}.`;
 }
 
 export function headlineChart(): string {
-  const bars = headlines().flatMap(({ label, rows }) =>
-    rows.filter(({ figure }) => figure === 'broker CPU').map(row => ({ label, row })),
-  );
-  return barChart('Broker CPU time for the same work (less is better)', bars);
+  return barChart('CPU time, start and memory (less is better)', headlines('chart'));
 }
 
 function measuredOf(cases: readonly AnyBenchCase[]): Measured[] {
@@ -95,18 +97,17 @@ function measuredOf(cases: readonly AnyBenchCase[]): Measured[] {
 }
 
 function textOf(block: string): string {
-  if (block === 'headlines') return headlineTable();
-  if (block === 'slower') return slowerList(measuredOf(CASES));
-  if (block === 'installations') return installationTable(measuredOf(CASES));
-  if (block === 'targets') return targetTable(measuredOf(casesNamed('headlines')));
+  if (block === 'headlines')
+    return `${headlineTable('readme')}\n\n![Bars of the CPU time, the start and the memory of both brokers](${CHART})`;
+  if (block === 'performance') return `${headlineTable('performance')}\n\n${headlineConditions()}`;
   const cases = GROUPS[block];
   if (cases === undefined)
     throw new Error(`a page has a block for "${block}", which is no group of the bench`);
   const measured = measuredOf(cases);
-  const table = (LOAD_GROUPS.includes(block) ? loadTable : figureTable)(measured);
+  const table = figureTable(measured);
   const missing = cases.filter(bench => !measured.some(each => each.bench === bench));
   if (missing.length === 0) return table;
-  const note = `Not measured: ${missing.map(({ name }) => `\`${name}\``).join(', ')}.`;
+  const note = `- Not measured: ${missing.map(({ name }) => `\`${name}\``).join(', ')}.`;
   return measured.length === 0 ? note : `${table}\n${note}`;
 }
 

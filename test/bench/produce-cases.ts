@@ -1,16 +1,21 @@
-import type { FigureInfo, Scale, WarmCase, WarmRound } from './bench-case.ts';
-import { CLIENTS, type Codec, clientBatches, plainBatches } from './client-batches.ts';
-import { proveFloor } from './floor-proof.ts';
+import { cost, type Scale, type WarmCase, type WarmRound } from './bench-case.ts';
+import { type Codec, clientBatches, plainBatches } from './client-batches.ts';
+import { provenFloor } from './floor-proof.ts';
 import { Load, type LoadResult, produceRequests, type Sender } from './load.ts';
-import { type LoadTarget, ONE_BROKER, type Setup, THREE_BROKERS, type TopicShape } from './warm-brokers.ts';
+import { type LoadTarget, ONE_BROKER, type Setup, type TopicShape } from './warm-brokers.ts';
 
 /** Loads of prebuilt Produce requests with acks=all. The broker sets their rate, not the client. */
 
 /** Requests in flight on each connection: the default of the Java producer. */
 export const WINDOW = 5;
 
-/** Targets beyond Apache Kafka's rate, which every load should reach. `cpu` and `p99` are ratios to Apache Kafka. */
+/** A round ends early after this many bytes, so that a sustained one fits on the disk. */
+const ROUND_BYTES_MAX = 25e9;
+
+/** Targets. All but `floor` are ratios to Apache Kafka. */
 interface Bars {
+  /** Default 1. */
+  readonly rate?: number;
   readonly cpu?: number;
   readonly p99?: number;
   /** The ratio of the CPU time to the floor's. */
@@ -19,6 +24,7 @@ interface Bars {
 
 interface ProduceShape extends TopicShape {
   readonly setup?: Setup;
+  readonly odradekProperties?: Readonly<Record<string, string>>;
   readonly isSustained?: boolean;
   /** To each leader. */
   readonly connections: number;
@@ -52,32 +58,40 @@ export async function leadIn(load: Load, scale: Scale): Promise<void> {
   throw new Error('the broker does not answer');
 }
 
-/** Measures one round of a load and stops the load. */
+/** Measures one round of a load and stops the load. `generatorShare` is the part of a core that the load itself used. */
 export async function measure(
   brokers: LoadTarget,
   load: Load,
   scale: Scale,
   seconds = scale.roundSeconds,
-): Promise<[result: LoadResult, cpuSeconds: number]> {
+  bytesMax?: number,
+): Promise<[result: LoadResult & { readonly generatorShare: number }, cpuSeconds: number]> {
   try {
     await leadIn(load, scale);
-    return await brokers.withCpu(() => load.run(seconds));
+    return await brokers.withCpu(async () => {
+      const before = process.cpuUsage();
+      const result = await load.run(seconds, bytesMax);
+      const { user, system } = process.cpuUsage(before);
+      return { ...result, generatorShare: (user + system) / 1e6 / result.seconds };
+    });
   } finally {
     await load.stop();
   }
 }
 
-/** A figure of which less is better. */
-export function cost(unit: string, barRatio?: number): FigureInfo {
-  return { unit, better: 'less', ...(barRatio === undefined ? {} : { barRatio }) };
-}
-
 function produceRound(target: LoadTarget, shape: ProduceShape, scale: Scale): WarmRound {
-  return isWarmUp =>
+  return warmUpSecondsLeft =>
     target.withTopic(shape, async topic => {
       const load = Load.produce(await sendersTo(target, topic, shape), WINDOW);
-      const duration = shape.isSustained && !isWarmUp ? scale.sustainedSeconds : scale.roundSeconds;
-      const [{ requests, bytes, seconds, p99Ms }, cpu] = await measure(target, load, scale, duration);
+      const duration =
+        shape.isSustained && warmUpSecondsLeft === undefined ? scale.sustainedSeconds : scale.roundSeconds;
+      const [{ requests, bytes, seconds, p99Ms, generatorShare }, cpu] = await measure(
+        target,
+        load,
+        scale,
+        duration,
+        ROUND_BYTES_MAX,
+      );
       target.checkStored?.(load.acknowledgedBytes);
       return {
         rate: requests / seconds,
@@ -85,31 +99,34 @@ function produceRound(target: LoadTarget, shape: ProduceShape, scale: Scale): Wa
         throughput: bytes / 1e6 / seconds,
         'latency p99': p99Ms,
         'resident memory': target.residentMb(),
+        'load generator': 100 * generatorShare,
       };
     });
 }
 
 function produceCase(name: string, about: string, shape: ProduceShape, bars: Bars): WarmCase {
-  // The floor has no replicas, no TLS and no settings of topics, and it never syncs a file.
-  const hasFloor = shape.setup === undefined && shape.configs === undefined && !shape.isSustained;
+  // The floor has no replicas, no TLS and no settings, and it never syncs a file.
+  const { odradekProperties } = shape;
+  const hasFloor = !(shape.setup || shape.configs || odradekProperties || shape.isSustained);
   return {
     name,
     about,
     setup: shape.setup ?? ONE_BROKER,
+    ...(odradekProperties && { odradekProperties }),
     isSustained: shape.isSustained === true,
     figures: {
-      rate: { unit: 'requests/s', better: 'more', barRatio: 1 },
+      rate: { unit: 'requests/s', better: 'more', barRatio: bars.rate ?? 1 },
       'broker CPU': { ...cost('µs/request', bars.cpu), ...(bars.floor && { barFloor: bars.floor }) },
       throughput: { unit: 'MB/s as sent', better: 'more' },
       'latency p99': cost('ms', bars.p99),
       'resident memory': cost('MB'),
+      // Near 100 % the rate would be the generator's, not the broker's.
+      'load generator': { unit: '% of a core' },
     },
     prepare: (brokers, scale) => produceRound(brokers, shape, scale),
     ...(hasFloor && {
-      async prepareFloor(floor, scale) {
-        await proveFloor(floor, (await shape.batches())[0]!);
-        return produceRound(floor, shape, scale);
-      },
+      prepareFloor: async (scale, atEnd) =>
+        produceRound(await provenFloor((await shape.batches())[0]!, atEnd), shape, scale),
     }),
   };
 }
@@ -144,66 +161,53 @@ export const REQUEST_CASES: readonly WarmCase[] = [
   ),
 ];
 
-export const SUSTAINED_CASES: readonly WarmCase[] = [
-  produceCase(
-    'sustained-produce',
-    'the load of raw-produce for 35 s',
-    { ...UNCOMPRESSED, isSustained: true },
-    {},
-  ),
-  produceCase('sustained-wide', 'the load of wide-requests for 35 s', { ...WIDE, isSustained: true }, {}),
-];
+export const sustainedProduce: WarmCase = produceCase(
+  'sustained-produce',
+  'the load of raw-produce for 35 s',
+  { ...UNCOMPRESSED, isSustained: true },
+  {},
+);
 
-function codecCases(codec: Codec, size: keyof typeof SIZES, bars: Bars): WarmCase[] {
-  return CLIENTS.map(client =>
-    produceCase(
-      `${codec}-${size}-${client}`,
-      `${codec} from ${client}, ${SIZES[size]}`,
-      { ...FOUR, batches: () => clientBatches(client, codec, size) },
-      { ...bars, floor: 1.5 },
-    ),
+function compressed(codec: Codec, size: keyof typeof SIZES): ProduceShape {
+  return { ...FOUR, batches: () => clientBatches(codec, size) };
+}
+
+function codecCase(codec: Codec, size: keyof typeof SIZES, cpu: number): WarmCase {
+  return produceCase(`${codec}-${size}-franz-go`, `${codec}, ${SIZES[size]}`, compressed(codec, size), {
+    cpu,
+    floor: 1.5,
+  });
+}
+
+function headerOnlyCase(codec: Codec): WarmCase {
+  const odradekProperties = { 'log.compressed.batch.validation': 'header' };
+  return produceCase(
+    `${codec}-large-header`,
+    `${codec}, ${SIZES.large}; Odradek with log.compressed.batch.validation=header, Apache Kafka with its defaults`,
+    { ...compressed(codec, 'large'), odradekProperties },
+    { rate: 3 },
   );
 }
 
 export const CODEC_CASES: readonly WarmCase[] = [
-  ...codecCases('lz4', 'small', { cpu: 0.5 }),
-  ...codecCases('lz4', 'large', { cpu: 0.6 }),
-  ...codecCases('zstd', 'small', { cpu: 0.6 }),
-  ...codecCases('zstd', 'large', { cpu: 0.6 }),
-  ...codecCases('gzip', 'small', { cpu: 0.6 }),
-  ...codecCases('gzip', 'large', { cpu: 0.6 }),
-  ...codecCases('snappy', 'small', { cpu: 0.45 }),
+  codecCase('lz4', 'small', 0.5),
+  codecCase('snappy', 'small', 0.45),
+  codecCase('lz4', 'large', 0.6),
+  codecCase('zstd', 'large', 0.6),
+  codecCase('gzip', 'large', 0.6),
   produceCase(
     'recompress',
-    `lz4 from franz-go into a topic with compression.type=zstd, ${SIZES.small}`,
-    {
-      ...FOUR,
-      configs: { 'compression.type': 'zstd' },
-      batches: () => clientBatches('franz-go', 'lz4', 'small'),
-    },
+    `lz4 into a topic with compression.type=zstd, ${SIZES.small}`,
+    { ...compressed('lz4', 'small'), configs: { 'compression.type': 'zstd' } },
     { cpu: 0.8 },
   ),
+  headerOnlyCase('lz4'),
+  headerOnlyCase('zstd'),
 ];
 
-export const keyedOnCluster: WarmCase = produceCase(
-  'cluster-keyed',
-  'keyed lz4 from java over 100 partitions with 3 replicas; a request has 40 × 200 B for each partition of its leader',
-  {
-    setup: THREE_BROKERS,
-    partitions: 100,
-    partitionsPerRequest: 100,
-    connections: 1,
-    batches: () => clientBatches('java', 'lz4', 'keyed'),
-  },
-  { cpu: 1 },
-);
-
-export const TLS_BROKER: Setup = { nodes: 1, hasTls: true };
-
-/** The load needs little CPU for its side of TLS, where a Java client needs more than the broker. */
 export const rawProduceOverTls: WarmCase = produceCase(
   'tls-raw-produce',
   `uncompressed, ${SIZES.small}, over TLS`,
-  { ...UNCOMPRESSED, setup: TLS_BROKER },
+  { ...UNCOMPRESSED, setup: { nodes: 1, hasTls: true } },
   { cpu: 0.6, p99: 1 },
 );

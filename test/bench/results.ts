@@ -8,26 +8,25 @@ import type { RoundsByBroker } from './rounds.ts';
 /** One file for each case. The tables of the manual are written from these files. */
 export const RESULTS_FOLDER: string = join(projectRoot, 'test/bench/results');
 
-/** `odradek` is the first installation of a run. Further ones have their own names. */
-export type Side = 'apacheKafka' | 'release' | 'floor' | 'odradek' | Installation;
+export type Side = 'apacheKafka' | 'release' | 'floor' | 'odradek';
 
 /** One figure of one side over all rounds. */
 export type Summary = readonly [median: number, lowest?: number, highest?: number];
 
 export type FigureResult = { readonly [Name in Side]?: Summary } & {
-  /** Odradek's median divided by the other broker's, before both were rounded. */
+  /** Odradek's median divided by Apache Kafka's, before both were rounded. */
   readonly ratio?: number;
 };
 
 /** The figures of one case, and the conditions under which they were measured. */
 export interface CaseResult {
+  /** The commit that was measured. */
+  readonly commit: string;
   /** Cores, processor and Node version. */
   readonly machine: string;
   readonly installation: Installation;
   /** Set if `--warm-up` has limited the warm-up. */
   readonly warmUpSecondsMax?: number;
-  /** Of the full scale. */
-  readonly share: number;
   readonly rounds: number;
   /** Where Odradek's CPU time went, if `--profile` was given and a target was missed. */
   readonly profile?: string;
@@ -45,6 +44,8 @@ export interface FigureRow extends FigureInfo, FigureResult {
   readonly figure: string;
   /** Odradek's median divided by the floor's. */
   readonly floorRatio: number | undefined;
+  /** Odradek's median divided by the earlier release's. */
+  readonly releaseRatio: number | undefined;
   readonly targets: readonly Target[];
 }
 
@@ -85,10 +86,16 @@ export function summaryOf(bench: AnyBenchCase, rounds: RoundsByBroker): CaseResu
       medians[sideOf(name)] = middle;
       summaries[sideOf(name)] = [rounded(middle), rounded(Math.min(...values)), rounded(Math.max(...values))];
     }
-    const ratio = ratioOf(medians.odradek, medians.apacheKafka ?? medians.release);
+    const ratio = ratioOf(medians.odradek, medians.apacheKafka);
     return ratio === undefined ? summaries : { ...summaries, ratio };
   };
   return Object.fromEntries(Object.keys(bench.figures).map(figure => [figure, resultOf(figure)]));
+}
+
+/** A figure with a target against an earlier release needs only one of its targets. */
+export function missesTarget({ barBaseline, targets }: FigureRow): boolean {
+  const isMissed = targets.some(({ met }) => met === false);
+  return isMissed && (barBaseline === undefined || !targets.some(({ met }) => met));
 }
 
 /** One row for each figure of the case, also if the result lacks the figure. */
@@ -96,6 +103,7 @@ export function rowsOf(bench: AnyBenchCase, { figures }: Pick<CaseResult, 'figur
   return Object.entries(bench.figures).map(([figure, info]) => {
     const result = figures[figure] ?? {};
     const floorRatio = ratioOf(result.odradek?.[0], result.floor?.[0]);
+    const releaseRatio = ratioOf(result.odradek?.[0], result.release?.[0]);
     const target = (bar: number | undefined, unit: string, value: number | undefined): Target[] => {
       if (bar === undefined) return [];
       const isMore = info.better === 'more';
@@ -103,10 +111,11 @@ export function rowsOf(bench: AnyBenchCase, { figures }: Pick<CaseResult, 'figur
       return [{ bar: `${isMore ? '≥' : '≤'} ${bar} ${unit}`, met }];
     };
     const targets = [
-      ...target(info.barRatio, '× Apache Kafka', result.apacheKafka && result.ratio),
+      ...target(info.barRatio, '× Apache Kafka', result.ratio),
+      ...target(info.barBaseline, '× the release', releaseRatio),
       ...target(info.barFloor, '× the floor', floorRatio),
       ...target(info.barValue, info.unit, result.odradek?.[0]),
     ];
-    return { case: bench.name, figure, ...info, ...result, floorRatio, targets };
+    return { case: bench.name, figure, ...info, ...result, floorRatio, releaseRatio, targets };
   });
 }

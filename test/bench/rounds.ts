@@ -2,18 +2,7 @@ import { tmpdir } from 'node:os';
 import { LoopProbe } from '../faults/overload/loop-watch.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
-import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';
-import { javaLiveBytes, LiveMemory } from '../support/live-memory.ts';
-import type {
-  AnyBenchCase,
-  BenchCase,
-  ClusterBenchCase,
-  Figures,
-  Scale,
-  WarmCase,
-  WarmRound,
-} from './bench-case.ts';
-import { Floor } from './floor.ts';
+import type { AnyBenchCase, BenchCase, Figures, Scale, WarmCase, WarmRound } from './bench-case.ts';
 import { type Setup, WarmBrokers, writeBack } from './warm-brokers.ts';
 
 /** The figures of each round, by the name of the broker. */
@@ -24,7 +13,9 @@ const RISE = 1.03;
 /** The warm-up ends after this many rounds without a rise; after twice as many for brokers that have just started. */
 const STEADY_ROUNDS = 2;
 /** The least warm-up of brokers that have just started. */
-const FIRST_WARM_UP_SECONDS = 20;
+const FIRST_WARM_UP_SECONDS = 10;
+/** A JVM compiles for longer than V8, so all limits of its warm-up are this many times as long. */
+const JVM_WARM_UP_FACTOR = 3;
 
 export function say(text: string): void {
   process.stderr.write(`${text}\n`);
@@ -39,8 +30,8 @@ export class Rounds {
   private readonly count: number;
   private readonly hasFloor: boolean;
   private setup: Setup | undefined;
-  /** While one launch has its round, the others are idle. */
-  private readonly warm = new Map<BrokerLaunch, WarmBrokers>();
+  /** By the name of the launch and its own settings. While one has its round, the others are idle. */
+  private readonly warm = new Map<string, WarmBrokers>();
 
   constructor(scale: Scale, count: number, hasFloor: boolean) {
     this.scale = scale;
@@ -57,10 +48,7 @@ export class Rounds {
     await this.close();
     const roundOf = (launch: BrokerLaunch) => async () => {
       await writeBack(tmpdir());
-      if ('runPart' in bench) return bench.runPart(this.scale);
-      return 'run' in bench
-        ? runOnNewBroker(launch, bench, this.scale)
-        : runOnNewCluster(launch, bench, this.scale);
+      return 'runPart' in bench ? bench.runPart(this.scale) : runOnNewBroker(launch, bench, this.scale);
     };
     return this.alternate(
       bench,
@@ -79,30 +67,38 @@ export class Rounds {
     if (bench.setup !== this.setup) await this.close();
     this.setup = bench.setup;
     const closers: (() => unknown)[] = [];
+    const atEnd = (close: () => unknown) => closers.push(close);
     let result: RoundsByBroker;
     try {
       const rounds: [string, WarmRound][] = [];
+      let profile: (() => Promise<string | undefined>) | undefined;
       for (const launch of launches) {
-        const brokers = this.warm.get(launch) ?? (await WarmBrokers.start(launch, bench.setup));
-        this.warm.set(launch, brokers);
-        const round = await bench.prepare(brokers, this.scale, close => closers.push(close));
+        const brokers = await this.brokersOf(bench, launch);
+        const round = await bench.prepare(brokers, this.scale, atEnd);
         if (this.scale.name === 'full') await warmUp(bench, brokers, round, this.scale);
-        rounds.push([brokers.name, round]);
+        rounds.push([launch.name, round]);
+        if (launch.name === 'odradek') profile = () => brokers.profileOf(round);
       }
-      if (this.hasFloor && bench.prepareFloor !== undefined) {
-        const floor = new Floor();
-        closers.push(() => floor.deleteTopics());
-        rounds.push([floor.name, await bench.prepareFloor(floor, this.scale)]);
-      }
+      if (this.hasFloor && bench.prepareFloor)
+        rounds.push(['floor', await bench.prepareFloor(this.scale, atEnd)]);
       result = await this.alternate(bench, rounds);
-      const ours = [...this.warm.values()].find(({ name }) => name === 'odradek');
-      if (ours && this.needsProfile?.(bench, result))
-        this.profiles.set(bench, await ours.profileOf(new Map(rounds).get(ours.name)!));
+      if (this.needsProfile?.(bench, result)) this.profiles.set(bench, await profile?.());
     } finally {
       for (const close of closers) await close();
     }
     for (const brokers of this.warm.values()) await brokers.deleteTopics();
     return result;
+  }
+
+  private async brokersOf(
+    { setup, odradekProperties }: WarmCase,
+    launch: BrokerLaunch,
+  ): Promise<WarmBrokers> {
+    const own = launch.name === 'odradek' ? odradekProperties : undefined;
+    const key = JSON.stringify([launch.name, own]);
+    const properties = { ...setup.properties, ...own };
+    if (!this.warm.has(key)) this.warm.set(key, await WarmBrokers.start(launch, { ...setup, properties }));
+    return this.warm.get(key)!;
   }
 
   private async alternate(
@@ -124,16 +120,18 @@ export class Rounds {
 /** Repeats the round until the first figure of the case stops getting better. */
 async function warmUp(bench: WarmCase, brokers: WarmBrokers, round: WarmRound, scale: Scale): Promise<void> {
   const [figure, { better, unit }] = Object.entries(bench.figures)[0]!;
-  const leastSeconds = bench.warmUpSeconds ?? (brokers.isWarm ? 0 : FIRST_WARM_UP_SECONDS);
+  const factor = brokers.name.startsWith('apache-kafka') ? JVM_WARM_UP_FACTOR : 1;
+  const leastSeconds = factor * (bench.warmUpSeconds ?? (brokers.isWarm ? 0 : FIRST_WARM_UP_SECONDS));
+  const mostSeconds = Math.max(
+    leastSeconds,
+    bench.warmUpSeconds === undefined ? factor * scale.warmUpSecondsMax : 0,
+  );
   const startedAt = performance.now();
   const seen: number[] = [];
   let best = 0;
   let steadyRounds = 0;
-  for (
-    let seconds = 0;
-    seconds < (bench.warmUpSecondsMax ?? Math.max(leastSeconds, scale.warmUpSecondsMax));
-  ) {
-    const value = (await round(true))[figure]!;
+  for (let seconds = 0; seconds < mostSeconds; ) {
+    const value = (await round(mostSeconds - seconds))[figure]!;
     const score = better === 'more' ? value : 1 / value;
     seconds = (performance.now() - startedAt) / 1000;
     steadyRounds = score > best * RISE ? 0 : steadyRounds + 1;
@@ -147,41 +145,18 @@ async function warmUp(bench: WarmCase, brokers: WarmBrokers, round: WarmRound, s
 
 async function runOnNewBroker(launch: BrokerLaunch, bench: BenchCase, scale: Scale): Promise<Figures> {
   const folder = temporaryFolder(`bench-${bench.name}`);
-  const memory = launch.name === 'odradek' ? new LiveMemory(folder.path) : undefined;
-  const probed = bench.looksAtLiveMemory ? (memory?.watched(launch) ?? launch) : launch;
   const turns = launch.name === 'odradek' && bench.looksAtTurns ? new LoopProbe(folder.path) : undefined;
-  const broker = await BrokerProcess.create(turns?.watched(launch, false) ?? probed, {
+  const broker = await BrokerProcess.create(turns?.watched(launch, false) ?? launch, {
     workDirectory: folder.path,
     properties: bench.properties ?? {},
   });
-  const liveBytes = (): Promise<number> => memory?.bytesOf(broker.pid) ?? javaLiveBytes(broker.pid);
   const longestTurnOf = async (load: () => Promise<unknown>): Promise<number> =>
     turns ? (await turns.measure(broker, load)).longestStallMs : load().then(() => Number.NaN);
   try {
     const startMs = await broker.start();
-    return await bench.run({ broker, liveBytes, longestTurnOf, scale, workDirectory: folder.path, startMs });
+    return await bench.run({ broker, longestTurnOf, scale, startMs });
   } finally {
     await broker.kill();
-    folder.remove();
-  }
-}
-
-async function runOnNewCluster(
-  launch: BrokerLaunch,
-  bench: ClusterBenchCase,
-  scale: Scale,
-): Promise<Figures> {
-  const folder = temporaryFolder(`bench-${bench.name}`);
-  const cluster = await ClusterProcess.create({
-    workDirectory: folder.path,
-    nodes: combinedNodes(launch),
-    properties: bench.properties ?? {},
-  });
-  try {
-    const startMs = await cluster.start();
-    return await bench.runOnCluster({ cluster, scale, workDirectory: folder.path, startMs });
-  } finally {
-    await cluster.dispose();
     folder.remove();
   }
 }

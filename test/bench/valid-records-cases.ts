@@ -8,10 +8,10 @@ import {
   SchemaClient,
   versionOf,
 } from '../support/schema-records.ts';
-import { median, type PartCase, type Scale } from './bench-case.ts';
+import { cost, median, type PartCase, type Scale } from './bench-case.ts';
 import { SHAPES } from './json-records.ts';
 import { Load } from './load.ts';
-import { cost, measure, sendersTo, UNCOMPRESSED, WINDOW } from './produce-cases.ts';
+import { measure, sendersTo, UNCOMPRESSED, WINDOW } from './produce-cases.ts';
 import { ONE_BROKER, WarmBrokers } from './warm-brokers.ts';
 
 /** The first turns warm the brokers up. In each turn both have their load at once, so that they share all noise. */

@@ -21,12 +21,9 @@ export interface Setup {
   /** Each broker has a listener with TLS beside its usual ones. Three nodes also replicate through it. */
   readonly hasTls?: boolean;
   readonly properties?: Readonly<Record<string, string>>;
-  /** Further properties, which name files in the folder of the brokers. */
-  propertiesIn?(folder: string): Record<string, string> | Promise<Record<string, string>>;
 }
 
 export const ONE_BROKER: Setup = { nodes: 1 };
-export const THREE_BROKERS: Setup = { nodes: 3 };
 
 const PROPERTIES = {
   // Kafka's defaults: a short session would end under full load.
@@ -60,7 +57,6 @@ export interface LoadTarget {
 /** One or three nodes of one kind that serve many rounds, so that their compilers finish their work only once. */
 export class WarmBrokers implements LoadTarget {
   readonly name: string;
-  readonly launch: BrokerLaunch;
   readonly nodes: readonly BrokerProcess[];
   readonly tls: TlsAccess | undefined;
   readonly folder: ReturnType<typeof temporaryFolder>;
@@ -77,7 +73,6 @@ export class WarmBrokers implements LoadTarget {
     tls?: TlsAccess,
   ) {
     this.name = launch.name;
-    this.launch = launch;
     this.nodes = nodes;
     this.folder = folder;
     this.tls = tls;
@@ -86,7 +81,7 @@ export class WarmBrokers implements LoadTarget {
   static async start(launch: BrokerLaunch, setup: Setup): Promise<WarmBrokers> {
     const folder = temporaryFolder('bench');
     const tls = setup.hasTls ? await tlsListener(folder.path) : undefined;
-    const properties = { ...PROPERTIES, ...setup.properties, ...(await setup.propertiesIn?.(folder.path)) };
+    const properties = { ...PROPERTIES, ...setup.properties };
     const workDirectory = folder.path;
     const three = combinedNodes(launch);
     const nodes =
@@ -118,10 +113,6 @@ export class WarmBrokers implements LoadTarget {
   /** The plaintext port of the first node. */
   get port(): number {
     return this.nodes[0]!.port;
-  }
-
-  get bootstrap(): string {
-    return this.nodes.map(node => node.bootstrap).join(',');
   }
 
   /** Runs `work`, and also returns the CPU seconds that all nodes used meanwhile. */

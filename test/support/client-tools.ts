@@ -280,12 +280,6 @@ export function buildKerberosClients(age: 'newest' | 'older'): Promise<string> {
   );
 }
 
-/** Builds the bench's program that opens many TLS connections. Returns its path. */
-export function buildConnectionStorm(): Promise<string> {
-  const cwd = join(projectRoot, 'test/bench/connection-storm');
-  return goProgram(join(toolsDirectory, 'connection-storm', 'storm'), ['main.go'], cwd);
-}
-
 /** Builds a Go program where its sources are newer than it is. Returns its path. */
 export async function goProgram(output: string, args: string[], cwd: string): Promise<string> {
   await oneAtATime(output, async () => {

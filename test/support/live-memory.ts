@@ -2,7 +2,6 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BrokerLaunch } from './broker-process.ts';
-import { runCommand } from './run-command.ts';
 
 const PATIENCE_MS = 10_000;
 const LOOK_EVERY_MS = 10;
@@ -36,12 +35,4 @@ export class LiveMemory {
     }
     throw new Error(`process ${pid} did not tell its memory`);
   }
-}
-
-/** The same of a Java process, by its own account of what is left after a full collection. */
-export async function javaLiveBytes(pid: number): Promise<number> {
-  const { stdout } = await runCommand('jcmd', [`${pid}`, 'GC.class_histogram'], { timeoutMs: 60_000 });
-  const total = /^Total\s+\d+\s+(\d+)\s*$/m.exec(stdout)?.[1];
-  if (total === undefined) throw new Error(`jcmd did not tell the memory of process ${pid}`);
-  return Number(total);
 }

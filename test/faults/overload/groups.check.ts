@@ -22,7 +22,7 @@ import {
   ConsumerGroupDescribeResponse,
 } from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
 import { BenchConnection, check, waitForCoordinators } from '../../bench/bench-connection.ts';
-import { joinClassic, syncClassic } from '../../bench/group-members.ts';
+import { joinClassic, syncClassic } from './classic-member.ts';
 import { consumerMember, type Member, settle, streamsThread } from './large-groups.ts';
 import { TURN_MAX_MS } from '../../support/turn-bound.ts';
 import { LoopWatch } from './loop-watch.ts';

@@ -6,7 +6,7 @@ import { ScaleCluster } from './scale-cluster.ts';
 /*
  * npm run simulate -- --scale              what a cluster of 100 hosts costs its controller, and one of a tenth
  *                     --scale --share 0.1  both with a tenth of the hosts and of the partitions
- * See docs/reference/BENCHMARKS.md.
+ * The controller is the product's. The brokers are simulated, so network and disk are not in the figures.
  */
 
 const FULL = { hosts: 100, brokersPerHost: 10, topics: 2_000 } as const;

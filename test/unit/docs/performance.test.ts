@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import type { PartCase } from '../../bench/bench-case.ts';
 import { CASES, GROUPS } from '../../bench/cases.ts';
 import { CHART, headlineChart, PAGES, withStoredResults } from '../../bench/performance-page.ts';
-import { RESULTS_FOLDER, summaryOf } from '../../bench/results.ts';
-import { installationTable, type Measured, slowerList, terminalTable } from '../../bench/tables.ts';
+import { missesTarget, RESULTS_FOLDER, rowsOf, summaryOf } from '../../bench/results.ts';
+import { figureTable, type Measured, terminalTable } from '../../bench/tables.ts';
 import { projectRoot } from '../../support/project.ts';
 
 const textOf = (page: string): string => readFileSync(join(projectRoot, page), 'utf8');
@@ -33,30 +33,37 @@ function example(): Measured {
     figures: {
       rate: { unit: '1/s', better: 'more' },
       CPU: { unit: 'µs', better: 'less', barRatio: 0.6, barFloor: 1.5 },
-      memory: { unit: 'MB', better: 'less' },
+      memory: { unit: 'MB', better: 'less', barBaseline: 0.75, barFloor: 1.5 },
     },
     runPart: () => ({}),
   };
   const figures = summaryOf(bench, {
     'apache-kafka-4.4.0': [{ rate: 200, CPU: 80, memory: 10 }],
-    clone: [{ rate: 150, CPU: 50, memory: 25 }],
+    'odradek-1234567': [{ rate: 150, CPU: 50, memory: 50 }],
     floor: [{ rate: 400, CPU: 20, memory: 1 }],
     odradek: [{ rate: 180, CPU: 40, memory: 25 }],
   });
-  return { bench, result: { machine: 'a machine', installation: 'tarball', share: 1, rounds: 1, figures } };
+  return {
+    bench,
+    result: { commit: 'abcdef01', machine: 'a machine', installation: 'tarball', rounds: 1, figures },
+  };
 }
 
-test("every figure that is worse than Apache Kafka's is listed, also without a target", () => {
-  expect(slowerList([example()]).split('\n').slice(2)).toEqual([
-    '- `example` (a load): **rate**, 10 % less (180 against 200 1/s).',
-    '- `example` (a load): **memory**, 2.5 times as much (25.0 against 10.0 MB).',
-  ]);
+test("a table marks every figure that is worse than Apache Kafka's, also without a target", () => {
+  const [, , rate, cpu, memory] = figureTable([example()]).split('\n');
+  expect(rate).toContain('| 0.90 (worse) |');
+  expect(cpu).toContain('| 0.50 |');
+  expect(memory).toContain('| 2.50 (worse) |');
 });
 
-test('a further installation has a column beside the tarball', () => {
-  const [head, , rate] = installationTable([example()]).split('\n');
-  expect(head).toBe('| case | figure | Apache Kafka | tarball | clone |');
-  expect(rate).toBe('| `example` | rate, 1/s | 200 | 180 | 150 |');
+test('a table names the commit and the machine of each result', () => {
+  expect(figureTable([example()])).toContain('Commit abcdef01, one round on a machine');
+});
+
+test('a figure with a target against an earlier release needs only one of its targets', () => {
+  const { bench, result } = example();
+  expect(rowsOf(bench, result).map(missesTarget)).toEqual([false, true, false]);
+  expect(terminalTable(example())).toContain('≤ 0.75 × the release, met; or ≤ 1.5 × the floor, missed');
 });
 
 test('the terminal judges each target of a figure by itself', () => {
