@@ -69,6 +69,7 @@ async function lintC(run) {
     ...nodeHeaders,
     ...filesIn('test', '.c'),
     'src/native/addon.c',
+    'src/native/batch-check.c',
     'src/native/crc32c.c',
     'src/native/xxhash32.c',
   ]);

@@ -1,11 +1,12 @@
-/* lz4, zstd and the checksums behind Node-API. src/common/base/addon.ts describes each function. */
+/* lz4, zstd, the checksums and the check of stored batches behind Node-API. src/common/base/addon.ts describes each function. */
 #define ZSTD_STATIC_LINKING_ONLY
-#include "checksums.h"
+#include "batch-check.h"
 #include "lz4-decoder.h"
 #include <lz4.h>
 #include <lz4hc.h>
 #include <node_api.h>
 #include <stdlib.h>
+#include <string.h>
 #include <zstd.h>
 
 #ifdef _WIN32
@@ -157,6 +158,95 @@ static napi_value zstd_stream(napi_env env, napi_callback_info info) {
   return number(env, missing == 0 && in.pos == in.size ? (int64_t)out.pos : -1);
 }
 
+#ifdef HAS_BATCH_CHECK
+#define SEARCH_NUMBERS 8
+
+/* One call of checkBatches. It shares nothing with the calling thread, which may end first. */
+typedef struct {
+  napi_async_work work;
+  napi_deferred promise;
+  /* Keeps the target from being collected. */
+  napi_ref target;
+  Powers powers;
+  Search search;
+  Run run;
+  EpochStart epochs[];
+} Check;
+
+static void run_check(napi_env env, void *data) {
+  (void)env;
+  Check *check = data;
+  check->run = check_batches(check->powers, &check->search);
+}
+
+static void free_check(napi_env env, Check *check) {
+  if (check->target != NULL) NAPI(delete_reference)(env, check->target);
+  if (check->work != NULL) NAPI(delete_async_work)(env, check->work);
+  free(check);
+}
+
+static void end_check(napi_env env, napi_status status, void *data) {
+  (void)status;
+  Check *check = data;
+  int64_t numbers[sizeof(Run) / sizeof(int64_t)];
+  memcpy(numbers, &check->run, sizeof numbers);
+  napi_value result = NULL;
+  NAPI(create_array_with_length)(env, sizeof numbers / sizeof *numbers, &result);
+  for (uint32_t n = 0; n < sizeof numbers / sizeof *numbers; n++) NAPI(set_element)(env, result, n, number(env, numbers[n]));
+  NAPI(resolve_deferred)(env, check->promise, result);
+  free_check(env, check);
+}
+
+static bool read_number(napi_env env, napi_value list, uint32_t index, int64_t *value) {
+  napi_value element;
+  return NAPI(get_element)(env, list, index, &element) == napi_ok && NAPI(get_value_int64)(env, element, value) == napi_ok;
+}
+
+/* Fills the search of `check`, which has room for `epoch_count` epochs. Returns false for wrong arguments. */
+static bool read_search(napi_env env, napi_value list, napi_value target, size_t epoch_count, Check *check) {
+  Search *search = &check->search;
+  int64_t *fields[SEARCH_NUMBERS] = {&search->file,         &search->position,   &search->length,    &search->expected,
+                                     &search->start_offset, &search->max_offset, &search->max_bytes, &search->min_one_batch};
+  uint32_t at = 0;
+  for (; at < SEARCH_NUMBERS; at++)
+    if (!read_number(env, list, at, fields[at])) return false;
+  for (EpochStart *entry = check->epochs; entry < check->epochs + epoch_count; entry++, at += 2)
+    if (!read_number(env, list, at, &entry->start_offset) || !read_number(env, list, at + 1, &entry->epoch)) return false;
+  search->epochs = check->epochs;
+  search->epoch_count = epoch_count;
+  if (search->position < 0 || search->length < 0 || search->length > INT64_MAX - search->position) return false;
+  Bytes bytes;
+  bool is_buffer = false;
+  if (NAPI(is_buffer)(env, target, &is_buffer) != napi_ok || !is_buffer) return false;
+  if (NAPI(get_buffer_info)(env, target, &bytes.data, &bytes.size) != napi_ok) return false;
+  if (bytes.size == 0) return true;
+  search->target = bytes.data;
+  return bytes.size >= (size_t)search->length && NAPI(create_reference)(env, target, 1, &check->target) == napi_ok;
+}
+
+static napi_value call_check_batches(napi_env env, napi_callback_info info) {
+  napi_value values[2], name, promise;
+  size_t count = 2;
+  void *state = NULL;
+  uint32_t length = 0;
+  if (NAPI(get_cb_info)(env, info, &count, values, NULL, &state) != napi_ok ||
+      NAPI(get_array_length)(env, values[0], &length) != napi_ok || length < SEARCH_NUMBERS)
+    return fail(env, "the addon was called without a search");
+  size_t epoch_count = (length - SEARCH_NUMBERS) / 2;
+  Check *check = calloc(1, sizeof *check + epoch_count * sizeof(EpochStart));
+  if (check == NULL) return fail(env, "out of memory");
+  memcpy(check->powers, ((State *)state)->powers, sizeof(Powers));
+  check->run.stop = UNDECIDED;
+  if (read_search(env, values[0], values[1], epoch_count, check) &&
+      NAPI(create_string_latin1)(env, "checkBatches", NAPI_AUTO_LENGTH, &name) == napi_ok &&
+      NAPI(create_async_work)(env, NULL, name, run_check, end_check, check, &check->work) == napi_ok &&
+      NAPI(create_promise)(env, &check->promise, &promise) == napi_ok && NAPI(queue_async_work)(env, check->work) == napi_ok)
+    return promise;
+  free_check(env, check);
+  return fail(env, "the addon was called with a wrong search or target");
+}
+#endif
+
 static void free_state(napi_env env, void *data, void *hint) {
   (void)env, (void)hint;
   State *state = data;
@@ -171,7 +261,12 @@ NAPI_MODULE_INIT() {
   if (state == NULL) return fail(env, "out of memory");
   NAPI(set_instance_data)(env, state, free_state, NULL);
   state->has_avx2 = has_avx2();
-  const napi_property_descriptor crc = {.utf8name = "crc32c", .method = call_crc32c, .data = state};
+  const napi_property_descriptor with_crc[] = {
+      {.utf8name = "crc32c", .method = call_crc32c, .data = state},
+#ifdef HAS_BATCH_CHECK
+      {.utf8name = "checkBatches", .method = call_check_batches, .data = state},
+#endif
+  };
   const napi_property_descriptor functions[] = {
       {.utf8name = "xxhash32", .method = call_xxhash32, .data = state},
       {.utf8name = "lz4Compress", .method = lz4_compress, .data = state},
@@ -181,6 +276,6 @@ NAPI_MODULE_INIT() {
       {.utf8name = "zstdStream", .method = zstd_stream, .data = state},
   };
   NAPI(define_properties)(env, exports, sizeof functions / sizeof *functions, functions);
-  if (prepare_crc32c(state->powers)) NAPI(define_properties)(env, exports, 1, &crc);
+  if (prepare_crc32c(state->powers)) NAPI(define_properties)(env, exports, sizeof with_crc / sizeof *with_crc, with_crc);
   return exports;
 }

@@ -1,3 +1,5 @@
+import type { BatchSearch, CheckedRun } from '../../src/common/runtime/checked-run.ts';
+import { checkByReading } from '../support/check-by-reading.ts';
 import type {
   Disk,
   DiskEntry,
@@ -345,15 +347,18 @@ class MountedFile implements DiskFile {
     });
   }
 
-  /** The files of a slow disk count as not cached. */
-  isCached(): boolean {
+  checkBatches(search: BatchSearch, target: Buffer | undefined): Promise<CheckedRun> {
+    return checkByReading(this, search, target);
+  }
+
+  canSend(): boolean {
     return this.mount.disk.faults.slowMs === 0;
   }
 
   sendCached(socket: number, position: number, length: number): number {
     const { network } = this.mount.process;
     const { sendingSocket } = network;
-    if (sendingSocket?.localPort !== socket || !this.isCached()) return 0;
+    if (sendingSocket?.localPort !== socket || !this.canSend()) return 0;
     try {
       return sendingSocket.sendPages(this.file.pages(position, Math.min(length, sendingSocket.roomBytes)));
     } catch {

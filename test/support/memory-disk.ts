@@ -9,6 +9,7 @@ import type {
   OpenMode,
 } from '../../src/common/runtime/runtime.ts';
 import { LockedError } from '../../src/common/runtime/runtime.ts';
+import { checkByReading } from './check-by-reading.ts';
 import { turnReads } from './turn-reads.ts';
 
 const SECTOR_BYTES = 512;
@@ -283,8 +284,8 @@ function nameOf(path: string): string {
  * after a sync of their directory. {@link crash} and {@link fault} make it fail.
  */
 export class MemoryDisk implements Disk {
-  /** The answer of every file to `isCached`. */
-  isCached = true;
+  /** Whether files check batches themselves and offer ranges for sockets, as on Linux with the addon. */
+  sendsFiles = false;
   readonly parallelOperations = 4;
   /** Asked before each operation; a fault makes it throw. */
   fault: ((operation: DiskOperation, path: string, bytes: number) => Fault | undefined) | undefined;
@@ -644,8 +645,12 @@ export class MemoryFile implements DiskFile {
     return this.inode.lend(position, length);
   }
 
-  isCached(): boolean {
-    return this.disk.isCached;
+  get checkBatches(): DiskFile['checkBatches'] {
+    return this.disk.sendsFiles ? (search, target) => checkByReading(this, search, target) : undefined;
+  }
+
+  canSend(): boolean {
+    return this.disk.sendsFiles;
   }
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {

@@ -192,10 +192,8 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   }
 
   publish(appends: readonly PendingAppend[]): void {
-    const nowMs = this.environment.runtime.clock.monotonicMs();
     for (const { segment, records, firstOffset, endOffset, position } of appends) {
       if (segment === undefined || records === undefined) continue;
-      segment.recentChecks.add(position, position + records.length, nowMs);
       this.tail.add(firstOffset, endOffset, segment, position, records);
       this.endOffset = endOffset;
     }

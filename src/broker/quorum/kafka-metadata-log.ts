@@ -110,7 +110,6 @@ export class KafkaMetadataLog implements ReplicatedLog {
       writer: new LogWriter(runtime, 'synchronous'),
       verifiesTransactions: () => false,
       producerIdExpirationMs: () => Number.MAX_SAFE_INTEGER,
-      verifyChecksumsOnRead: true,
     };
     const loaded = loadLog(environment, {
       directory,

@@ -1,3 +1,4 @@
+import type { BatchSearch, CheckedRun } from './checked-run.ts';
 import type { Kerberos } from './kerberos.ts';
 import type { UntrustedPeerError } from './tls-failure.ts';
 import type { TurnBudget } from './turn-budget.ts';
@@ -85,13 +86,20 @@ export interface DiskFile {
   read(target: Buffer, offset: number, length: number, position: number): Promise<number>;
   /** As {@link read} into the start of `target`, but from the disk and past the page cache, if the file system allows. */
   readUncached?(target: Buffer, length: number, position: number): Promise<number>;
-  /** Whether these bytes can be read without waiting for the disk. False or left out if the system cannot tell. */
-  isCached?(position: number, length: number): boolean;
-  /** A cheaper {@link readSync} of bytes that {@link isCached} has just found. Returns whether it has filled `target`. */
-  readCached?(target: Buffer, position: number): boolean;
+  /**
+   * Reads and checks stored batches in one call off the event loop. The bytes up to the end of the run go to `target`,
+   * which has room for the whole range. Without a target they only reach the page cache. Returns or resolves with
+   * `undefined` if the caller has to read and check them itself, as for old message formats.
+   */
+  readonly checkBatches?:
+    | ((search: BatchSearch, target: Buffer | undefined) => Promise<CheckedRun | undefined> | undefined)
+    | undefined;
+  /** Whether {@link sendCached} works at present. */
+  canSend?(): boolean;
   /**
    * Gives the first of these bytes to the socket with the descriptor `socket`, without a copy, and returns their count.
-   * Returns 0 if they are not cached, if the socket is full, and for any error.
+   * Returns 0 if the socket is full, and for any error. Only for bytes that were just read, because it waits for the
+   * disk if they have left the page cache.
    */
   sendCached?(socket: number, position: number, length: number): number;
   /** One gathered write of `chunks` at `position`. */

@@ -453,6 +453,7 @@ class MortalDisk implements Disk {
 
 class MortalFile implements DiskFile {
   readonly path: string;
+  readonly checkBatches: DiskFile['checkBatches'];
   private readonly life: Life;
   private readonly file: DiskFile;
 
@@ -461,6 +462,9 @@ class MortalFile implements DiskFile {
     this.file = file;
     this.path = file.path;
     life.files.add(file);
+    if (file.checkBatches !== undefined)
+      this.checkBatches = (search, target) =>
+        life.guardDisk(Promise.resolve(file.checkBatches!(search, target)));
   }
 
   readSync(target: Buffer, offset: number, length: number, position: number): number {

@@ -153,7 +153,6 @@ export class LogChecker implements DamageChecker {
       ...segment.damage.filter(each => !isJudged(each)),
       ...ranges.map(range => this.entryFor(range, segment, foundBy)),
     ].sort((a, b) => a.position - b.position);
-    if (ranges.length > 0) segment.recentChecks.clear();
     this.refresh();
     return judgement;
   }

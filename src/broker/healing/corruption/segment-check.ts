@@ -5,7 +5,7 @@ import { readBatches, type ScanPlace } from '../../log/segment/batch-reader.ts';
 import type { DamagedRange } from '../../log/segment/damaged-range.ts';
 import { WINDOW_BYTES } from '../../log/segment/file-window.ts';
 import type { ReadSteps } from '../../log/segment/read-steps.ts';
-import { hasOddEpoch } from '../../log/state/log-damage.ts';
+import { hasOddEpoch } from '../../log/segment/batch-check.ts';
 
 /** A .log, or the part of it that was written when the check began. */
 export interface CheckedLog {

@@ -66,7 +66,6 @@ export interface LogManagerOptions extends DescriptorLimits, LogDirectoriesOptio
   readonly tailCacheBytesPerLog?: number;
   /** Memory for the indexes of segments. Default: their part of the memory budget. */
   readonly indexMemoryBytes?: number;
-  readonly verifyChecksumsOnRead?: boolean;
   /** log.flush.scheduler.interval.ms. Default: never. */
   readonly flushSchedulerIntervalMs?: number;
   /** log.flush.offset.checkpoint.interval.ms */
@@ -184,7 +183,6 @@ export class LogManager {
       hasTier: this.hasTier,
       holds: this.holds,
       attach: log => this.attach(log),
-      verifyChecksumsOnRead: options.verifyChecksumsOnRead ?? false,
     };
     runtime.memory.indexes.usedBytes = () => this.environment.indexMemory.bytes;
     runtime.memory.tailCache.usedBytes = () => this.environment.tailCache.bytes;

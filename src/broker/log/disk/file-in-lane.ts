@@ -1,4 +1,5 @@
 import { invariant } from '../../../common/base/assert.ts';
+import type { BatchSearch, CheckedRun } from '../../../common/runtime/checked-run.ts';
 import type { Disk, DiskError, DiskFile, OpenMode } from '../../../common/runtime/runtime.ts';
 import { TRANSACTION_INDEX_SUFFIX } from '../format/log-file-names.ts';
 import type { DeferredChange } from './deferred-changes.ts';
@@ -200,15 +201,13 @@ export class FileInLane implements DiskFile, CachedFile {
     return this.inOrder(() => this.use(read), 'read');
   }
 
-  isCached(position: number, length: number): boolean {
-    return !this.diskState.defers && this.descriptor?.isCached?.(position, length) === true;
+  checkBatches(search: BatchSearch, target: Buffer | undefined): Promise<CheckedRun | undefined> | undefined {
+    if (this.descriptor?.checkBatches === undefined) return undefined;
+    return this.inOrder(() => this.use(async file => file.checkBatches?.(search, target)), 'read');
   }
 
-  readCached(target: Buffer, position: number): boolean {
-    const { length } = target;
-    return (
-      this.descriptor?.readCached?.(target, position) ?? this.readSync(target, 0, length, position) === length
-    );
+  canSend(): boolean {
+    return !this.diskState.defers && this.descriptor?.canSend?.() === true;
   }
 
   sendCached(socket: number, position: number, length: number): number {

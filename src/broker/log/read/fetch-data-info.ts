@@ -16,8 +16,8 @@ export interface FetchSlice {
    * of one read. It rejects with a `KafkaError` (CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR).
    */
   load(): Buffer | Promise<Buffer>;
-  /** In place of {@link load}: returns the batches as a range of their file, or `undefined` if they have to be loaded. */
-  readonly leaveInFile?: (() => FileRange | undefined) | undefined;
+  /** In place of {@link load}, for batches on disk: checks them too, but may return them as a range of their file. */
+  loadForSocket?(): Promise<Buffer | FileRange>;
   /**
    * Lets the pool reuse the memory of the batches. The owner of the slice calls it at most once, after its last read of
    * what {@link load} returned. A second reader makes a {@link LoadedSlice} of its own. Without the call the garbage
@@ -67,7 +67,7 @@ export interface FetchDataInfo {
   /** The size of all slices together, or of `inFile`. */
   readonly sizeInBytes: number;
   /**
-   * Only with `txnCommitted`. For records on disk, the list is filled when they are loaded or left in their file. It may
+   * Only with `txnCommitted`. For records on disk, the list is filled when they are loaded. It may
    * include transactions without any of the returned records.
    */
   readonly abortedTransactions: readonly AbortedTransaction[] | undefined;

@@ -1,14 +1,13 @@
 import { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import { min64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { type ReadSteps, runIfQuick, runInTurns } from '../segment/read-steps.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import type { LogState } from '../state/log-state.ts';
 import { cutAt, skipBelow } from './batch-cuts.ts';
-import { DiskReader, type ReadLimits } from './disk-reader.ts';
+import { DiskReader, type LoadedBatches, type ReadLimits } from './disk-reader.ts';
 import {
   type AbortedTransaction,
   type FetchDataInfo,
@@ -119,11 +118,7 @@ export class LogReader {
       startOffset > (segment.indexes.offsets.last?.offset ?? segment.baseOffset);
     const sizeInBytes = mayGoOn ? maxBytes : Math.min(maxBytes, segment.writtenBytes - (position ?? 0));
     const read: ColdRead = { limits, segment, position, search, aborted: [] };
-    const slice = new ColdSlice(
-      sizeInBytes,
-      () => this.load(read),
-      () => this.leaveInFile(read),
-    );
+    const slice = new ColdSlice(sizeInBytes, sendsFiles => this.load(read, sendsFiles));
     return {
       fetchOffset: { offset: startOffset, segmentBaseOffset: segment.baseOffset },
       slices: sizeInBytes > 0 || limits.minOneMessage ? [slice] : [],
@@ -142,43 +137,34 @@ export class LogReader {
     }
   }
 
-  private leaveInFile({ limits, segment, position, search, aborted }: ColdRead): FileRange | undefined {
-    const run = position === undefined ? undefined : this.disk.leaveInFile(segment, position, limits);
-    if (run === undefined || search === undefined) return run?.range;
-    return fill(aborted, this.quickly(search(segment.baseOffset, run.nextOffset))) ? run.range : undefined;
-  }
-
   /** Has no batches if the log has changed since the read was planned: the reader then plans a new one. */
-  private async load({ limits, segment, position, search, aborted }: ColdRead): Promise<MemoryReference> {
+  private async load(
+    { limits, segment, position, search, aborted }: ColdRead,
+    sendsFiles: boolean,
+  ): Promise<LoadedBatches['records'] | undefined> {
     const { changes } = this;
     const { truncations, deleted } = segment;
-    let records: MemoryReference | undefined;
+    let batches: LoadedBatches | undefined;
     try {
       const start = position ?? (await runInTurns(segment.indexes.floorSteps(limits.startOffset)));
-      if (segment.truncations !== truncations) return noRecords();
-      records = await this.disk.load(segment, start, limits);
-      if (search === undefined || records.bytes.length === 0) return records;
-      let end = limits.startOffset;
-      let first: Offset | undefined;
-      for (const batch of storedBatchesOf(records.bytes)) {
-        first ??= batch.baseOffset;
-        end = batch.nextOffset;
-      }
-      const found = await runInTurns(search(first ?? end, end));
+      if (segment.truncations !== truncations) return undefined;
+      batches = await this.disk.load(segment, start, limits, sendsFiles);
+      if (search === undefined || batches === undefined) return batches?.records;
+      const found = await runInTurns(search(batches.firstOffset, batches.nextOffset));
       // Compaction and retention take the entries of the transaction indexes with them.
-      if (this.changes === changes && !deleted && fill(aborted, found)) return records;
+      if (this.changes === changes && !deleted && fill(aborted, found)) return batches.records;
     } catch (error) {
-      records?.release();
-      if (error instanceof SegmentGoneError) return noRecords();
+      release(batches?.records);
+      if (error instanceof SegmentGoneError) return undefined;
       throw this.log.dir.storageError(error);
     }
-    records.release();
-    return noRecords();
+    release(batches.records);
+    return undefined;
   }
 }
 
-function noRecords(): MemoryReference {
-  return new MemoryReference(Buffer.alloc(0));
+function release(records: LoadedBatches['records'] | undefined): void {
+  if (records instanceof MemoryReference) records.release();
 }
 
 function forConsumer({ producerId, firstOffset }: AbortedTransaction): AbortedTransaction {
@@ -196,22 +182,29 @@ function fill(aborted: AbortedTransaction[], found: readonly AbortedTransaction[
 class ColdSlice implements FetchSlice {
   readonly isLoaded = false;
   readonly sizeInBytes: number;
-  readonly leaveInFile: FetchSlice['leaveInFile'];
-  private readonly read: () => Promise<MemoryReference>;
-  private loaded: MemoryReference | undefined;
+  private readonly read: (sendsFiles: boolean) => Promise<LoadedBatches['records'] | undefined>;
+  private loaded: LoadedBatches['records'] | undefined;
 
-  constructor(sizeInBytes: number, read: ColdSlice['read'], leaveInFile: FetchSlice['leaveInFile']) {
+  constructor(sizeInBytes: number, read: ColdSlice['read']) {
     this.sizeInBytes = sizeInBytes;
-    this.leaveInFile = leaveInFile;
     this.read = read;
   }
 
-  async load(): Promise<Buffer> {
-    this.loaded = await this.read();
-    return this.loaded.bytes;
+  load(): Promise<Buffer> {
+    return this.take(false) as Promise<Buffer>;
+  }
+
+  loadForSocket(): Promise<Buffer | FileRange> {
+    return this.take(true);
+  }
+
+  private async take(sendsFiles: boolean): Promise<Buffer | FileRange> {
+    const loaded = await this.read(sendsFiles);
+    this.loaded = loaded;
+    return loaded instanceof MemoryReference ? loaded.bytes : (loaded ?? Buffer.alloc(0));
   }
 
   release(): void {
-    this.loaded?.release();
+    release(this.loaded);
   }
 }

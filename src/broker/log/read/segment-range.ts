@@ -1,48 +1,22 @@
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { INT64_MAX } from '../../../common/base/int64.ts';
+import { KafkaError } from '../../../common/protocol/errors.ts';
+import type { BatchSearch, CheckedRun } from '../../../common/runtime/checked-run.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
 import { isDiskError } from '../disk/log-directory-state.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogState } from '../state/log-state.ts';
-
-export const SHORTER_FILE = 'the file is shorter than it was';
-
-/** Logs the damage, has the segment checked, and returns the error for the reader. */
-export function damageIn(log: LogState, segment: LogSegment, position: number, reason: string): KafkaError {
-  log.damage.suspect(segment, position, 'read');
-  if (segment.deleted && reason === SHORTER_FILE)
-    return new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was removed');
-  log.environment.logger.error('a segment contains corrupt data', {
-    path: segment.log.path,
-    position,
-    reason,
-  });
-  return new KafkaError(Errors.CORRUPT_MESSAGE, `a batch on disk is corrupt: ${reason}`);
-}
+import { checkSegment, damageIn, readSegment, SHORTER_FILE } from './segment-reads.ts';
 
 /**
- * Fills `target` from the .log of a segment, off the event loop. Returns fewer bytes only at the end of the file.
- * Rejects with KAFKA_STORAGE_ERROR, or with OFFSET_OUT_OF_RANGE if the segment was deleted meanwhile.
+ * For how long after their check batches are sent, ms. Later their pages may have left the cache: the event loop would
+ * wait for the disk, and the socket would get bytes that nobody has checked.
  */
-export async function readSegment(
-  { dir, damage }: LogState,
-  segment: LogSegment,
-  position: number,
-  target: Buffer,
-): Promise<Buffer> {
-  if (dir.isOffline) throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${dir.path} is offline`);
-  try {
-    const count = await segment.log.read(target, position);
-    return count === target.length ? target : target.subarray(0, count);
-  } catch (error) {
-    if (segment.deleted)
-      throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was deleted while it was read');
-    throw (await damage.checker?.onReadError(error, segment, position)) ?? dir.storageError(error);
-  }
-}
+export const SEND_WITHIN_MS = 1_000;
 
 /**
- * Whole batches that stay in their segment until a socket takes them. The range does not keep its file open, so a
- * client that reads slowly holds neither a descriptor nor the space of a deleted segment.
+ * Checked batches that stay in their segment until a socket takes them. They are checked again if the socket is late.
+ * The range does not keep its file open, so a client that reads slowly holds neither a descriptor nor the space of a
+ * deleted segment.
  */
 export class SegmentRange implements FileRange {
   readonly length: number;
@@ -50,18 +24,25 @@ export class SegmentRange implements FileRange {
   private readonly segment: LogSegment;
   private readonly position: number;
   private readonly truncations: number;
+  private readonly search: BatchSearch;
+  private readonly run: CheckedRun;
+  private checkedMs: number;
 
-  constructor(log: LogState, segment: LogSegment, position: number, length: number) {
-    this.length = length;
+  /** `run` is the result of `search`, and was just checked. */
+  constructor(log: LogState, segment: LogSegment, search: BatchSearch, run: CheckedRun) {
+    this.length = run.to - run.from;
     this.log = log;
     this.segment = segment;
-    this.position = position;
+    this.position = run.from;
     this.truncations = segment.truncations;
-    segment.sentBytes = Math.max(segment.sentBytes, position + length);
+    this.search = search;
+    this.run = run;
+    this.checkedMs = log.environment.runtime.clock.monotonicMs();
+    segment.sentBytes = Math.max(segment.sentBytes, run.to);
   }
 
   send(socket: number, offset: number): number {
-    if (!this.isReadable || this.log.dir.isOffline) return 0;
+    if (!this.isReadable || this.isLate || this.log.dir.isOffline) return 0;
     try {
       return this.segment.log.open().sendCached?.(socket, this.position + offset, this.length - offset) ?? 0;
     } catch (error) {
@@ -73,17 +54,40 @@ export class SegmentRange implements FileRange {
 
   async read(target: Buffer, offset: number): Promise<void> {
     const { log, segment } = this;
-    if (this.isReadable) {
-      const { length } = await readSegment(log, segment, this.position + offset, target);
-      if (segment.truncations === this.truncations) {
-        if (length === target.length) return;
-        throw damageIn(log, segment, this.position + offset, SHORTER_FILE);
-      }
-    }
+    this.throwIfGone();
+    if (this.isLate) await this.checkAgain();
+    const { length } = await readSegment(log, segment, this.position + offset, target);
+    if (segment.truncations !== this.truncations) this.throwIfGone();
+    if (length < target.length) throw damageIn(log, segment, this.position + offset, SHORTER_FILE);
+  }
+
+  private async checkAgain(): Promise<void> {
+    const { log, segment, position, length } = this;
+    const { firstOffset, nextOffset } = this.run;
+    const search = { ...this.search, position, length, expected: firstOffset, maxOffset: INT64_MAX };
+    const { run, memory } = await checkSegment(log, segment, search, 'socket');
+    memory?.release();
+    this.throwIfGone();
+    if (run.to !== position + length || run.firstOffset !== firstOffset || run.nextOffset !== nextOffset)
+      throw damageIn(
+        log,
+        segment,
+        run.to,
+        run.stop === 'short' ? SHORTER_FILE : 'a batch has changed since its check',
+      );
+    this.checkedMs = log.environment.runtime.clock.monotonicMs();
+  }
+
+  private throwIfGone(): void {
+    if (this.isReadable) return;
     const message =
       'a segment was cut or deleted while its records were sent: the consumer has to fetch again';
-    log.environment.logger.info(message, { path: segment.log.path });
+    this.log.environment.logger.info(message, { path: this.segment.log.path });
     throw new Error(message);
+  }
+
+  private get isLate(): boolean {
+    return this.log.environment.runtime.clock.monotonicMs() - this.checkedMs > SEND_WITHIN_MS;
   }
 
   /** A deleted segment is not opened again: after two compactions its path names the file of another segment. */

@@ -20,7 +20,6 @@ import type { DirectoryNames } from '../disk/directory-names.ts';
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix, rollMarkName } from '../format/log-file-names.ts';
 import { LogFile } from './log-file.ts';
 import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
-import { RecentChecks } from './recent-checks.ts';
 import { type IndexFilesOnDisk, type SegmentEnvironment, SegmentIndexes } from './segment-indexes.ts';
 
 /** The largest offset, relative to the base offset, that fits into the 32 bits of an index entry. */
@@ -116,7 +115,6 @@ export class LogSegment {
    * held its marker, so the producer state and the transaction indexes may give it a wrong outcome.
    */
   undecidedOffset: Offset | undefined;
-  readonly recentChecks = new RecentChecks();
   /** The size that the .log had at its roll, and the file whose name records it: see {@link markRoll}. */
   rollMark: { readonly bytes: number; readonly file: LogFile } | undefined;
 
@@ -463,7 +461,6 @@ export class LogSegment {
   /** Ends the segment at `position`, and its indexes at `offset`. */
   private endAt(position: number, offset: Offset): void {
     this.damage = this.damage.filter(({ endPosition }) => endPosition <= position);
-    this.recentChecks.clear();
     this.stagedBytes = position;
     this.writtenBytes = position;
     if (position === 0) this.firstBatchTimestampMs = undefined;

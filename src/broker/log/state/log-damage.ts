@@ -3,6 +3,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import type { LogEnvironment } from './log-environment.ts';
+import { hasOddEpoch } from '../segment/batch-check.ts';
 import type { DamageFinder } from '../segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
@@ -131,7 +132,6 @@ export class LogDamage {
     if (foundBy === 'start')
       segment.damage = segment.damage.map(each => (each.foundBy === foundBy ? each : { ...each, foundBy }));
     if (segment.damage.some(each => each.position <= position && position < each.endPosition)) return;
-    segment.recentChecks.clear();
     if (this.checker === undefined) return;
     this.suspects ??= new Map();
     if (foundBy === 'start' || !this.suspects.has(segment)) this.suspects.set(segment, { position, foundBy });
@@ -154,9 +154,12 @@ export class LogDamage {
 
   /** Whether `batch` contradicts the recorded leader epochs, and no check has found those to be at fault. */
   doubtsEpochOf(batch: RecordBatch, segment: LogSegment): boolean {
-    const { damage: policy } = this.log.environment;
-    if (policy === undefined || segment.hasOddEpochs) return false;
-    return hasOddEpoch(batch, this) && policy.hasCopies(this.log.topicPartition);
+    return hasOddEpoch(batch, this) && this.trustsEpochsIn(segment);
+  }
+
+  /** Whether a batch of `segment` that contradicts the recorded leader epochs must not be used. */
+  trustsEpochsIn(segment: LogSegment): boolean {
+    return !segment.hasOddEpochs && this.log.environment.damage?.hasCopies(this.log.topicPartition) === true;
   }
 
   /** The leader epoch that the log has recorded for `offset`. */
@@ -173,16 +176,6 @@ export class LogDamage {
 /** Only such damage leaves transactions undecided. Any other has its aborts in the transaction index. */
 export function isFoundByLoading(foundBy: DamageFinder): boolean {
   return foundBy === 'start' || foundBy === 'load';
-}
-
-/** Whether a batch has another leader epoch than the log has recorded for all of its offsets. */
-export function hasOddEpoch(batch: RecordBatch, log: Pick<LogDamage, 'epochAt'>): boolean {
-  const epoch = batch.partitionLeaderEpoch;
-  const recorded = log.epochAt(batch.baseOffset);
-  // Batches of old formats, also converted ones, have the epoch -1.
-  if (recorded === undefined || epoch === recorded || epoch === -1) return false;
-  // The last offset of an unchecked header can be beyond 64 bits.
-  return typeof batch.baseOffset === 'bigint' || epoch !== log.epochAt(batch.lastOffset);
 }
 
 /** Whether a power loss explains the range. Deleted records may not have been synced, but never hold a replica. */

@@ -39,7 +39,5 @@ export interface LogEnvironment extends SegmentEnvironment, Omit<ProducerEnviron
   readonly hasTier?: boolean;
   /** `undefined` for the metadata log, whose damage is not registered. */
   readonly damage?: RepairPolicy | undefined;
-  /** Whether reads from disk verify the checksum of each batch. They always check the framing. */
-  readonly verifyChecksumsOnRead: boolean;
   readonly healing: HealingRecorder | undefined;
 }

@@ -1,6 +1,6 @@
 import { type FetchDataInfo, LoadedSlice } from '../../log/read/fetch-data-info.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
-import type { Timers } from '../../../common/runtime/runtime.ts';
+import type { FileRange, Timers } from '../../../common/runtime/runtime.ts';
 import type { FetchIsolation } from '../../log/state/read-limit.ts';
 import type { FetchRead } from './delayed-fetch.ts';
 import type { FetchPartitionResult } from './fetch-params.ts';
@@ -203,40 +203,38 @@ function loadTarget(
   const { data } = result;
   const { partition } = target;
   if (data === undefined || isInMemory(data)) return read;
-  const inFile = sendsFiles ? data.slices[0]!.leaveInFile?.() : undefined;
-  if (inFile !== undefined) {
-    return {
-      target,
-      result: { ...result, data: { inFile, ...data, slices: [], sizeInBytes: inFile.length } },
-    };
-  }
-  if (!isSession || partition === undefined) return loadFrom(read, data);
+  if (!isSession || partition === undefined) return loadFrom(read, data, sendsFiles);
   const fetchOffset = data.fetchOffset.offset;
   const { leaderEpoch } = partition;
   let load = target.pendingLoad;
-  if (load?.fetchOffset !== fetchOffset || load.leaderEpoch !== leaderEpoch || load.isolation !== isolation) {
-    load = { fetchOffset, leaderEpoch, isolation, read: loadFrom(read, data) };
+  if (
+    load?.fetchOffset !== fetchOffset ||
+    load.leaderEpoch !== leaderEpoch ||
+    load.isolation !== isolation ||
+    load.sendsFiles !== sendsFiles
+  ) {
+    load = { fetchOffset, leaderEpoch, isolation, sendsFiles, read: loadFrom(read, data, sendsFiles) };
     target.setPendingLoad(load);
   }
   const { highWatermark, lastStableOffset, logStartOffset } = result;
   return load.read.then(({ result: loaded }) => {
+    const { data } = loaded;
     const own =
-      loaded.data &&
-      withRecords(
-        loaded.data,
-        loaded.data.slices.map(slice => slice.load() as Buffer),
-      );
+      data &&
+      withRecords(data, data.inFile ? [data.inFile] : data.slices.map(slice => slice.load() as Buffer));
     return { target, result: { ...loaded, data: own, highWatermark, lastStableOffset, logStartOffset } };
   });
 }
 
-/** Returns `read` with its records in memory, and releases `read`. */
-async function loadFrom(read: TargetRead, data: FetchDataInfo): Promise<TargetRead> {
+/** Returns `read` with its records checked, and releases `read`. */
+async function loadFrom(read: TargetRead, data: FetchDataInfo, sendsFiles: boolean): Promise<TargetRead> {
   const { target, result } = read;
   const removals = target.partition?.log?.local.removals;
   const count = removals?.count;
   try {
-    const records = await Promise.all(data.slices.map(slice => slice.load()));
+    const records = await Promise.all(
+      data.slices.map(slice => (sendsFiles ? slice.loadForSocket?.() : undefined) ?? slice.load()),
+    );
     // After a removal the records may come from the new segment, and `result.removals` would not describe them.
     const isOutdated = target.owner.isFollower && removals?.count !== count;
     return { target, result: { ...result, data: withRecords(data, isOutdated ? [] : records) } };
@@ -247,9 +245,12 @@ async function loadFrom(read: TargetRead, data: FetchDataInfo): Promise<TargetRe
   }
 }
 
-/** Returns `data` with new slices, each with its own reference to the memory of `records`. */
-function withRecords(data: FetchDataInfo, records: readonly Buffer[]): FetchDataInfo {
-  const slices = records.filter(each => each.length > 0).map(each => new LoadedSlice(each));
+/** Returns `data` with one range of a file, or with new slices that have their own references to the memory of `records`. */
+function withRecords(data: FetchDataInfo, records: readonly (Buffer | FileRange)[]): FetchDataInfo {
+  const [inFile] = records;
+  if (inFile !== undefined && !Buffer.isBuffer(inFile))
+    return { ...data, inFile, slices: [], sizeInBytes: inFile.length };
+  const slices = (records as Buffer[]).filter(each => each.length > 0).map(each => new LoadedSlice(each));
   return { ...data, slices, sizeInBytes: slices.reduce((size, slice) => size + slice.sizeInBytes, 0) };
 }
 

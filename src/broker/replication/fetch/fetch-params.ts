@@ -31,7 +31,7 @@ export interface FetchParams {
   readonly ignoresHighWatermark: boolean;
   /** Another broker reads this replica to repair its own. That is no follower's progress. */
   readonly isRepair?: boolean;
-  /** Whether the answer can carry ranges of files. `DiskReader.leaveInFile` decides which records stay in theirs. */
+  /** Whether the answer can carry ranges of files. `DiskReader` decides which records stay in theirs. */
   readonly sendsFiles?: boolean;
   /** Whether the consumer may read a topic; left out where everybody may read everything. */
   readonly mayRead?: ((topic: string) => boolean) | undefined;

@@ -20,6 +20,7 @@ export interface PendingLoad {
   readonly fetchOffset: Offset;
   readonly leaderEpoch: LeaderEpoch;
   readonly isolation: FetchIsolation;
+  readonly sendsFiles: boolean;
   /** Never rejects: a failure is in the result. */
   readonly read: Promise<TargetRead>;
   /** Set when a response was sent without these records. They then count against the budget until `release`. */

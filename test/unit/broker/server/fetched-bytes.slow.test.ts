@@ -15,6 +15,7 @@ import {
 } from '../../../../src/common/protocol/messages/20-delete-topics.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
+import { hasNativeBatchCheck } from '../../../../src/common/runtime/node/disk/native-batch-check.ts';
 import { NodeDiskFile } from '../../../../src/common/runtime/node/disk/node-disk-file.ts';
 import { SimRandom } from '../../../simulation/sim-random.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
@@ -151,12 +152,14 @@ async function isSentFromFiles(version: number, replicaId: number): Promise<bool
   }
 }
 
-/** The broker copies for a while after a slow write, and once after the system has dropped the pages from its cache. */
+/** The broker copies for a while after a slow write. */
 async function untilConsumersGetFiles(): Promise<void> {
-  await expect.poll(() => isSentFromFiles(12, CONSUMER)).toBe(process.platform === 'linux');
+  await expect
+    .poll(() => isSentFromFiles(12, CONSUMER))
+    .toBe(process.platform === 'linux' && hasNativeBatchCheck);
 }
 
-test('a consumer gets records without a copy on Linux', untilConsumersGetFiles);
+test('a consumer gets records without a copy on Linux with the addon', untilConsumersGetFiles);
 
 test.each([
   { name: 'a consumer of an old format', version: 3, replicaId: CONSUMER },

@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import type { DiskError, DiskFile } from '../../runtime.ts';
 import { readDirect } from './direct-read.ts';
+import { checkNatively, hasNativeBatchCheck } from './native-batch-check.ts';
 import { pageCache } from './page-cache.ts';
 import { spareDescriptors } from './spare-descriptors.ts';
 import { setImmediate } from '../real-time.ts';
@@ -17,6 +18,7 @@ const LOCAL_FILE_SYSTEMS = [0xef53, 0x5846_5342];
  */
 export class NodeDiskFile implements DiskFile {
   readonly path: string;
+  readonly checkBatches: DiskFile['checkBatches'];
   private readonly fd: number;
   private readonly isDurable: boolean;
   /** A second descriptor of this file, with O_DIRECT. `undefined` before its first use; `null` if it is not usable. */
@@ -26,6 +28,7 @@ export class NodeDiskFile implements DiskFile {
     this.path = path;
     this.fd = fd;
     this.isDurable = isDurable;
+    if (hasNativeBatchCheck) this.checkBatches = (search, target) => checkNatively(fd, search, target);
   }
 
   readSync(target: Buffer, offset: number, length: number, position: number): number {
@@ -61,12 +64,8 @@ export class NodeDiskFile implements DiskFile {
     return (await readDirect(this.fd, target, length, position)) ?? this.read(target, 0, length, position);
   }
 
-  isCached(position: number, length: number): boolean {
-    return pageCache.has(this.fd, position, length);
-  }
-
-  readCached(target: Buffer, position: number): boolean {
-    return pageCache.read(this.fd, target, position);
+  canSend(): boolean {
+    return pageCache.canSend;
   }
 
   sendCached(socket: number, position: number, length: number): number {

@@ -2,9 +2,9 @@ import { closeSync, openSync } from 'node:fs';
 import { loadKoffi } from '../koffi.ts';
 
 /*
- * Calls of Linux that Node lacks: `mincore` says which pages of a file are in memory, and `sendfile` gives those pages
- * to a socket without a copy. They are reached through the optional package `koffi`, which is loaded at the first use.
- * Without it no bytes count as cached, so that callers read and write them.
+ * Calls of Linux that Node lacks: `sendfile` gives the pages of a file to a socket without a copy, and `mincore` says
+ * whether a page is still in memory. They are reached through the optional package `koffi`, which is loaded at the first
+ * use. Without it callers read and write the bytes.
  */
 
 const PROT_READ = 1;
@@ -27,7 +27,6 @@ interface SystemCalls {
   munmap(address: Address, length: number): number;
   /** Returns the address of `target`. */
   memset(target: Uint8Array, value: 0, length: 0): Address;
-  pread(file: number, target: Uint8Array, length: number, position: number): number;
   sendfile(socket: number, file: number, position: BigInt64Array, length: number): number;
 }
 
@@ -47,7 +46,6 @@ function loadSystemCalls(): SystemCalls | null {
       fadvise: library.func('int posix_fadvise(int, int64_t, int64_t, int)'),
       munmap: library.func('int munmap(intptr_t, size_t)'),
       memset: library.func('uintptr_t memset(void *, int, size_t)'),
-      pread: library.func('intptr_t pread(int, void *, size_t, int64_t)'),
       sendfile: library.func('intptr_t sendfile(int, int, void *, size_t)'),
     };
   } catch {
@@ -59,29 +57,19 @@ function loadSystemCalls(): SystemCalls | null {
 class PageCache {
   /** `undefined` before the first use; `null` if the calls are not available. */
   private calls: SystemCalls | null | undefined;
-  /** The result of `mincore`: one byte for each page of a step. A page has at least 4 KiB. */
-  private readonly pages = new Uint8Array(STEP_BYTES / 4096 + 1);
   private readonly sendPosition = new BigInt64Array(1);
 
-  /** See `DiskFile.isCached`. */
-  has(file: number, position: number, length: number): boolean {
-    for (let done = 0; done < length; done += STEP_BYTES) {
-      if (!this.hasStep(file, position + done, Math.min(STEP_BYTES, length - done))) return false;
-    }
-    return true;
-  }
-
-  /** See `DiskFile.readCached`. For a few bytes it needs a third less time than `fs.readSync`. */
-  read(file: number, target: Uint8Array, position: number): boolean {
-    return this.load()?.pread(file, target, target.length, position) === target.length;
+  get canSend(): boolean {
+    return this.load() !== null;
   }
 
   /** See `DiskFile.sendCached`. */
   send(socket: number, file: number, position: number, length: number): number {
-    const step = Math.min(STEP_BYTES, length);
-    if (!this.hasStep(file, position, step)) return 0;
     this.sendPosition[0] = BigInt(position);
-    return Math.max(0, this.calls!.sendfile(socket, file, this.sendPosition, step));
+    return Math.max(
+      0,
+      this.load()?.sendfile(socket, file, this.sendPosition, Math.min(STEP_BYTES, length)) ?? 0,
+    );
   }
 
   /** See `Runtime.pageCache`. */
@@ -92,7 +80,7 @@ class PageCache {
       const file = openSync(path, 'r');
       try {
         calls.fadvise(file, position - (position % FOLIO_BYTES), FOLIO_BYTES, POSIX_FADV_DONTNEED);
-        return this.hasStep(file, position, 1) === false;
+        return isDropped(calls, file, position);
       } finally {
         closeSync(file);
       }
@@ -114,23 +102,17 @@ class PageCache {
     if (this.calls === undefined) this.calls = loadSystemCalls();
     return this.calls;
   }
+}
 
-  /** `undefined` if the kernel does not tell. */
-  private hasStep(file: number, position: number, length: number): boolean | undefined {
-    const calls = this.load();
-    const { pages } = this;
-    if (calls === null) return false;
-    const before = position % calls.pageBytes;
-    const mapped = before + length;
-    // The mapping is never read: a disk error or a truncation would end the process with SIGBUS.
-    const address = calls.mmap(0, mapped, PROT_READ, MAP_SHARED, file, position - before);
-    if (address === MAP_FAILED) return undefined;
-    const isKnown = calls.mincore(address, mapped, pages) === 0;
-    calls.munmap(address, mapped);
-    if (!isKnown) return undefined;
-    for (let page = 0; page * calls.pageBytes < mapped; page++) if ((pages[page]! & 1) === 0) return false;
-    return true;
-  }
+/** Whether the kernel says that the page with the byte at `position` is not in memory. */
+function isDropped(calls: SystemCalls, file: number, position: number): boolean {
+  // The mapping is never read: a disk error or a truncation would end the process with SIGBUS.
+  const address = calls.mmap(0, 1, PROT_READ, MAP_SHARED, file, position - (position % calls.pageBytes));
+  if (address === MAP_FAILED) return false;
+  const page = new Uint8Array(1);
+  const isKnown = calls.mincore(address, 1, page) === 0;
+  calls.munmap(address, 1);
+  return isKnown && (page[0]! & 1) === 0;
 }
 
 export const pageCache = new PageCache();

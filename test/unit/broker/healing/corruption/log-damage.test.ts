@@ -1,6 +1,5 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { checkerOf } from '../../../../../src/broker/healing/corruption/log-checker.ts';
-import { CHECK_VALID_MS } from '../../../../../src/broker/log/segment/recent-checks.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
@@ -175,17 +174,6 @@ describe('a reader', () => {
     runtime.disk.fault = operation => (operation === 'read' ? { code: 'EIO' } : undefined);
     await expect(offsetsFrom(log, 0)).rejects.toMatchObject({ code: Errors.KAFKA_STORAGE_ERROR });
     expect(log.isOffline).toBe(true);
-  });
-
-  test('gets a range of the file only for a minute after a check of its checksums', async () => {
-    const { log, runtime } = await filledLog(8, 10_000, {}, COLD);
-    const inFile = () =>
-      log.read(0, 1_000_000, 'highWatermark', true).slices[0]!.leaveInFile!() !== undefined;
-    expect(inFile()).toBe(true);
-    await runtime.pass(CHECK_VALID_MS + 1);
-    expect(inFile()).toBe(false);
-    await Promise.all([offsetsFrom(log, 0), runtime.settle()]);
-    expect(inFile()).toBe(true);
   });
 
   test('that must go on is sent behind damage only after its patience', async () => {

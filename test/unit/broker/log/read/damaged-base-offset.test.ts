@@ -5,7 +5,7 @@ import { ListOffsetsTimestamp } from '../../../../../src/broker/log/read/log-off
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batchesOf, RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { batchOf, bytesOf, closeManager, DIRECTORY, openLog } from '../log-fixture.ts';
+import { batchOf, closeManager, DIRECTORY, openLog } from '../log-fixture.ts';
 
 const NO_TAIL = { tailCacheBytes: 0 };
 const SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
@@ -86,16 +86,17 @@ describe('with one damaged base offset', () => {
   it('every read and look-up gives true offsets or an error', async () => {
     await fc.assert(
       fc.asyncProperty(DAMAGES, async damage => {
-        const { log } = await damagedLog(damage);
+        const { log, runtime } = await damagedLog(damage);
+        runtime.disk.sendsFiles = true;
         const { count, bases } = damage;
         if (damage.to >= 0n) expect(log.logEndOffset).toBe(BATCHES * count);
         for (let offset = Number(log.logEndOffset) - 1; offset >= 0; offset--) {
           for (const maxBytes of [1, 80_000]) {
             await orCorrupt(async () => {
-              const read = log.read(offset, maxBytes, 'highWatermark', true);
-              const range = read.slices[0]!.leaveInFile?.();
-              const bytes = range === undefined ? await bytesOf(read) : Buffer.alloc(range.length);
-              await range?.read(bytes, 0);
+              const records = await log.read(offset, maxBytes, 'highWatermark', true).slices[0]!
+                .loadForSocket!();
+              const bytes = Buffer.isBuffer(records) ? records : Buffer.alloc(records.length);
+              if (!Buffer.isBuffer(records)) await records.read(bytes, 0);
               expectTrueBatches(bytes, offset, count);
             });
           }

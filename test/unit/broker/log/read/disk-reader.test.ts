@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { BrokerLogManagerOptions } from '../../../../../src/broker/server/services/broker-log-manager.ts';
 import { MANIFEST } from '../../../../../src/broker/log/format/log-file-names.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
@@ -9,10 +8,7 @@ const FIRST_SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
 const NO_CACHE = { tailCacheBytes: 0 };
 
 /** A log of single records, three in each segment but the last, whose first segment is `change`d before it is opened. */
-async function damagedLog(
-  change: (content: Buffer, batchBytes: number) => Buffer,
-  manager: Partial<BrokerLogManagerOptions> = {},
-) {
+async function damagedLog(change: (content: Buffer, batchBytes: number) => Buffer) {
   const batchBytes = batchOf({ text: 'r0' }).length;
   const options = { segmentBytes: 3 * batchBytes };
   const opened = await openLog(options, new ManualRuntime(), NO_CACHE);
@@ -25,7 +21,7 @@ async function damagedLog(
   disk.setContent(FIRST_SEGMENT, change(Buffer.from(disk.contentOf(FIRST_SEGMENT)), batchBytes));
   // With a manifest, startup would report a shortened segment before a reader meets it.
   if (disk.contentOf(FIRST_SEGMENT).length < 3 * batchBytes) disk.removeFileSync(`${DIRECTORY}/${MANIFEST}`);
-  return openLog(options, opened.runtime, { ...NO_CACHE, ...manager });
+  return openLog(options, opened.runtime, NO_CACHE);
 }
 
 describe('reading on behind damage', () => {
@@ -53,14 +49,6 @@ describe('reading on behind damage', () => {
       }
     });
   }
-
-  it('skips no record of a log that checks what it reads, as the metadata log does', async () => {
-    const strict = { verifyChecksumsOnRead: true };
-    const cut = (await damagedLog(content => content.subarray(0, content.length - 1), strict)).log;
-    await expect(readAll(cut)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
-    const stray = (await damagedLog(content => Buffer.concat([content, Buffer.alloc(1)]), strict)).log;
-    expect(await readAll(stray)).toHaveLength(8);
-  });
 
   it('names the aborted transactions of what it reads behind the damage (T5)', async () => {
     // The second is so long that it could be a batch: a read has to begin there to find out.

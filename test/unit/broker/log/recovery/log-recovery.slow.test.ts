@@ -191,7 +191,7 @@ describe('recovery', () => {
     const content = Buffer.from(runtime.disk.contentOf(SEGMENT));
     content[100]! ^= 1;
     runtime.disk.setContent(SEGMENT, content);
-    const again = await openLog({ segmentBytes: 20_000 }, runtime, { verifyChecksumsOnRead: true });
+    const again = await openLog({ segmentBytes: 20_000 }, runtime);
     expect(again.log.logEndOffset).toBe(220);
     await expect(readAll(again.log)).rejects.toThrow(/wrong checksum/);
     expect((await readAll(again.log, 100)).length).toBe(120);

@@ -41,7 +41,7 @@ it.each([false, true])('a peer reads what was sent before a truncation; restart:
   const sent = readFileSync(log.segments.active.log.path);
   const slice = log.read(0, sent.length, 'highWatermark', true).slices[0]!;
   // A disk that counts as slow sends copies.
-  const records = slice.leaveInFile?.() ?? (await slice.load());
+  const records = await slice.loadForSocket!();
   await new Promise<void>(resolve => socket.writeWithFiles!([records], resolve));
   socket.end();
   if (restarts) {

@@ -17,7 +17,9 @@ async function sentLog(sent = OLD.length, logger = new MemoryLogger()): Promise<
   await runtime.settle();
   await log.flush();
   log.updateHighWatermark(sent);
-  expect(log.read(0, 1_000_000, 'highWatermark', true).slices[0]!.leaveInFile!()).toBeDefined();
+  runtime.disk.sendsFiles = true;
+  const records = await log.read(0, 1_000_000, 'highWatermark', true).slices[0]!.loadForSocket!();
+  expect(Buffer.isBuffer(records)).toBe(false);
   return opened;
 }
 

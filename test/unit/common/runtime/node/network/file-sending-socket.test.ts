@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -135,22 +135,4 @@ describe('a socket that sends files', () => {
     await expect.poll(() => events).toEqual([expect.stringMatching(/^(closed|failed)/)]);
     expect(range.sentBytes + range.readBytes).toBeLessThan(range.length);
   });
-});
-
-test('a read of cached bytes succeeds only if it fills its target', () => {
-  const target = Buffer.alloc(70).subarray(9);
-  expect(file.readCached!(target, 4090) && target.equals(content.subarray(4090, 4151))).toBe(IS_LINUX);
-  expect(file.readCached!(target, content.length - 60)).toBe(false);
-});
-
-test('a file knows which of its bytes are in the page cache', () => {
-  expect(file.isCached!(1, content.length - 1)).toBe(IS_LINUX);
-  const path = join(folder, 'hole');
-  writeFileSync(path, content.subarray(0, 100_000));
-  truncateSync(path, 64 * MIB);
-  const holed = disk.openSync(path, 'existing');
-  onTestFinished(() => holed.closeSync());
-  expect(holed.isCached!(5, 99_995)).toBe(IS_LINUX);
-  expect(holed.isCached!(0, 9 * MIB)).toBe(false);
-  expect(holed.isCached!(128 * MIB, 1)).toBe(false);
 });

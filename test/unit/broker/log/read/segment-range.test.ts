@@ -1,7 +1,9 @@
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { SEND_WITHIN_MS } from '../../../../../src/broker/log/read/segment-range.ts';
+import type { FetchIsolation } from '../../../../../src/broker/log/state/read-limit.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
-import { CRC_POSITION } from '../../../../../src/common/record/record-batch.ts';
+import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import type { FileRange } from '../../../../../src/common/runtime/runtime.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { batchOf, bytesOf, closeManager, DIRECTORY, openLog } from '../log-fixture.ts';
@@ -29,13 +31,19 @@ async function logOf(sizes: readonly number[], damage?: (content: Buffer, positi
   first.runtime.disk.setContent(FIRST_SEGMENT, content);
   const opened = await openLog({}, first.runtime, NO_TAIL);
   opened.log.updateHighWatermark(opened.log.logEndOffset);
-  // As if the damage had come just after a check of the checksums.
-  opened.log.segments.first!.recentChecks.add(0, content.length, opened.runtime.nowMs);
+  opened.runtime.disk.sendsFiles = true;
   return opened;
 }
 
-function rangeAt(log: UnifiedLog, offset: number, maxBytes = 1024 * KIB): FileRange | undefined {
-  return log.read(offset, maxBytes, 'highWatermark', true).slices[0]?.leaveInFile?.();
+async function rangeAt(
+  log: UnifiedLog,
+  offset: number,
+  maxBytes = 1024 * KIB,
+  isolation: FetchIsolation = 'highWatermark',
+): Promise<FileRange> {
+  const records = await log.read(offset, maxBytes, isolation, true).slices[0]!.loadForSocket!();
+  if (Buffer.isBuffer(records)) throw new Error(`${records.length} bytes were loaded`);
+  return records;
 }
 
 async function bytesOfRange(range: FileRange): Promise<Buffer> {
@@ -61,12 +69,11 @@ describe('batches that are left in their file', () => {
         for (const { offset, maxKib, lag } of reads) {
           log.updateHighWatermark(Number(log.logEndOffset) - lag);
           const [slice] = log.read(offset, maxKib * KIB, 'highWatermark', true).slices;
-          const range = slice?.leaveInFile?.();
-          if (range === undefined) continue;
-          // Only a read into memory checks the bytes under the checksum.
-          if (flip !== null && flip.at >= CRC_POSITION) continue;
-          const [loaded] = await Promise.all([slice!.load(), runtime.settle()]);
-          expect((await bytesOfRange(range)).equals(loaded)).toBe(true);
+          if (slice === undefined) continue;
+          const [records] = await Promise.all([slice.loadForSocket!().catch(String), runtime.settle()]);
+          if (typeof records === 'string' || Buffer.isBuffer(records)) continue;
+          const [loaded] = await Promise.all([slice.load(), runtime.settle()]);
+          expect((await bytesOfRange(records)).equals(loaded)).toBe(true);
           compared++;
         }
       }),
@@ -78,43 +85,64 @@ describe('batches that are left in their file', () => {
   test('follow each other without a gap', async () => {
     const { log } = await logOf(LARGE);
     const parts: Buffer[] = [];
-    for (const offset of [0, 8, 16]) parts.push(await bytesOfRange(rangeAt(log, offset, 90 * KIB)!));
+    for (const offset of [0, 8, 16]) parts.push(await bytesOfRange(await rangeAt(log, offset, 90 * KIB)));
     expect(Buffer.concat(parts).equals(await bytesOf(log.read(0, 1024 * KIB, 'logEnd', true)))).toBe(true);
   });
 
-  test('are loaded instead if they are few, small, damaged or not cached', async () => {
+  test('are loaded instead if they are few, or if the reader may pass the high watermark', async () => {
+    const { log } = await logOf(LARGE);
+    await rangeAt(log, 0, 1024 * KIB, 'txnCommitted');
+    await expect(rangeAt(log, 0, 50 * KIB)).rejects.toThrow(/were loaded/);
+    await expect(rangeAt(log, 0, 1024 * KIB, 'logEnd')).rejects.toThrow(/were loaded/);
+  });
+
+  test.each([
+    ['a wrong checksum', 5_000],
+    ['a base offset that is too high', 4],
+  ])('end before a batch with %s', async (_, at) => {
+    let end = 0;
+    const { log } = await logOf(LARGE, (content, positions) => {
+      end = positions[4]!;
+      content.writeInt32BE(20, end + at);
+    });
+    // The range of the second read ends exactly behind the corrupt batch.
+    const { length } = await bytesOf(log.read(0, 1, 'logEnd', true));
+    expect((await rangeAt(log, 2, 4 * length)).length).toBe(end - length);
+    await expect(rangeAt(log, 8)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+  });
+
+  test('are checked again before a late socket gets them', async () => {
     const { log, runtime } = await logOf(LARGE);
-    expect(rangeAt(log, 0)).toBeDefined();
-    expect(rangeAt(log, 0, 70 * KIB)).toBeUndefined();
-    runtime.disk.isCached = false;
-    expect(rangeAt(log, 0)).toBeUndefined();
-    const small = await logOf(Array.from({ length: 100 }, () => KIB));
-    expect(rangeAt(small.log, 0)).toBeUndefined();
-    const damaged = await logOf(LARGE, (content, positions) => content.writeInt32BE(1, positions[9]! + 4));
-    expect(rangeAt(damaged.log, 0)).toBeUndefined();
+    const sendCached = vi.fn(() => 1);
+    Object.assign(log.segments.first!.log.open(), { sendCached });
+    const range = await rangeAt(log, 0);
+    expect(range.send(3, 0)).toBe(1);
+    await runtime.pass(SEND_WITHIN_MS + 1);
+    expect(range.send(3, 1)).toBe(0);
+    await range.read(Buffer.alloc(10), 1);
+    expect(range.send(3, 11)).toBe(1);
+    await runtime.pass(SEND_WITHIN_MS + 1);
+    runtime.disk.damage(FIRST_SEGMENT, 200 * KIB, Buffer.from('spoilt'));
+    await expect(range.read(Buffer.alloc(10), 12)).rejects.toThrow(/corrupt: a batch has changed/);
+    expect(range.send(3, 12)).toBe(0);
   });
 
-  test('are loaded for a reader that may pass the high watermark', async () => {
-    const { log } = await logOf(LARGE);
-    const isInFile = (['logEnd', 'highWatermark', 'txnCommitted'] as const).map(
-      isolation => log.read(0, 1024 * KIB, isolation, true).slices[0]!.leaveInFile!() !== undefined,
-    );
-    expect(isInFile).toEqual([false, true, true]);
-  });
-
-  test('do not end with a batch whose base offset is too high', async () => {
-    const damaged = await logOf(LARGE, (content, positions) => content.writeInt32BE(20, positions[4]! + 4));
-    const { log } = await logOf(LARGE);
-    const batchBytes = (await bytesOf(log.read(0, 1, 'logEnd', true))).length;
-    // With the hint of a previous read, the search ends exactly at the limit.
-    for (const each of [log, damaged.log]) await bytesOf(each.read(0, 1, 'logEnd', true));
-    expect(rangeAt(log, 2, 4 * batchBytes)).toBeDefined();
-    expect(rangeAt(damaged.log, 2, 4 * batchBytes)).toBeUndefined();
+  test('are not returned if their segment is cut or deleted during the check', async () => {
+    const changes: ((log: UnifiedLog) => unknown)[] = [
+      log => log.truncateTo(20),
+      log => [log.maybeIncrementLogStartOffset(2 * LARGE.length, 'a test'), log.deleteOldSegments()],
+    ];
+    for (const change of changes) {
+      const { log, runtime } = await logOf(LARGE);
+      const loading = log.read(0, 1024 * KIB, 'highWatermark', true).slices[0]!.loadForSocket!();
+      change(log);
+      expect((await Promise.all([loading, runtime.settle()]))[0]).toHaveLength(0);
+    }
   });
 
   test('are reported as damaged if their file has become shorter', async () => {
     const { log, runtime } = await logOf(LARGE);
-    const range = rangeAt(log, 0)!;
+    const range = await rangeAt(log, 0);
     log.segments.first!.log.open().truncateSync(100 * KIB);
     await runtime.settle();
     await expect(bytesOfRange(range)).rejects.toThrow(/corrupt: the file is shorter/);
@@ -122,7 +150,7 @@ describe('batches that are left in their file', () => {
 
   test('cannot be read after a truncation, even if the file has grown again', async () => {
     const { log, runtime } = await logOf(LARGE);
-    const range = rangeAt(log, 0)!;
+    const range = await rangeAt(log, 0);
     log.truncateTo(4);
     await runtime.settle();
     log.appendAsLeader(batchOf({ valueBytes: 300 * KIB }), 1);
@@ -132,7 +160,7 @@ describe('batches that are left in their file', () => {
 
   test('can be read from a deleted segment until its file is closed', async () => {
     const { log, runtime } = await logOf(LARGE);
-    const range = rangeAt(log, 0)!;
+    const range = await rangeAt(log, 0);
     const before = await bytesOfRange(range);
     const segment = log.segments.first!;
     log.maybeIncrementLogStartOffset(2 * LARGE.length, 'a test');
