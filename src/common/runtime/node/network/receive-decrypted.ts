@@ -1,8 +1,5 @@
 import type { Socket } from 'node:net';
 
-/** A connection switches to the shared buffer only after a chunk of at least this size. */
-const BULK_BYTES = 4096;
-
 /** The parts of a socket of Node that its option `onread` sets. */
 interface OnreadFields extends Socket {
   readonly _handle?: { useUserBuffer?(buffer: Buffer): void } | null;
@@ -11,15 +8,16 @@ interface OnreadFields extends Socket {
 
 /**
  * Calls `receive` with the decrypted bytes of a TLS socket. A chunk is valid only during the call.
- *  Node allocates memory for each TLS record. Its option `onread` reads into a given buffer instead, but is not offered
- * for accepted connections. So once a connection carries bulk data, this function sets the same internal fields. With a
- * Node that keeps those fields elsewhere, the socket goes on with one allocation for each record.
+ *
+ * Node allocates memory for each TLS record, and passes it through a stream. Its option `onread` reads into a given
+ * buffer instead, but is not offered for accepted connections. So this function sets the same internal fields at the
+ * first chunk. Under Bun, Deno or a Node that keeps those fields elsewhere, the socket goes on with its stream.
  */
 export function receiveDecrypted(socket: Socket, buffer: Buffer, receive: (chunk: Buffer) => void): void {
-  let hasTried = false;
+  let hasTried = 'bun' in process.versions || 'deno' in process.versions;
   socket.on('data', (chunk: Buffer) => {
     // Chunks that the stream still holds must come before those of the buffer.
-    if (!hasTried && chunk.length >= BULK_BYTES && socket.readableLength === 0) {
+    if (!hasTried && socket.readableLength === 0) {
       hasTried = true;
       readInto(socket as OnreadFields, buffer, receive);
     }

@@ -128,6 +128,26 @@ describe('a listener with TLS', () => {
     expect(memories.size).toBeLessThan(20);
   });
 
+  test('reads small messages into one buffer too, after the first one', async () => {
+    const { port, next } = await listen(() => settings());
+    const [{ socket: server }, from] = await Promise.all([next(), connect(port, settings())]);
+    const texts: string[] = [];
+    const memories = new Set<ArrayBufferLike>();
+    const closed = new Promise(onClose => {
+      const onData = (chunk: Buffer): void => {
+        texts.push(String(chunk));
+        memories.add(chunk.buffer);
+        if (texts.length < 5) from.write([Buffer.from(String(texts.length))]);
+        else from.end();
+      };
+      server.setHandlers({ onData, onDrain() {}, onClose });
+    });
+    from.write([Buffer.from('0')]);
+    expect(await closed).toBeUndefined();
+    expect(texts).toEqual(['0', '1', '2', '3', '4']);
+    expect(memories.size).toBe(2);
+  });
+
   test('stops reading when it is paused at the first chunk of bulk data', async () => {
     const { port, next } = await listen(() => settings());
     const [{ socket: server }, from] = await Promise.all([next(), connect(port, settings())]);
