@@ -18,6 +18,22 @@ export function uuidToBytes(uuid: Uuid): Buffer {
   return bytes;
 }
 
+const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
+/** The value of each digit by its character code; -1 for the other ASCII characters. */
+const DIGIT_VALUES = Int8Array.from({ length: 128 }, (_, code) => DIGITS.indexOf(String.fromCharCode(code)));
+
+/** Writes the 16 bytes of {@link uuidToBytes} at `position`. Kafka's printed form needs no allocation and no call into Node. */
+export function writeUuid(target: Buffer, position: number, uuid: Uuid): void {
+  let bits = uuid.length === ZERO_UUID.length ? 0 : -1;
+  let at = position;
+  for (let index = 0; index < ZERO_UUID.length && bits >= 0; index++) {
+    bits = ((bits & 0x3f) << 6) | (DIGIT_VALUES[uuid.charCodeAt(index)] ?? -1);
+    // Of four digits, the last three each complete a byte.
+    if (index % 4 > 0) target[at++] = bits >> (6 - 2 * (index % 4));
+  }
+  if (bits < 0) uuidToBytes(uuid).copy(target, position);
+}
+
 /** Whether `text` is a UUID in Kafka's printed form. */
 export function isUuid(text: string): boolean {
   return /^[A-Za-z0-9_-]{22}$/.test(text) && Buffer.from(text, 'base64url').toString('base64url') === text;

@@ -1,14 +1,13 @@
 import { invariant } from '../assert.ts';
 import { writeInt16BE, writeInt32BE } from './big-endian.ts';
 import { type Int64, writeInt64 } from '../int64.ts';
-import { type Uuid, uuidToBytes, ZERO_UUID } from '../uuid.ts';
+import { type Uuid, writeUuid } from '../uuid.ts';
 
 const TWO_32 = 0x1_0000_0000;
 /** Larger byte strings are referenced, not copied, by {@link ByteWriter.chunk}. */
 const REFERENCE_MIN_BYTES = 4096;
 /** Up to this length a loop over the characters of a string is faster than a call into Node. */
 const SHORT_STRING_LENGTH = 48;
-const ZERO_UUID_BYTES = uuidToBytes(ZERO_UUID);
 
 /** Stands in the output for bytes that are not in memory. The reader of the output knows where they are. */
 export interface Gap {
@@ -28,9 +27,6 @@ export class ByteWriter {
   private buffer: Buffer;
   private start = 0;
   private next = 0;
-  /** The UUID that was written last, and its bytes: records name the same topic many times in a row. */
-  private recentUuid = ZERO_UUID;
-  private recentUuidBytes = ZERO_UUID_BYTES;
 
   constructor(sizeHint = 256) {
     this.sizeHint = sizeHint;
@@ -102,13 +98,11 @@ export class ByteWriter {
   }
 
   uuid(value: Uuid): void {
-    if (value !== this.recentUuid) {
-      this.recentUuidBytes = uuidToBytes(value);
-      this.recentUuid = value;
-    }
     const at = this.reserve(16);
-    const { buffer, recentUuidBytes } = this;
-    for (let index = 0; index < 16; index++) buffer[at + index] = recentUuidBytes[index]!;
+    // A value that is refused adds nothing.
+    this.next = at;
+    writeUuid(this.buffer, at, value);
+    this.next = at + 16;
   }
 
   /** `value` is an unsigned integer below 2^32. */

@@ -12,8 +12,9 @@ const UUID_BYTES = 16;
  */
 class RecentStrings {
   private readonly strings = new Array<string>(SLOTS).fill('');
-  private uuid = ZERO_UUID;
-  private readonly uuidBytes = Buffer.alloc(UUID_BYTES);
+  private readonly uuids = new Array<Uuid>(SLOTS).fill(ZERO_UUID);
+  /** The bytes of {@link uuids}, in the same order. */
+  private readonly uuidBytes = new Uint8Array(SLOTS * UUID_BYTES);
 
   /** Decodes `size` bytes of UTF-8, which the buffer must have. */
   stringAt(buffer: Buffer, start: number, size: number): string {
@@ -36,18 +37,17 @@ class RecentStrings {
 
   /** Decodes 16 bytes, which the buffer must have. */
   uuidAt(buffer: Buffer, start: number): Uuid {
-    let bits = 0;
+    const { uuids, uuidBytes } = this;
+    const slot = buffer[start + UUID_BYTES - 1]! % SLOTS;
+    const at = slot * UUID_BYTES;
     let difference = 0;
-    for (let index = 0; index < UUID_BYTES; index++) {
-      bits |= buffer[start + index]!;
-      difference |= buffer[start + index]! ^ this.uuidBytes[index]!;
-    }
-    if (bits === 0) return ZERO_UUID;
+    for (let index = 0; index < UUID_BYTES; index++)
+      difference |= buffer[start + index]! ^ uuidBytes[at + index]!;
     if (difference !== 0) {
-      this.uuid = uuidFromBytes(buffer, start);
-      for (let index = 0; index < UUID_BYTES; index++) this.uuidBytes[index] = buffer[start + index]!;
+      uuids[slot] = uuidFromBytes(buffer, start);
+      for (let index = 0; index < UUID_BYTES; index++) uuidBytes[at + index] = buffer[start + index]!;
     }
-    return this.uuid;
+    return uuids[slot]!;
   }
 }
 

@@ -21,6 +21,19 @@ test('a string is written as Node encodes it', () => {
   );
 });
 
+test('a UUID is written as Node decodes it, also in the padded form of base64', () => {
+  const forms = fc.constantFrom('base64url', 'base64');
+  const property = fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), forms, (bytes, form) => {
+    const text = Buffer.from(bytes).toString(form);
+    const writer = new ByteWriter();
+    writer.uuid(text);
+    writer.uuid(text.slice(0, 22));
+    expect(writer.concat()).toEqual(Buffer.concat([bytes, bytes]));
+    expect(() => writer.uuid(`${text.slice(0, 21)}!`)).toThrow(RangeError);
+  });
+  fc.assert(property, { numRuns: 1_000 });
+});
+
 test('a UUID is written whichever came before, also one that was refused', () => {
   const [first, second] = [Buffer.alloc(16, 1), Buffer.alloc(16, 2)];
   const all = [first, first, Buffer.alloc(16), second, first];
