@@ -131,6 +131,10 @@ function putRecords(writer: ByteWriter, records: RecordsInput): void {
   }
 }
 
+const FIELD_WRITER_BYTES = 4096;
+/** The writers of tagged fields that are not in use. A field inside another one needs a writer of its own. */
+const spareFieldWriters: ByteWriter[] = [];
+
 /** Helpers that compiled encoders call. */
 export const encodeSupport = {
   noNullValue,
@@ -169,11 +173,12 @@ export const encodeSupport = {
   },
 
   tagged(writer: ByteWriter, tag: number, encode: (field: ByteWriter) => void): void {
-    const field = new ByteWriter(32);
+    const field = spareFieldWriters.pop() ?? new ByteWriter(FIELD_WRITER_BYTES);
     encode(field);
     writer.uvarint(tag);
     writer.uvarint(field.size);
-    for (const chunk of field.chunks()) writer.chunk(chunk);
+    for (const chunk of field.takeChunks()) writer.chunk(chunk);
+    spareFieldWriters.push(field);
   },
 
   unsupported(path: string, version: number): never {

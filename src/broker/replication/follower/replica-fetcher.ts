@@ -221,18 +221,9 @@ export class ReplicaFetcher {
       this.saveStarts();
       return;
     }
-    const body = this.nextRequest();
+    const inVersion = this.nextRequest();
     this.fetchCount++;
     this.isBusy = true;
-    const inVersion = (version: number): Input<typeof FetchRequest> => {
-      if (version < FIRST_VERSION_OF_DIVERGENCE) {
-        throw new KafkaError(Errors.UNSUPPORTED_VERSION, `broker ${this.endPoint.brokerId} is too old`);
-      }
-      const { brokerId, brokerEpoch } = this.options;
-      return version >= FIRST_VERSION_OF_REPLICA_STATE
-        ? { ...body, replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() } }
-        : { ...body, replicaId: brokerId };
-    };
     let frame: MemoryReference | undefined;
     this.endPoint
       .fetch(inVersion, received => {
@@ -287,7 +278,7 @@ export class ReplicaFetcher {
   }
 
   /** Builds a full request with all partitions, or an incremental one with the changed and forgotten partitions. */
-  private nextRequest(): Input<typeof FetchRequest> {
+  private nextRequest(): (version: number) => Input<typeof FetchRequest> {
     const { session } = this;
     if (this.needsFullFetch) session.reset();
     this.needsFullFetch = false;
@@ -323,14 +314,24 @@ export class ReplicaFetcher {
     const forgottenTopicsData = session.isFull ? [] : this.forgottenTopics();
     this.changed.clear();
     this.forgotten.clear();
-    return {
-      maxWaitMs: config.int('replica.fetch.wait.max.ms'),
-      minBytes: config.int('replica.fetch.min.bytes'),
-      maxBytes: config.int('replica.fetch.response.max.bytes'),
-      sessionId: session.id,
-      sessionEpoch: session.epoch,
-      topics,
-      forgottenTopicsData,
+    const { id: sessionId, epoch: sessionEpoch } = session;
+    return version => {
+      if (version < FIRST_VERSION_OF_DIVERGENCE) {
+        throw new KafkaError(Errors.UNSUPPORTED_VERSION, `broker ${this.endPoint.brokerId} is too old`);
+      }
+      const { brokerId, brokerEpoch } = this.options;
+      const hasState = version >= FIRST_VERSION_OF_REPLICA_STATE;
+      return {
+        replicaId: hasState ? undefined : brokerId,
+        replicaState: hasState ? { replicaId: brokerId, replicaEpoch: brokerEpoch() } : undefined,
+        maxWaitMs: config.int('replica.fetch.wait.max.ms'),
+        minBytes: config.int('replica.fetch.min.bytes'),
+        maxBytes: config.int('replica.fetch.response.max.bytes'),
+        sessionId,
+        sessionEpoch,
+        topics,
+        forgottenTopicsData,
+      };
     };
   }
 

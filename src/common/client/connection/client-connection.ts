@@ -96,6 +96,8 @@ const API_VERSIONS_ERROR_AT = 4;
 const NO_TAGGED_FIELDS = 0;
 /** The connection logs in again after this fraction of the session's lifetime. */
 const RENEWAL_SHARE = 0.85;
+/** The memory that a connection allocates at a time for its requests, bytes. */
+const WRITER_BYTES = 4096;
 
 /**
  * One connection to a node.
@@ -119,6 +121,8 @@ export class ClientConnection {
   private readonly options: ClientConnectionOptions;
   private readonly onClosed: (connection: ClientConnection, error: KafkaError) => void;
   private readonly decoder: FrameDecoder;
+  /** Requests follow each other in this writer's memory: an allocation for each would cost more than its encoding. */
+  private readonly writer = new ByteWriter(WRITER_BYTES);
 
   private state: 'connecting' | 'negotiating' | 'ready' | 'renewing' | 'closed' = 'connecting';
   /** When the next login is due, monotonic, ms. */
@@ -335,8 +339,9 @@ export class ClientConnection {
   private writeRequest(pending: PendingRequest, version: number): void {
     const { request } = pending;
     const correlationId = this.nextCorrelationId;
-    const writer = new ByteWriter();
+    const { writer } = this;
     try {
+      const body = pending.body(version);
       writer.int32(0);
       codecOf(StampedRequestHeader, inVersions(request.flexible, version) ? 2 : 1).encode(writer, {
         requestApiKey: request.apiKey!,
@@ -345,8 +350,9 @@ export class ClientConnection {
         clientId: this.options.clientId,
         stamp: this.checksStamps ? (pending.stamp ?? null) : null,
       });
-      codecOf(request, version).encode(writer, pending.body(version) as never);
+      codecOf(request, version).encode(writer, body as never);
     } catch (error) {
+      writer.clear();
       pending.reject(error);
       return;
     }
@@ -359,7 +365,7 @@ export class ClientConnection {
       traffic.requests++;
       traffic.bytesOut += writer.size;
     }
-    this.socket!.write(writer.chunks());
+    this.socket!.write(writer.takeChunks());
   }
 
   private onData(chunk: Buffer): void {
