@@ -66,6 +66,11 @@ export class FrameDecoder {
     return this.available > 0 || this.frameBytes >= 0;
   }
 
+  /** Whether {@link next} would return a frame or throw. */
+  get hasNext(): boolean {
+    return this.head < this.frames.length || this.error !== undefined;
+  }
+
   /** The bytes that the frame which has begun still lacks; 0 between frames. */
   get missingBytes(): number {
     return this.frameBytes < 0 ? 0 : this.frameBytes - this.partialFilled;

@@ -383,11 +383,15 @@ export class Connection implements Peer {
   /** Starts requests while there are complete frames and the limits allow it, and writes complete answers. */
   private pump(): void {
     if (this.pumping || this.state !== 'open') return;
+    if (!this.hasRequest) {
+      this.adjustReading();
+      return;
+    }
     this.pumping = true;
     const begunMs = this.runtime.clock.monotonicMs();
     try {
       // Written answers make room for more requests.
-      while (this.startRequests(begunMs) && this.flush() > 0);
+      while (this.startRequests(begunMs) && this.flush() > 0 && this.hasRequest);
     } catch (error) {
       this.drop('a connection failed unexpectedly', {
         error: error instanceof Error ? (error.stack ?? error.message) : String(error),
@@ -400,10 +404,15 @@ export class Connection implements Peer {
     this.share.spend(this.runtime.clock.monotonicMs() - begunMs);
   }
 
+  /** Whether a request has arrived completely and has not started. */
+  private get hasRequest(): boolean {
+    return this.parked !== undefined || this.decoder.hasNext;
+  }
+
   /** Starts all requests that may start now. Returns false if other connections must have their turn first. */
   private startRequests(begunMs: number): boolean {
     const { clock } = this.runtime;
-    while (this.state === 'open' && this.hasRoom() && this.startNext(begunMs)) {
+    while (this.state === 'open' && this.hasRequest && this.hasRoom() && this.startNext(begunMs)) {
       if (clock.monotonicMs() - begunMs > RUN_MS_MAX) {
         this.schedulePump();
         return false;

@@ -140,6 +140,8 @@ function takePiece(chunks: Chunk[], maxBytes: number): Chunk[] {
 
 /** The memory that `chunks` keep alive. Records keep the whole buffer that they were read into. */
 function memoryOf(chunks: readonly Chunk[]): number {
+  const first = chunks[0];
+  if (chunks.length === 1 && Buffer.isBuffer(first)) return first.buffer.byteLength;
   let bytes = 0;
   const buffers = new Set<ArrayBufferLike>();
   for (const chunk of chunks) if (Buffer.isBuffer(chunk)) buffers.add(chunk.buffer);

@@ -100,6 +100,19 @@ describe('FrameDecoder', () => {
     }
   });
 
+  test('has a next frame only while one is complete, or its length is refused', () => {
+    const decoder = new FrameDecoder(10);
+    const frame = frameOf(Buffer.from('ab'));
+    decoder.push(frame.subarray(0, -1));
+    expect(decoder.hasNext).toBe(false);
+    decoder.push(frame.subarray(-1));
+    expect(decoder.hasNext).toBe(true);
+    decoder.next();
+    expect(decoder.hasNext).toBe(false);
+    decoder.push(frameOf(Buffer.alloc(11)));
+    expect(decoder.hasNext).toBe(true);
+  });
+
   test('takes a frame of exactly the limit, and follows a change of the limit', () => {
     const decoder = new FrameDecoder(10);
     decoder.push(frameOf(Buffer.alloc(10)));
