@@ -4,6 +4,8 @@ import { clearTimeout, monotonicMs, setImmediate, setTimeout, type Timeout, wall
 
 /** `setTimeout` treats a longer delay as 1 ms. */
 const TIMEOUT_MAX_MS = 0x7fff_ffff;
+/** A delay of at least this many ms gets one more, so that its timer does not fire early and wake the process twice. */
+const PADDED_MIN_MS = 100;
 
 export class NodeClock implements Clock {
   wallMs(): number {
@@ -31,7 +33,8 @@ class NodeTimer implements Timer {
   }
 
   private arm(delayMs: number): Timeout {
-    return setTimeout(this.fire, Math.min(Math.max(0, Math.ceil(delayMs)), TIMEOUT_MAX_MS));
+    const wholeMs = Math.ceil(delayMs) + (delayMs >= PADDED_MIN_MS ? 1 : 0);
+    return setTimeout(this.fire, Math.min(Math.max(0, wholeMs), TIMEOUT_MAX_MS));
   }
 
   // Node's timers count whole milliseconds and may fire a little early. In that case, wait for the remainder.

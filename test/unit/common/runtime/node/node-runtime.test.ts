@@ -7,7 +7,7 @@ const runtime = new NodeRuntime();
 
 describe('NodeRuntime', () => {
   test('never fires a timer early', async () => {
-    for (const delayMs of [0, 0.4, 1, 1.7, 3]) {
+    for (const delayMs of [0, 0.4, 1, 1.7, 3, 100]) {
       const start = runtime.clock.monotonicMs();
       await new Promise<void>(resolve => runtime.timers.after(delayMs, resolve));
       expect(runtime.clock.monotonicMs() - start).toBeGreaterThanOrEqual(delayMs);
