@@ -321,6 +321,13 @@ describe('sources', () => {
     expect(found(others, PROCESS)).toEqual([]);
   });
 
+  test('reach the parts of a log only inside log/', () => {
+    const outside = sources.filter(({ path }) => /^src\/broker\/(?!log\/)/.test(path));
+    const parts = /[\w)?!]\.(local|cutter|roller)\b(?!\.retention)|[{,] (local|cutter|roller)\b[^=;]*\} = [\w.]*log\b/;
+    expect(found(outside, parts)).toEqual([]);
+    expect(found(outside, /\b(LocalLog|LogState|LogCutter|LogRoller)\b/)).toEqual([]);
+  });
+
   test('have none of what is never good', () => {
     for (const pattern of NEVER) expect(found(sources, pattern), String(pattern)).toEqual([]);
   });

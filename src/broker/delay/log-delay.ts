@@ -23,21 +23,21 @@ const RETRY_MS = 1_000;
 export const DELAY_HOLD: Hold<UnifiedLog> = {
   stops: ['retention', 'localCopies', 'compaction'],
   reason: 'The records are not due yet. They stay until delivery.delay.ms has passed.',
-  from: ({ local }) => (local.readLimit instanceof LogDelay ? local.readLimit.offset : undefined),
+  from: ({ readers }) => (readers.readLimit instanceof LogDelay ? readers.readLimit.offset : undefined),
 };
 
 /** Gives the log a {@link LogDelay} for as long as its topic has `delivery.delay.ms`. */
 export function attachDelay(log: UnifiedLog): void {
-  const { local } = log;
-  const { readLimit } = local;
-  if (log.config.deliveryDelayMs > 0 && !local.isClosed) {
+  const { readers } = log;
+  const { readLimit } = readers;
+  if (log.config.deliveryDelayMs > 0 && !log.disk.isClosed) {
     const delay = readLimit instanceof LogDelay ? readLimit : new LogDelay(log);
-    local.readLimit = delay;
+    readers.readLimit = delay;
     delay.reconsider();
   } else if (readLimit !== undefined) {
-    local.readLimit = undefined;
+    readers.readLimit = undefined;
     readLimit.stop();
-    local.listener?.onReadable?.();
+    readers.listener?.onReadable?.();
   }
 }
 
@@ -63,15 +63,15 @@ export class LogDelay implements ReadLimit {
   private isStopped = false;
 
   constructor(log: UnifiedLog) {
-    this.environment = log.local.environment;
-    this.clock = log.local.environment.runtime.clock;
+    this.environment = log.environment;
+    this.clock = log.environment.runtime.clock;
     this.log = log;
     this.times = new AppendTimes(this.clock);
   }
 
   /** The cleaner has met only due records. They stay visible, because they may have replaced visible ones. */
   get offset(): Offset {
-    const { logStartOffset, cleanerCheckpoint = 0, highWatermark } = this.log.local;
+    const { logStartOffset, cleanerCheckpoint = 0, highWatermark } = this.log;
     return min64(max64(this.foundOffset, max64(logStartOffset, cleanerCheckpoint)), highWatermark);
   }
 
@@ -171,7 +171,7 @@ export class LogDelay implements ReadLimit {
       if ('error' in found) return this.onFailure(found.error);
       this.failure = undefined;
       this.foundOffset = min64(found.offset, log.highWatermark);
-      if (found.offset > from) log.local.listener?.onReadable?.();
+      if (found.offset > from) log.readers.listener?.onReadable?.();
       if (found.offset >= to) continue;
       this.nextDueMs =
         found.timestamp === undefined ? clock.monotonicMs() + RETRY_MS : Number(found.timestamp) + waitMs;

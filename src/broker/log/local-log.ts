@@ -630,6 +630,16 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     if (this.recoveryPointOffset >= this.stagedEnd) this.queue.resetUnsyncedRecords();
   }
 
+  /** Makes the content of the producer snapshot at `offset` durable, but not its name. Rejects with a `DiskError`. */
+  async syncSnapshot(offset: Offset): Promise<void> {
+    const file = this.environment.disk.openSync(this.producerState.snapshotPath(offset), 'existing');
+    try {
+      await file.sync();
+    } finally {
+      file.closeSync();
+    }
+  }
+
   /** Makes the leader epochs durable. Rejects with a `DiskError`. */
   persistEpochs(): Promise<void> {
     return this.leaderEpochCache.persistAside(() => !this.closed);

@@ -1,6 +1,7 @@
 import { max64, type Offset, type Timestamp } from '../../common/base/int64.ts';
 import { type FetchIsolation, isReadCommitted } from './state/read-limit.ts';
-import { abortedSteps } from './read/aborted-transactions.ts';
+import { abortedSteps, withTransactionIndex } from './read/aborted-transactions.ts';
+import type { LogSegment } from './segment/log-segment.ts';
 import type { FetchDataInfo } from './read/fetch-data-info.ts';
 import type { LocalLog } from './local-log.ts';
 import {
@@ -90,6 +91,11 @@ export class LogQueries {
     const { local } = this;
     local.checkOnline();
     return local.dir.onDisk(() => legacyFetchOffsetsBefore(local, timestamp, maxOffsets));
+  }
+
+  /** The content of a segment's `.txnindex`. See {@link withTransactionIndex}. */
+  transactionIndexSteps(segment: LogSegment) {
+    return withTransactionIndex(this.local, segment, index => index.content());
   }
 
   /** The aborted transactions that overlap [`from`, `to`), in the order of their markers. */

@@ -5,7 +5,7 @@ import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { LogDirectoryState } from './disk/log-directory-state.ts';
 import type { FetchDataInfo } from './read/fetch-data-info.ts';
-import type { EpochEntry, OffsetAndEpoch } from './state/leader-epoch-file-cache.ts';
+import type { EpochEntry, LeaderEpochFileCache, OffsetAndEpoch } from './state/leader-epoch-file-cache.ts';
 import { LocalLog } from './local-log.ts';
 import type { LogAppendInfo } from './append/log-append-info.ts';
 import { type AppendOptions, LogAppender } from './log-appender.ts';
@@ -13,6 +13,8 @@ import { LogCutter, type StartCause } from './log-cutter.ts';
 import type { LogEnvironment } from './state/log-environment.ts';
 import type { LoadedLog } from './recovery/log-loader.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from './read/log-offset-lookup.ts';
+import type { LocalStart, LogCompleteness, LogDirectoryErrors, LogDisk, LogDurability, LogReaders, LogRepairs, LogStart, LogWrites, RecordedFacts } from './log-interfaces.ts';
+import type { RemovalHistory } from './state/removal-history.ts';
 import { LogQueries } from './log-queries.ts';
 import { LogRoller } from './log-roller.ts';
 import type { RemotePart } from './remote-part.ts';
@@ -49,7 +51,7 @@ export interface UnifiedLogEnvironment extends LogEnvironment {
  *
  *     logStartOffset <= highWatermark <= logEndOffset <= stagedEndOffset,  lastStableOffset <= highWatermark
  *
- * Its members serve Produce, Fetch and replication. Maintenance works with the parts: `local`, `cutter` and `roller`.
+ * Its methods serve Produce, Fetch and replication. Other work goes through the interfaces of `log-interfaces.ts`.
  *
  * Methods throw `KafkaError`, with KAFKA_STORAGE_ERROR if the log directory is offline (S8).
  */
@@ -59,13 +61,28 @@ export class UnifiedLog {
   readonly segments: LogSegments;
   readonly producerState: ProducerStateManager;
   readonly damage: LogDamage;
+  readonly epochs: LeaderEpochFileCache;
+  readonly removals: RemovalHistory;
+  readonly queries: LogQueries;
+  readonly holds: LogHolds<UnifiedLog>;
+  readonly environment: UnifiedLogEnvironment;
+  remotePart: RemotePart | undefined;
+
+  readonly disk: LogDisk;
+  readonly dir: LogDirectoryErrors;
+  readonly writes: LogWrites;
+  readonly readers: LogReaders;
+  readonly completeness: LogCompleteness;
+  readonly start: LogStart;
+  readonly manifest: RecordedFacts;
+  readonly repairs: LogRepairs;
+  readonly durability: LogDurability;
+  readonly localStart: LocalStart;
+
+  // The parts, for the code in `log/`.
   readonly local: LocalLog;
   readonly roller: LogRoller;
   readonly cutter: LogCutter;
-  readonly queries: LogQueries;
-  readonly holds: LogHolds<UnifiedLog>;
-  remotePart: RemotePart | undefined;
-  private readonly environment: UnifiedLogEnvironment;
   private readonly appender: LogAppender;
 
   constructor(environment: UnifiedLogEnvironment, dir: LogDirectoryState, loaded: LoadedLog) {
@@ -79,6 +96,12 @@ export class UnifiedLog {
     this.local = local;
     this.roller = new LogRoller(local);
     this.cutter = new LogCutter(local);
+    this.epochs = local.leaderEpochCache;
+    this.removals = local.removals;
+    this.manifest = local.manifest;
+    this.dir = dir;
+    this.disk = this.writes = this.readers = this.completeness = this.repairs = this.durability = local;
+    this.start = this.localStart = this.cutter;
     this.appender = new LogAppender(local, this.roller, this.cutter);
     this.queries = new LogQueries(local);
     this.holds = new LogHolds<UnifiedLog>(this, environment.holds);
@@ -173,6 +196,16 @@ export class UnifiedLog {
   /** Whether the log directory has too little free space for records of producers and leaders. */
   get isShortOfSpace(): boolean {
     return this.local.dir.space?.isLow === true;
+  }
+
+  /** The offset up to which the log is compacted; `undefined` if it never was. */
+  get cleanerCheckpoint(): Offset | undefined {
+    return this.local.cleanerCheckpoint;
+  }
+
+  /** Whether the log is or was compacted, as far as this broker knows. */
+  get mayBeCompacted(): boolean {
+    return this.local.mayBeCompacted;
   }
 
   // Appending.
@@ -297,7 +330,12 @@ export class UnifiedLog {
   // Leader epochs.
 
   get epochEntries(): readonly EpochEntry[] {
-    return this.local.leaderEpochCache.entries;
+    return this.epochs.entries;
+  }
+
+  /** See {@link LocalLog.assignEpochStartOffset}. */
+  assignEpochStartOffset(epoch: LeaderEpoch, startOffset: Offset): void {
+    this.local.assignEpochStartOffset(epoch, startOffset);
   }
 
   /**
@@ -375,16 +413,6 @@ export class UnifiedLog {
    */
   flush(upTo?: Offset): Promise<void> {
     return this.local.flush(upTo);
-  }
-
-  /** Makes the content of the producer snapshot at `offset` durable, but not its name. Rejects with a `DiskError`. */
-  async syncSnapshot(offset: Offset): Promise<void> {
-    const file = this.environment.disk.openSync(this.producerState.snapshotPath(offset), 'existing');
-    try {
-      await file.sync();
-    } finally {
-      file.closeSync();
-    }
   }
 
   /** See {@link LocalLog.close}. */

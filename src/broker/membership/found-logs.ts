@@ -38,7 +38,7 @@ export class FoundLogs {
     const found: { topicId: Uuid; partition: number }[] = [];
     for (const log of logManager.allLogs) {
       const { topic, partition } = log.topicPartition;
-      const topicId = log.topicId ?? (log.local.hasLostTopicId ? undefined : image.topics.topic(topic)?.id);
+      const topicId = log.topicId ?? (log.completeness.hasLostTopicId ? undefined : image.topics.topic(topic)?.id);
       if (topicId === undefined) continue;
       logs.set(`${topicId}:${partition}`, log);
       if (!isStandIn(log, image, brokerId)) found.push({ topicId, partition });
@@ -54,7 +54,7 @@ export class FoundLogs {
     }
     const isComplete =
       this.intact.length === (stop?.logs.length ?? 0) &&
-      ![...logs.values()].some(log => log.local.lacksCommittedRecords) &&
+      ![...logs.values()].some(log => log.completeness.lacksCommittedRecords) &&
       this.hasAllEligible(image, brokerId);
     this.previousBrokerEpoch = isComplete ? logManager.previousBrokerEpoch : -1;
     this.intactLogs =
@@ -71,7 +71,7 @@ export class FoundLogs {
     const logDirs = new Set<string>();
     for (const [log, { logStartOffset, highWatermark, isHighWatermarkExact }] of this.intact.splice(0)) {
       if (log.highWatermark < highWatermark) log.updateHighWatermark(highWatermark);
-      log.local.isHighWatermarkExact ||= isHighWatermarkExact && log.highWatermark === highWatermark;
+      log.completeness.isHighWatermarkExact ||= isHighWatermarkExact && log.highWatermark === highWatermark;
       if (log.logStartOffset >= logStartOffset) continue;
       log.maybeIncrementLogStartOffset(logStartOffset, 'the log has come from another log directory');
       logDirs.add(log.logDirectory);
@@ -110,6 +110,6 @@ function isStandIn(
 }
 
 function isIntact(log: UnifiedLog, { logEndOffset }: ClosedLog): boolean {
-  const isInDoubt = log.isOffline || log.local.lacksCommittedRecords || log.damage.unsyncedFrom !== undefined;
+  const isInDoubt = log.isOffline || log.completeness.lacksCommittedRecords || log.damage.unsyncedFrom !== undefined;
   return !isInDoubt && log.logEndOffset === logEndOffset;
 }

@@ -158,7 +158,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
   }
 
   initializeLeaderEpoch(epoch: LeaderEpoch): void {
-    this.log.local.assignEpochStartOffset(epoch, this.endOffset);
+    this.log.assignEpochStartOffset(epoch, this.endOffset);
   }
 
   /**
@@ -193,7 +193,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
       stage();
     } finally {
       stagedEnd = this.log.stagedEndOffset;
-      this.log.local.writeStaged();
+      this.log.writes.writeStaged();
     }
     this.throwIfFailed();
     if (this.endOffset < stagedEnd) this.space.checkNotFull();

@@ -17,7 +17,7 @@ export class ReplicaShareLogs implements ShareLogs {
 
   open({ topic, partition: index }: ShareTopicPartition): ShareLog {
     const partition = this.replicaManager.partitionOrThrow({ topic, partition: index });
-    partition.leaderLog().local.readLimit?.checkOpen?.();
+    partition.leaderLog().readers.readLimit?.checkOpen?.();
     return new ReplicaShareLog(partition);
   }
 }
@@ -48,7 +48,7 @@ class ReplicaShareLog implements ShareLog, PartitionWatcher {
   }
 
   get lossEpochs(): ShareLog['lossEpochs'] {
-    return this.partition.leaderLog().local.lossEpochs;
+    return this.partition.leaderLog().completeness.lossEpochs;
   }
 
   endOffset(isolation: FetchIsolation): Offset {
@@ -56,7 +56,7 @@ class ReplicaShareLog implements ShareLog, PartitionWatcher {
   }
 
   refreshEnd(): Promise<void> | undefined {
-    return this.partition.leaderLog().local.readLimit?.refresh();
+    return this.partition.leaderLog().readers.readLimit?.refresh();
   }
 
   read(offset: Offset, maxBytes: number, isolation: FetchIsolation, minOneMessage: boolean): FetchDataInfo {

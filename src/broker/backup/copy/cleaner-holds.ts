@@ -108,7 +108,7 @@ export class CleanerHolds {
     const captures = new WeakMap<UnifiedLog, Capture>();
     for (const log of logs) {
       const { life, highWatermark, logStartOffset: offset } = log;
-      const { startMove } = log.cutter;
+      const { startMove } = log.start;
       const last = this.captureOf(log);
       const isCompacted = allowsCompaction(log.config);
       // A log that becomes compacted during the round is not cleaned before its end.
@@ -141,7 +141,7 @@ export class CleanerHolds {
   compactionOf(log: UnifiedLog): Compaction {
     const capture = this.captureOf(log);
     return {
-      knownTo: max64(this.watch(log).cleanedTo, log.local.cleanerCheckpoint ?? 0),
+      knownTo: max64(this.watch(log).cleanedTo, log.cleanerCheckpoint ?? 0),
       upperBound: this.upperBound(log),
       isSettled: capture?.isSettled ?? false,
       isOverrun: capture?.isOverrun ?? true,
@@ -185,7 +185,7 @@ export class CleanerHolds {
     const known = this.watched.get(log);
     if (known?.life === log.life) return known;
     // The checkpoint lacks a cleaning that a crash has broken off. No cleaning uses the active segment.
-    const inheritedTo = max64(log.segments.active.baseOffset, log.local.cleanerCheckpoint ?? 0);
+    const inheritedTo = max64(log.segments.active.baseOffset, log.cleanerCheckpoint ?? 0);
     const watched = { life: log.life, samples: [], inheritedTo, cleanedTo: 0 };
     this.watched.set(log, watched);
     return watched;
@@ -200,7 +200,7 @@ function mayBeTurnedBack(log: UnifiedLog): boolean {
 }
 
 /** Whether a DeleteRecords request may have set the start of the log, even if this process has not served one. */
-function mayBeDeleted({ isTiered, cutter, logStartOffset, segments }: UnifiedLog): boolean {
-  if (isTiered) return cutter.startMove?.cause !== 'tier-retention';
+function mayBeDeleted({ isTiered, start, logStartOffset, segments }: UnifiedLog): boolean {
+  if (isTiered) return start.startMove?.cause !== 'tier-retention';
   return logStartOffset > segments.first!.baseOffset;
 }

@@ -71,7 +71,7 @@ export class EndOffsetReader {
   private async readHere(partition: TopicPartition): Promise<EndOffset> {
     try {
       const log = this.replicaManager.partitionOrThrow(partition).leaderLog();
-      if (log.local.readLimit !== undefined) await log.local.readLimit.refresh();
+      if (log.readers.readLimit !== undefined) await log.readers.readLimit.refresh();
       return { errorCode: Errors.NONE, offset: log.upperBound('highWatermark') };
     } catch (error) {
       return failed(errorCodeOf(error));

@@ -145,7 +145,8 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     const replica = this.replicaManager.partition(partition.topic, partition.partition);
     const log = replica?.log;
     if (log === undefined || !replica?.isLeader) return undefined;
-    const { logStartOffset, stagedEndOffset, highWatermark, isHighWatermarkExact } = log.local;
+    const { logStartOffset, stagedEndOffset, highWatermark } = log;
+    const { isHighWatermarkExact } = log.completeness;
     return {
       log,
       logStartOffset,

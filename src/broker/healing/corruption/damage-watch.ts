@@ -25,9 +25,9 @@ export const DAMAGE_HOLDS: readonly Hold<UnifiedLog>[] = [
     stops: ['files'],
     reason:
       'Corruption may hide the end of a transaction, which only its repair can find. See odradek why healing.',
-    from({ damage, segments, isShortOfSpace, local }, upTo) {
+    from({ damage, segments, isShortOfSpace, environment }, upTo) {
       // A full disk cannot wait for a repair.
-      if (isShortOfSpace || !local.environment.damage!.mayRepair()) return undefined;
+      if (isShortOfSpace || !environment.damage!.mayRepair()) return undefined;
       return segments.overlapping(0, upTo).find(segment => damage.mayHideMarker(segment))?.baseOffset;
     },
   },

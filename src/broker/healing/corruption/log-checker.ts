@@ -47,23 +47,23 @@ export class LogChecker implements DamageChecker {
   private recheckAtMs = 0;
 
   constructor(watch: DamageWatch, log: UnifiedLog) {
-    this.environment = log.local.environment;
+    this.environment = log.environment;
     this.watch = watch;
     this.log = log;
     this.damage = log.damage;
   }
 
   persist(): void {
-    void this.log.local.manifest.write();
+    void this.log.manifest.write();
   }
 
   onSuspect(foundBy: DamageFinder): void {
-    if (foundBy === 'read') this.log.cutter.forgetRemovedSegments();
+    if (foundBy === 'read') this.log.start.forgetRemovedSegments();
     this.tend();
   }
 
   onLeaderEpoch(leaderEpoch: LeaderEpoch): void {
-    const { leaderEpochCache: epochs, segments, stagedEndOffset, isOffline } = this.log.local;
+    const { epochs, segments, stagedEndOffset, isOffline } = this.log;
     const { latest } = epochs;
     const before = epochs.entries.at(-2)?.epoch ?? 0;
     if (latest === undefined || latest.epoch <= leaderEpoch || before > leaderEpoch || isOffline) return;
@@ -76,7 +76,7 @@ export class LogChecker implements DamageChecker {
         return batch.lastOffset < startOffset;
       });
     } catch (error) {
-      throw this.log.local.dir.storageError(error);
+      throw this.log.dir.storageError(error);
     }
     if (!isAlone) return;
     epochs.truncateFromEnd(startOffset);
@@ -86,11 +86,11 @@ export class LogChecker implements DamageChecker {
   /** EIO makes the segment a suspect if the disk still reads other files. Other errors take the directory offline. */
   async onReadError(error: unknown, segment: LogSegment, position: number): Promise<unknown> {
     const { log } = this;
-    if ((error as DiskError).code !== 'EIO') return log.local.dir.storageError(error);
+    if ((error as DiskError).code !== 'EIO') return log.dir.storageError(error);
     try {
-      await probeDisk(log.local);
+      await probeDisk(log);
     } catch {
-      return log.local.dir.storageError(error);
+      return log.dir.storageError(error);
     }
     this.damage.suspect(segment, position, 'read');
     return new KafkaError(Errors.KAFKA_STORAGE_ERROR, `the disk cannot read a block of ${segment.log.path}`);
@@ -115,7 +115,7 @@ export class LogChecker implements DamageChecker {
    * `undefined` if the segment has changed or gone meanwhile, or if `pace` has ended the check.
    */
   async check(segment: LogSegment, foundBy: DamageFinder, pace?: CheckPace): Promise<Damage[] | undefined> {
-    const inspection = new SegmentInspection(this.watch, this.log.local, segment);
+    const inspection = new SegmentInspection(this.watch, this.log, segment);
     let place: CheckPlace = { position: 0, offset: segment.baseOffset };
     do {
       const slice = await this.checkSlice(inspection, place, place.position + SLICE_BYTES, foundBy);
@@ -134,7 +134,7 @@ export class LogChecker implements DamageChecker {
   ): Promise<Judgement | undefined> {
     const { segment } = inspection;
     const judgement = await inspection.judge(from, until);
-    if (judgement?.next.position === inspection.end) this.log.cutter.forgetRemovedSegments();
+    if (judgement?.next.position === inspection.end) this.log.start.forgetRemovedSegments();
     if (judgement === undefined || inspection.isOutdated) return undefined;
     const { next, hasOddEpochs } = judgement;
     const isAtEnd = next.position === inspection.end;
@@ -143,7 +143,7 @@ export class LogChecker implements DamageChecker {
     if (hasOddEpochs && !segment.hasOddEpochs) {
       const message =
         'batches contradict the leader epoch checkpoint: to rebuild it, remove it while the broker is stopped';
-      this.environment.logger.warn(message, { path: this.log.local.leaderEpochCache.path });
+      this.environment.logger.warn(message, { path: this.log.epochs.path });
     }
     segment.hasOddEpochs ||= hasOddEpochs;
     if (ranges.length === 0 && segment.damage.length === 0) return judgement;
@@ -245,7 +245,7 @@ export class LogChecker implements DamageChecker {
       if (found !== undefined || !this.damage.isInLog(segment)) this.damage.suspects!.delete(segment);
       if (!this.damage.isInLog(segment) || found?.some(each => !before.includes(each)) === true) continue;
       isConfirmed = false;
-      if (found === undefined || this.log.local.isDiskSlow) continue;
+      if (found === undefined || this.log.disk.isDiskSlow) continue;
       // The disk has the right bytes, so the page cache may have wrong ones.
       for (const at of [position, position + SLICE_BYTES])
         if (at < segment.syncedBytes) this.environment.runtime.pageCache?.drop(segment.log.path, at);
@@ -258,7 +258,7 @@ export class LogChecker implements DamageChecker {
     for (const damage of this.damage.all) {
       const { segment, position, endPosition, firstOffset, foundBy } = damage;
       if (!segment.damage.includes(damage)) continue;
-      const inspection = new SegmentInspection(this.watch, this.log.local, segment);
+      const inspection = new SegmentInspection(this.watch, this.log, segment);
       await this.checkSlice(inspection, { position, offset: firstOffset }, endPosition, foundBy);
     }
   }

@@ -5,7 +5,7 @@ import { isDiskError } from '../../log/disk/log-directory-state.ts';
 import { PARTITION_METADATA } from '../../log/format/log-file-names.ts';
 import { type DamagedRange, isSameRange, lostEnd } from '../../log/segment/damaged-range.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
-import type { LogState } from '../../log/state/log-state.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { DamageWatch } from './damage-watch.ts';
 import { type CheckPlace, type Judgement, judgeSteps } from './segment-check.ts';
 
@@ -23,17 +23,17 @@ export class SegmentInspection {
   readonly endOffset: Offset;
   readonly segment: LogSegment;
   private readonly watch: DamageWatch;
-  private readonly log: LogState;
+  private readonly log: UnifiedLog;
   private readonly hasChanged: () => boolean;
 
-  constructor(watch: DamageWatch, log: LogState, segment: LogSegment) {
+  constructor(watch: DamageWatch, log: UnifiedLog, segment: LogSegment) {
     this.watch = watch;
     this.log = log;
     this.segment = segment;
     // Only the staged end is known both as a position and as an offset.
     this.end = segment.stagedBytes;
     this.endOffset = log.segments.endOf(segment, log.stagedEndOffset);
-    this.hasChanged = log.watchSegment(segment);
+    this.hasChanged = log.repairs.watchSegment(segment);
   }
 
   get isOutdated(): boolean {
@@ -107,7 +107,7 @@ export class SegmentInspection {
     // An empty segment may have no file, and must not get one.
     if (end === 0) return { ranges: [], next: from, hasOddEpochs: false };
     const logFile = this.segment.log;
-    const epochAt = (offset: Offset) => log.leaderEpochCache.epochForOffset(offset);
+    const epochAt = (offset: Offset) => log.epochs.epochForOffset(offset);
     const isOnlyCopy = !this.log.environment.damage!.hasCopies(log.topicPartition);
     const steps = judgeSteps({ file: logFile.pin(), end, endOffset, epochAt, isOnlyCopy }, from, until);
     try {
@@ -138,7 +138,7 @@ async function readFromDisk(
 }
 
 /** Tells a bad block from a failed disk: rejects with a `DiskError` if another file of the log is unreadable too. */
-export async function probeDisk(log: LogState): Promise<void> {
+export async function probeDisk(log: UnifiedLog): Promise<void> {
   const file = await log.environment.disk.open(`${log.directory}/${PARTITION_METADATA}`, 'read');
   try {
     await readFromDisk(file, Buffer.alloc(1), 1, 0);

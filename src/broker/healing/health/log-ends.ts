@@ -20,7 +20,8 @@ export function logEndsOf(
     if (topic?.partitions[each.partition]?.leaderEpoch !== each.leaderEpoch) return [];
     const log = logOf(topic.name, each.partition);
     if (log === undefined || log.isOffline) return [{ ...each, ...OFFLINE }];
-    const { stagedEndOffset: endOffset, highWatermark, lacksCommittedRecords: isCut } = log.local;
+    const { stagedEndOffset: endOffset, highWatermark } = log;
+    const isCut = log.completeness.lacksCommittedRecords;
     // A leader notes its epoch before it has a record of it.
     const epochs = log.epochEntries.filter(({ startOffset }) => startOffset < endOffset).slice(-EPOCHS_MAX);
     return [{ ...each, endOffset, highWatermark, isCut, epochs }];

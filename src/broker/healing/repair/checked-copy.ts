@@ -83,14 +83,14 @@ export class CheckedCopy {
     const { log } = this;
     const [damage] = log.damage.overlapping(offset, add64(offset, 1));
     if (damage === undefined) return;
-    const hasLostEpochs = isCommitted && log.local.manifest.hasLostEpochsOf(damage);
+    const hasLostEpochs = isCommitted && log.manifest.hasLostEpochsOf(damage);
     if (damage.endOffset >= log.logEndOffset && !hasLostEpochs) return;
     const epoch = first.partitionLeaderEpoch;
     if (epoch === -1 && this.fits(first)) return;
     // Unreadable bytes can only have hidden the start of an epoch, so a copy cannot lower the recorded one there.
     const lowest =
-      log.local.leaderEpochCache.epochForOffset(add64(offset, damage.kind === 'epoch' ? -1 : 0)) ?? 0;
-    const knownFrom = max64(damage.endOffset, log.local.leaderEpochCache.earliest?.startOffset ?? 0);
+      log.epochs.epochForOffset(add64(offset, damage.kind === 'epoch' ? -1 : 0)) ?? 0;
+    const knownFrom = max64(damage.endOffset, log.epochs.earliest?.startOffset ?? 0);
     const highest = this.epochAt(knownFrom);
     const isTrusted = isCommitted && damage.kind !== 'epoch';
     if (this.fits(first) ? isTrusted || epoch === highest : epoch < lowest || epoch > highest) return;
@@ -108,8 +108,8 @@ export class CheckedCopy {
         throw new NoCopyError(`${OTHER_HISTORY} at offset ${batch.baseOffset}`);
     }
     const startOffset = max64(first.baseOffset, offset);
-    if (log.local.leaderEpochCache.correct({ epoch, startOffset, endOffset: first.nextOffset }))
-      await log.local.persistEpochs();
+    if (log.epochs.correct({ epoch, startOffset, endOffset: first.nextOffset }))
+      await log.repairs.persistEpochs();
   }
 
   /** The source's batch behind `damage`, or else the one before `offset`; `undefined` if it has neither. */
@@ -117,12 +117,12 @@ export class CheckedCopy {
     { kind, endOffset }: Damage,
     offset: Offset,
   ): Promise<CheckedBatches | undefined> {
-    const { manifest, leaderEpochCache } = this.log.local;
+    const { manifest, epochs } = this.log;
     // Behind a lost end, the offsets of unsynced records are used again.
     const behind = kind === 'missing' && endOffset === manifest.learnedUpTo ? [] : [endOffset];
     for (const at of [...behind, add64(offset, -1)]) {
       try {
-        if (leaderEpochCache.epochForOffset(at) !== undefined) return await this.readSound(at);
+        if (epochs.epochForOffset(at) !== undefined) return await this.readSound(at);
       } catch (error) {
         if (!(error instanceof AbsentError)) throw error;
       }
@@ -131,7 +131,7 @@ export class CheckedCopy {
   }
 
   private epochAt(offset: Offset): LeaderEpoch {
-    return this.log.local.leaderEpochCache.epochForOffset(max64(offset, this.log.logStartOffset)) ?? -1;
+    return this.log.epochs.epochForOffset(max64(offset, this.log.logStartOffset)) ?? -1;
   }
 
   private fits({ magic, baseOffset, partitionLeaderEpoch }: RecordBatch): boolean {

@@ -165,7 +165,7 @@ export class LogRepairer {
     // A patch closes the active segment, whose records would then be compacted before `segment.ms` is over.
     const active = segments.at(-1) === log.segments.active && !isHeld(log) ? segments.pop() : undefined;
     for (const segment of segments) await patch(segment);
-    if (log.local.mayBeCompacted || log.local.manifest.hasGaps || compactedEnd(log) > 0)
+    if (log.mayBeCompacted || log.manifest.hasGaps || compactedEnd(log) > 0)
       await this.step(attempt, damagesOf(log), resyncLog(attempt, replacements, onReplaced));
     await patch(active);
   }
@@ -180,7 +180,7 @@ export class LogRepairer {
       if (attempt.isOver || log.stopIfBroken(cause)) return undefined;
       const error = isNoRoom(cause)
         ? new RepairRefusedError('the disk is full')
-        : log.local.dir.storageError(cause);
+        : log.dir.storageError(cause);
       const message = 'a repair has failed for an unexpected reason: please report it';
       if (!(error instanceof RepairRefusedError || error instanceof KafkaError))
         this.logger.error(message, { log: log.directory, error });

@@ -93,17 +93,17 @@ class LogResync {
   async run(adopt: (log: UnifiedLog) => void): Promise<void> {
     const { attempt, replacements, copy } = this;
     const { log } = attempt;
-    const { removals } = copy.local;
+    const { removals } = copy;
     await this.catchUp();
     while (!(await replacements.prepare(log))) await this.wait();
     const swap = async (): Promise<boolean> => {
       this.check();
-      log.local.finishAppends();
+      log.writes.finishAppends();
       // The last records are copied unchecked, so the log must lack no tombstone or marker among them.
-      const isSafe = copy.logEndOffset >= min64(log.local.removals.endOffset, log.logEndOffset);
-      if (!isSafe || copy.local.isDiskSlow || !copyRestNow(log, copy)) return false;
-      if (removals.endOffset < log.local.removals.endOffset) return false;
-      removals.count = log.local.removals.count + 1;
+      const isSafe = copy.logEndOffset >= min64(log.removals.endOffset, log.logEndOffset);
+      if (!isSafe || copy.disk.isDiskSlow || !copyRestNow(log, copy)) return false;
+      if (removals.endOffset < log.removals.endOffset) return false;
+      removals.count = log.removals.count + 1;
       removals.confirmed = undefined;
       const damages = log.damage.all;
       const repaired = replacements.promote(log, { isRepair: true });
@@ -115,10 +115,10 @@ class LogResync {
     };
     for (; ; await this.wait()) {
       await this.catchUp();
-      const endOffset = max64(log.local.removals.endOffset, removals.endOffset);
+      const endOffset = max64(log.removals.endOffset, removals.endOffset);
       // The log's own batches are not as compacted as those of the source.
       if (removals.endOffset < endOffset || removals.cleanOffset > 0) await removals.store(endOffset, 0);
-      if (await new Promise(resolve => log.local.whenNotSyncing(() => resolve(swap())))) return;
+      if (await new Promise(resolve => log.writes.whenNotSyncing(() => resolve(swap())))) return;
     }
   }
 
@@ -162,9 +162,9 @@ class LogResync {
         throw new NoCopyError(`it has another history: no batch begins at offset ${offset}`);
       if (batches[0]!.nextOffset > log.logEndOffset)
         throw new NoCopyError(`it is compacted from offset ${offset} beyond the end of this log`);
-      if (mayHaveMissed(copy.local, -1, removals))
+      if (mayHaveMissed(copy, -1, removals))
         throw new RepairRefusedError('it has removed tombstones or markers during the copy');
-      await noteRemovals(copy.local, -1, removals);
+      await noteRemovals(copy, -1, removals);
       return leading(batches, batch => batch.nextOffset <= log.logEndOffset);
     } catch (error) {
       if (!(error instanceof NoCopyError)) throw error;
@@ -188,7 +188,7 @@ class LogResync {
     this.check();
     this.losses.set(offset, endOffset);
     copy.roll(endOffset);
-    copy.local.skipToActiveSegment();
+    copy.repairs.skipToActiveSegment();
     return [];
   }
 }

@@ -16,7 +16,7 @@ export function isLost({ position, endPosition, isUnsynced }: Damage): boolean {
 /** Takes the lost end off `segment`. If it reaches beyond `offset`, returns a new, empty segment with that rest. */
 export function moveLostEnd(log: UnifiedLog, segment: LogSegment, offset: Offset): LogSegment | undefined {
   const lost = segment.damage.at(-1)!;
-  const next = offset < lost.endOffset ? log.local.addSegment(offset) : undefined;
+  const next = offset < lost.endOffset ? log.repairs.addSegment(offset) : undefined;
   if (next !== undefined) {
     next.damage = [{ ...lost, segment: next, firstOffset: offset, position: 0, endPosition: 0 }];
     next.noteUndecided(segment.undecidedOffset);
@@ -41,13 +41,13 @@ export async function acceptLoss(
   const start = startOf(log, lost);
   const endOffset = await absentUpTo(attempt, start, lost.endOffset);
   // A compacted log is copied whole, unless no source has any of the range.
-  if (endOffset <= start || (endOffset < lost.endOffset && log.local.mayBeCompacted)) return undefined;
+  if (endOffset <= start || (endOffset < lost.endOffset && log.mayBeCompacted)) return undefined;
   const check = (): void => attempt.check(!segment.deleted && segment.damage.at(-1) === lost);
   check();
   // A snapshot behind the lost end of the log may have ended transactions whose outcome is now unknown.
   if (lost.foundBy === 'start' && segment.undecidedOffset !== undefined) await rebuild.run(segment, true);
   check();
-  log.local.manifest.hasGaps = true;
+  log.manifest.hasGaps = true;
   reportLoss(environment, log, NO_COPY, start, endOffset);
   return moveLostEnd(log, segment, endOffset);
 }
@@ -69,7 +69,7 @@ export async function absentUpTo(
         const { batches, removals } = await copy.read(offset, false, offset === from);
         const isCompacted =
           removals === undefined || offset < max64(removals.endOffset, removals.cleanOffset);
-        end = log.local.mayBeCompacted && isCompacted ? offset : min64(end, firstOffsetOf(batches[0]!));
+        end = log.mayBeCompacted && isCompacted ? offset : min64(end, firstOffsetOf(batches[0]!));
         break;
       } catch (error) {
         if (error instanceof NoCopyError && error.endOffset > offset) offset = error.endOffset;

@@ -47,7 +47,7 @@ export async function writePatch(
   }
   const oldBytes = endPosition - damage.position;
   // A copy with more records than the range had could bring back a key whose tombstone is gone here.
-  const isCompacted = firstOffset < compactedEnd(log) || (log.local.mayBeCompacted && !damage.isUnsynced);
+  const isCompacted = firstOffset < compactedEnd(log) || (log.mayBeCompacted && !damage.isUnsynced);
   // The size proves nothing if the file has lost bytes, or if the copy lacks the batches below the log start.
   const hasSize = oldBytes > 0 && endPosition < segment.writtenBytes && firstOffset >= log.logStartOffset;
   for (let left = copies; left.length > 0; ) {

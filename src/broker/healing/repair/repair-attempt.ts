@@ -30,7 +30,7 @@ export class RepairAttempt {
   private readonly isWanted: () => boolean;
 
   constructor(log: UnifiedLog, sources: readonly CopySource[], isWanted: () => boolean) {
-    this.environment = log.local.environment;
+    this.environment = log.environment;
     this.log = log;
     this.life = log.life;
     this.isWanted = isWanted;
@@ -38,13 +38,13 @@ export class RepairAttempt {
   }
 
   get isOver(): boolean {
-    return this.log.local.hasChangedSince(this.life) || !this.isWanted();
+    return this.log.repairs.hasChangedSince(this.life) || !this.isWanted();
   }
 
   /** A held replica may use the disk's reserve, because it cannot even delete records until it is repaired. */
   get lacksRoom(): boolean {
     const { log } = this;
-    return log.damage.unsyncedFrom === undefined ? log.isShortOfSpace : log.local.hasNoRoom;
+    return log.damage.unsyncedFrom === undefined ? log.isShortOfSpace : log.disk.hasNoRoom;
   }
 
   /** Throws if the attempt {@link isOver}, or unless `isUnchanged`. */
@@ -145,6 +145,6 @@ export function offsetsOf(log: UnifiedLog, damage: Damage): TopicPartition & Log
 }
 
 /** The log is known to have been compacted up to this offset, here or at a leader. */
-export function compactedEnd({ local: { cleanerCheckpoint, removals } }: UnifiedLog): Offset {
+export function compactedEnd({ cleanerCheckpoint, removals }: UnifiedLog): Offset {
   return max64(cleanerCheckpoint ?? 0, max64(removals.endOffset, removals.cleanOffset));
 }

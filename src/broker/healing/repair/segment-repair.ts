@@ -93,7 +93,7 @@ export class SegmentRepair {
     const files: (string | undefined)[] = [];
     for (const { damage } of patches) files.push(await attempt.setAside(damage));
     this.check();
-    const repaired = log.local.dir.onDisk(() => log.local.replaceLogFile(segment, file.path, size));
+    const repaired = log.dir.onDisk(() => log.repairs.replaceLogFile(segment, file.path, size));
     attempt.life = log.life;
     repaired.damage = damageLeft(segment, patches, repaired);
     if (repaired.damage.length > 0) repaired.noteUndecided(segment.undecidedOffset);
@@ -126,11 +126,11 @@ export class SegmentRepair {
       log.roll();
     }
     await log.flush(log.segments.endOf(segment, log.stagedEndOffset));
-    if (!(await log.local.manifest.write())) throw new RepairRefusedError('the disk is full');
+    if (!(await log.manifest.write())) throw new RepairRefusedError('the disk is full');
     this.check();
     // A patch ignores the records below the log start. After a crash they must be neither asked for nor replayed.
     if (log.logStartOffset > log.segments.first!.baseOffset) {
-      await log.cutter.persistLogStartOffset();
+      await log.start.persistLogStartOffset();
       if ((await environment.writeRecoveryPoints?.(log.logDirectory)) === false)
         throw new RepairRefusedError('the disk is full');
     }

@@ -56,7 +56,7 @@ export class TransactionRebuild {
       if (next === undefined || (segment.baseOffset >= baseOffset && !isWhole)) break;
       segment = next;
     }
-    await log.local.environment.disk.syncDirectory(log.directory);
+    await log.environment.disk.syncDirectory(log.directory);
   }
 
   private async replay(segment: LogSegment, isWhole: boolean): Promise<void> {
@@ -121,7 +121,7 @@ export class TransactionRebuild {
       segment.writtenBytes - this.position > REPLAY_NOW_BYTES
     ) {
       if (this.position === segment.writtenBytes)
-        await sleep(log.local.environment.runtime.timers, STAGED_RETRY_MS);
+        await sleep(log.environment.runtime.timers, STAGED_RETRY_MS);
       await this.replayUpTo(segment, segment.writtenBytes);
     }
     runNow(this.stepsUpTo(segment, segment.writtenBytes));
@@ -136,9 +136,9 @@ export class TransactionRebuild {
     for (const offset of [...producerState.snapshotOffsets])
       if (offset > segment.baseOffset && offset < (next?.baseOffset ?? Infinity))
         producerState.removeSnapshot(offset);
-    if (next === undefined) log.local.takeProducerState(state);
+    if (next === undefined) log.repairs.takeProducerState(state);
     else producerState.addSnapshot(next.baseOffset, state.snapshotContent());
-    await Promise.all([segment.flush(), next && log.syncSnapshot(next.baseOffset)]);
+    await Promise.all([segment.flush(), next && log.durability.syncSnapshot(next.baseOffset)]);
     return next;
   }
 }

@@ -32,7 +32,7 @@ export async function truncateUnsynced(attempt: RepairAttempt, leader: string | 
   const isLost = isCommitted && (!isFollower || lacks(leader));
   await runInTurns(checkedSteps(setAsideFrom(environment, log, range, isLost), check), 0);
   check();
-  log.local.lacksCommittedRecords ||= range.firstOffset < log.highWatermark;
+  log.completeness.lacksCommittedRecords ||= range.firstOffset < log.highWatermark;
   await runInTurns(log.truncationSteps(range.firstOffset, () => !attempt.isOver));
   checkerOf(log).refresh();
 }

@@ -51,7 +51,7 @@ export async function installBatches(
   // The log start may lie inside the first batch.
   const start = min64(logStartOffset, firstOffset ?? logStartOffset);
   const mustSkip = log.logStartOffset === fromOffset && start > fromOffset;
-  if ((mustSkip || firstOffset !== undefined) && lacksRoom(log)) log.local.checkSpace();
+  if ((mustSkip || firstOffset !== undefined) && lacksRoom(log)) log.disk.checkSpace();
   const followStart = () =>
     log.maybeIncrementLogStartOffset(min64(logStartOffset, log.highWatermark), 'the start of the original');
   const committed = new Promise<Offset>((resolve, reject) => {

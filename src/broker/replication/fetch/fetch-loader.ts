@@ -151,7 +151,7 @@ function backlogTest(
   return ({ pendingLoad, partition }) =>
     pendingLoad?.late?.isRunning !== false &&
     ((owed.get(partition?.log?.logDirectory) ?? 0) * 2 > maxBytes ||
-      (budget?.isHeldByReads === true && partition?.log?.local.isDiskSlow === true));
+      (budget?.isHeldByReads === true && partition?.log?.disk.isDiskSlow === true));
 }
 
 function mayHaveMore({ data, isAtEnd }: FetchPartitionResult): boolean {
@@ -229,7 +229,7 @@ function loadTarget(
 /** Returns `read` with its records checked, and releases `read`. */
 async function loadFrom(read: TargetRead, data: FetchDataInfo, sendsFiles: boolean): Promise<TargetRead> {
   const { target, result } = read;
-  const removals = target.partition?.log?.local.removals;
+  const removals = target.partition?.log?.removals;
   const count = removals?.count;
   try {
     const records = await Promise.all(

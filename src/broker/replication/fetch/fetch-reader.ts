@@ -207,7 +207,7 @@ export class FetchReader {
       const isInside = range !== undefined && range.firstOffset <= wanted.fetchOffset;
       if (isInside && range.position < range.endPosition) return failedFetch(Errors.CORRUPT_MESSAGE);
       // A repair gets the records behind lost ones, or only their offset if it could take the gap for compaction.
-      if (isInside && (range.endOffset >= log.logEndOffset || log.local.mayBeCompacted))
+      if (isInside && (range.endOffset >= log.logEndOffset || log.mayBeCompacted))
         return { ...failedFetch(Errors.CORRUPT_MESSAGE), logStartOffset: range.endOffset };
       const data = log.read(
         isInside ? range.endOffset : wanted.fetchOffset,
@@ -216,12 +216,12 @@ export class FetchReader {
         minOneMessage,
         params.connectionId,
       );
-      return { removals: removalsOf(log.local), ...consumerResult(log, params, wanted, data) };
+      return { removals: removalsOf(log), ...consumerResult(log, params, wanted, data) };
     }
     const log =
       clientRack === undefined ? partition.leaderLog(wanted.currentLeaderEpoch) : partition.anyLog();
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
-    log.local.readLimit?.checkOpen?.();
+    log.readers.readLimit?.checkOpen?.();
     const preferredReadReplica = this.preferredReadReplica(partition, clientRack, wanted);
     if (preferredReadReplica >= 0) return { ...consumerResult(log, params, wanted), preferredReadReplica };
     // A follower without a later epoch may just be lagging, so its shorter log does not prove divergence.
@@ -277,8 +277,8 @@ export class FetchReader {
     }
     const result = resultOf(log, data, fetchOffset >= log.logEndOffset);
     const isPast =
-      fetchOffset >= log.local.removals.endOffset && fetchOffset >= (log.local.cleanerCheckpoint ?? 0);
-    return isPast ? result : { removals: removalsOf(log.local), ...result };
+      fetchOffset >= log.removals.endOffset && fetchOffset >= (log.cleanerCheckpoint ?? 0);
+    return isPast ? result : { removals: removalsOf(log), ...result };
   }
 
   /** Whether the leader throttles this replica. A replica that catches up must not starve in-sync replicas. */
@@ -338,7 +338,7 @@ function consumerResult(
 ): FetchPartitionResult {
   const isAtEnd = data !== undefined && fetchOffset >= log.upperBound(isolation);
   const result = resultOf(log, data, isAtEnd);
-  const { readLimit } = log.local;
+  const { readLimit } = log.readers;
   if (readLimit === undefined || !isLimited(isolation)) return result;
   // A consumer can be ahead of a limit that has fallen. It then has no lag, not a negative one.
   const end = max64(readLimit.offset, fetchOffset);
@@ -377,7 +377,7 @@ function divergence(log: UnifiedLog, wanted: FetchPartition): FetchPartitionResu
       `offset ${fetchOffset} is below the log start offset ${log.logStartOffset}`,
     );
   }
-  if (log.local.manifest.mayHideEpochStart(end.offset, fetchOffset))
+  if (log.manifest.mayHideEpochStart(end.offset, fetchOffset))
     throw new KafkaError(Errors.CORRUPT_MESSAGE, `corruption hides the end of epoch ${end.leaderEpoch}`);
   const diverges = end.leaderEpoch < lastFetchedEpoch || end.offset < fetchOffset;
   return diverges ? { epoch: end.leaderEpoch, endOffset: end.offset } : undefined;

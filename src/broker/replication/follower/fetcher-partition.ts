@@ -108,7 +108,7 @@ export class FetcherPartition {
       this.lastFetchedEpoch < this.leaderEpoch;
     if (isInDoubt) {
       // A new start creates files, and a failure there would take the log directory offline.
-      if (log.local.hasNoRoom) log.local.checkSpace();
+      if (log.disk.hasNoRoom) log.disk.checkSpace();
       log.truncateFullyAndStartAt(leaderStart);
     }
     this.isConfirmed = true;
@@ -144,10 +144,10 @@ export class FetcherPartition {
   /** Empties a log that ends below the leader's log start offset. */
   restartAt(leaderStart: Offset, logger: Logger): void {
     const { log } = this;
-    if (log.local.hasNoRoom) {
+    if (log.disk.hasNoRoom) {
       // Restarting the log creates files. Deleting the old records first may free space for them.
       this.followLogStart(leaderStart);
-      log.local.checkSpace();
+      log.disk.checkSpace();
     }
     logger.warn('a replica starts again: the leader has deleted all that it had, and more', {
       partition: this.partition.name,
@@ -199,7 +199,7 @@ export class FetcherPartition {
     if (offset < fields.highWatermark && hasCommitted) {
       this.isUnclean = true;
       // The election may be long past. Any epoch after those of this log has begun without the records.
-      log.local.noteLoss(lastFetchedEpoch + 1);
+      log.completeness.noteLoss(lastFetchedEpoch + 1);
       logger.warn(
         'a log is cut below its high watermark, as after an unclean election: committed records are lost',
         fields,

@@ -120,7 +120,7 @@ export class ReplicaFetcher {
     this.needsFullFetch ||= this.forgotten.get(keyOf(partition))?.leaderEpoch === partition.leaderEpoch;
     this.partitions.set(keyOf(partition), partition);
     partition.status = 'waiting';
-    partition.log.local.writeStaged();
+    partition.log.writes.writeStaged();
     const settled = partition.log.settled();
     if (settled === undefined) this.begin(partition);
     else void settled.then(() => this.begin(partition));
@@ -507,7 +507,7 @@ export class ReplicaFetcher {
     if (lacksRoom(state.log)) {
       // Following the leader's log start offset may free space here.
       this.takeOffsets(state, fetched);
-      log.local.checkSpace();
+      log.disk.checkSpace();
     }
     const { baseOffset: before } = log.segments.first!;
     const info = log.appendAsFollower(records, fetched.highWatermark);
@@ -515,7 +515,7 @@ export class ReplicaFetcher {
     const { baseOffset } = log.segments.first!;
     if (baseOffset < before) this.saveStartLater(state, baseOffset);
     const onEnd = this.awaitDisk(round, state, () => this.onAppended(state, fetched, records.length));
-    log.local.writeStaged();
+    log.writes.writeStaged();
     info.onWritten(onEnd);
   }
 

@@ -88,16 +88,16 @@ export class ReplicaResyncs {
     { removals: told, logStartOffset }: FetchedPartition,
   ): Promise<void> | undefined {
     const { log, partition, leaderEpoch } = state;
-    const { removals } = log.local;
+    const { removals } = log;
     if (told === null && this.resyncs.size === 0 && removals.cleanOffset <= log.logEndOffset)
       return undefined;
     const leader = told ?? NO_REMOVALS;
-    if (mayHaveMissed(log.local, leaderEpoch, leader) && this.isOn(log))
+    if (mayHaveMissed(log, leaderEpoch, leader) && this.isOn(log))
       return this.onMissed(state, leader, logStartOffset);
     const resync = this.resyncs.get(partition);
     if (!state.isCopy && resync?.isInPlace !== true) this.cancel(partition);
     else if (leader.endOffset > log.logEndOffset) resync!.goal = leader.endOffset;
-    return noteRemovals(log.local, leaderEpoch, leader);
+    return noteRemovals(log, leaderEpoch, leader);
   }
 
   /** A tiered log is not compacted, and its follower starts from the tier. */
@@ -194,9 +194,9 @@ export class ReplicaResyncs {
       await this.runtime.turns.background.next();
       if (state.status !== 'waiting') return;
       // On a slow disk the swap would hold up the event loop.
-      if (isPrepared && !copy.local.isDiskSlow) break;
+      if (isPrepared && !copy.disk.isDiskSlow) break;
     }
-    copy.local.checkSpace();
+    copy.disk.checkSpace();
     const evidence = { ...evidenceOf(resync), bytes: copy.sizeInBytes };
     partition.replaceLog(replacements.promote(current));
     this.resyncs.delete(partition);

@@ -74,7 +74,7 @@ export async function startFromTier(
   const { logStartOffset, last } = start;
   const isWanted = (): boolean => state.status === 'waiting' && log.isTiered;
   // A new start creates files, and a failure there would take the log directory offline.
-  if (log.local.hasNoRoom) log.local.checkSpace();
+  if (log.disk.hasNoRoom) log.disk.checkSpace();
   if (last === undefined) {
     if (log.logEndOffset < logStartOffset) log.truncateFullyAndStartAt(logStartOffset);
     return;

@@ -102,7 +102,7 @@ export class ReplicaAlterLogDirsManager {
   private begin(partition: Partition, future: UnifiedLog): void {
     const current = partition.log;
     if (current === undefined || partition.isHeld || this.moves.has(partition)) return;
-    const isSuspect = future.logEndOffset < current.local.removals.endOffset;
+    const isSuspect = future.logEndOffset < current.removals.endOffset;
     const move = { partition, current, future, isSuspect, isEnded: false, isClose: false, isFlushed: false };
     this.moves.set(partition, move);
     this.logger.info('a replica moves to another log directory', fieldsOf(move));
@@ -199,13 +199,13 @@ export class ReplicaAlterLogDirsManager {
     }
     // If this attempt does not finish the move, the next step must read from the files again.
     move.isClose = false;
-    if (future.local.isDiskSlow) {
+    if (future.disk.isDiskSlow) {
       // The swap would make the event loop wait for the new disk.
       await this.pauses.sleep(RETRY_MS);
       return false;
     }
     return await new Promise<boolean>((resolve, reject) => {
-      current.local.whenNotSyncing(() => {
+      current.writes.whenNotSyncing(() => {
         try {
           resolve(!move.isEnded && this.finish(move));
         } catch (error) {
@@ -245,7 +245,7 @@ export class ReplicaAlterLogDirsManager {
     if (partition.log !== current || current.isOffline) return false;
     const nowMs = this.runtime.clock.monotonicMs();
     move.firstTryMs ??= nowMs;
-    current.local.finishAppends(nowMs - move.firstTryMs >= QUIET_WAIT_MS);
+    current.writes.finishAppends(nowMs - move.firstTryMs >= QUIET_WAIT_MS);
     if (align(current, future) !== undefined || future.logEndOffset < current.localLogStartOffset)
       return false;
     if (!copyRestNow(current, future)) return false;
@@ -274,10 +274,10 @@ export class ReplicaAlterLogDirsManager {
  * may then have records whose tombstones or markers are gone (R14).
  */
 function isOutdated({ current, future }: Move): boolean {
-  const { removals } = future.local;
+  const { removals } = future;
   return (
-    removals.endOffset < current.local.removals.endOffset ||
-    removals.cleanOffset !== (current.local.cleanerCheckpoint ?? 0)
+    removals.endOffset < current.removals.endOffset ||
+    removals.cleanOffset !== (current.cleanerCheckpoint ?? 0)
   );
 }
 
@@ -288,7 +288,7 @@ async function beginAnew(move: Move): Promise<void> {
   move.isClose = false;
   move.isFlushed = false;
   if (future.logEndOffset > future.logStartOffset) future.truncateFullyAndStartAt(current.logStartOffset);
-  await future.local.removals.store(current.local.removals.endOffset, current.local.cleanerCheckpoint ?? 0);
+  await future.removals.store(current.removals.endOffset, current.cleanerCheckpoint ?? 0);
 }
 
 /**

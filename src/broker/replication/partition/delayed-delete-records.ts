@@ -78,7 +78,7 @@ export class DelayedDeleteRecords {
     for (const [index, entry] of entries.entries()) {
       try {
         const deletion = { partition: this.partitionOf(entry), offset: entry.offset };
-        const search = deletion.partition.leaderLog().local.readLimit?.refresh();
+        const search = deletion.partition.leaderLog().readers.readLimit?.refresh();
         this.cancels.set(index, () => this.onTimeout(index, deletion.partition));
         // A search may need the tier, so it is held to the timeout of a request that has one.
         const work = this.options.timeoutMs > 0 ? 0 : 1;
@@ -124,7 +124,7 @@ export class DelayedDeleteRecords {
   private persist(logDirs: ReadonlySet<string>, deleted: Deletions): void {
     const manifests = [...deleted.values()]
       .filter(({ partition }) => partition.partitionState.isr.length === 1)
-      .map(({ partition }) => partition.log?.local.manifest.recordStart());
+      .map(({ partition }) => partition.log?.manifest.recordStart());
     this.localWork++;
     void Promise.all([this.options.persist(logDirs), ...manifests]).then(() => {
       this.localWork--;

@@ -208,7 +208,7 @@ export class Partition implements LogOffsetsListener {
       if (isNewLeader) {
         this.noteLoss(log);
         // An unclean election can choose a replica that has not reached the removals of its source.
-        log.local.removals.truncateTo(log.stagedEndOffset);
+        log.removals.truncateTo(log.stagedEndOffset);
         this.firstLeaderEpoch = leaderEpoch;
         this.waits.onRole(() => this.movedError());
       } else this.waits.onLeaderEpoch();
@@ -221,7 +221,7 @@ export class Partition implements LogOffsetsListener {
   }
 
   private beginEpoch(log: UnifiedLog, knowsFollowers: boolean): void {
-    log.local.assignEpochStartOffset(this.leaderEpoch, log.stagedEndOffset);
+    log.assignEpochStartOffset(this.leaderEpoch, log.stagedEndOffset);
     this.epochStartOffset = log.stagedEndOffset;
     this.knownEndOffset = log.logEndOffset;
     const nowMs = this.context.clock.monotonicMs();
@@ -244,14 +244,14 @@ export class Partition implements LogOffsetsListener {
     const { leader, leaderEpoch, leaderRecoveryState } = this.current;
     const mayLack =
       leaderRecoveryState === LeaderRecoveryState.RECOVERING ||
-      (leader === this.context.localId && log.local.lacksCommittedRecords);
-    log.local.lacksCommittedRecords = false;
-    if (mayLack && leaderEpoch > (log.latestEpoch ?? -1)) log.local.noteLoss(leaderEpoch);
+      (leader === this.context.localId && log.completeness.lacksCommittedRecords);
+    log.completeness.lacksCommittedRecords = false;
+    if (mayLack && leaderEpoch > (log.latestEpoch ?? -1)) log.completeness.noteLoss(leaderEpoch);
   }
 
   private noteExactHighWatermark(log: UnifiedLog): void {
     const start = this.epochStartOffset;
-    if (start !== undefined && log.highWatermark >= start) log.local.isHighWatermarkExact = true;
+    if (start !== undefined && log.highWatermark >= start) log.completeness.isHighWatermarkExact = true;
   }
 
   /**
@@ -269,7 +269,7 @@ export class Partition implements LogOffsetsListener {
     this.epochStartOffset = undefined;
     this.replicas.clear();
     if (registration.leader >= 0) {
-      log.local.isHighWatermarkExact = false;
+      log.completeness.isHighWatermarkExact = false;
       this.noteLoss(log);
     }
     this.attach(log);
@@ -295,14 +295,14 @@ export class Partition implements LogOffsetsListener {
     this.isHeld ||= log.damage.unsyncedFrom !== undefined;
     this.localLog = log;
     this.offlineError = undefined;
-    log.local.listener = this;
+    log.readers.listener = this;
   }
 
   /** Changes the log after a move to another log directory, or after a follower was copied anew. */
   replaceLog(log: UnifiedLog): void {
-    if (this.localLog !== undefined) this.localLog.local.listener = undefined;
+    if (this.localLog !== undefined) this.localLog.readers.listener = undefined;
     this.localLog = log;
-    log.local.listener = this;
+    log.readers.listener = this;
   }
 
   private updateReplicas({ replicas }: PartitionRegistration): void {
@@ -331,7 +331,7 @@ export class Partition implements LogOffsetsListener {
     this.isHeld = false;
     this.epochStartOffset = undefined;
     this.offlineError = undefined;
-    if (this.localLog !== undefined) this.localLog.local.listener = undefined;
+    if (this.localLog !== undefined) this.localLog.readers.listener = undefined;
     this.localLog = undefined;
     this.failWaits(() => new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} has left this broker`));
   }
@@ -406,7 +406,7 @@ export class Partition implements LogOffsetsListener {
     const log = this.leaderLog();
     invariant(log.logStartOffset === log.stagedEndOffset, 'S9', `${this.name} is not empty`);
     log.truncateFullyAndStartAt(offset);
-    log.local.assignEpochStartOffset(this.leaderEpoch, offset);
+    log.assignEpochStartOffset(this.leaderEpoch, offset);
     this.epochStartOffset = offset;
     this.onLogEndOffsetAdvanced();
     this.onLogStartOffsetIncremented();
@@ -446,10 +446,10 @@ export class Partition implements LogOffsetsListener {
       );
     }
     const visibleEnd = log.upperBound('highWatermark');
-    if (offset === -1 || offset > visibleEnd) log.local.readLimit?.checkKnown();
+    if (offset === -1 || offset > visibleEnd) log.readers.readLimit?.checkKnown();
     const start = offset === -1 ? visibleEnd : offset;
     if (start < 0) throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, `${start} is no offset of ${this.name}`);
-    if (log.local.readLimit !== undefined && start > visibleEnd) {
+    if (log.readers.readLimit !== undefined && start > visibleEnd) {
       throw new KafkaError(
         Errors.OFFSET_OUT_OF_RANGE,
         `the records of ${this.name} from offset ${visibleEnd} on are not due yet`,
@@ -584,7 +584,7 @@ export class Partition implements LogOffsetsListener {
         ({ brokerId, sinceMs }) => brokerId === id && sinceMs > oldestMs,
       );
       if (!hasJustLeft && (end < 0 || replica!.lastProgressMs(log.logEndOffset) <= oldestMs)) continue;
-      if (end < log.local.removals.endOffset) return 0;
+      if (end < log.removals.endOffset) return 0;
       limit = min64(limit ?? end, end);
     }
     return limit;

@@ -32,13 +32,13 @@ export function passGate(log: UnifiedLog, options: WriteOptions): AppendOptions 
   // Coordinators write little, and groups depend on their writes.
   if (origin !== 'client') return options;
   // This precedes the check of the sequence, so that all batches in flight get the same retriable error.
-  if (lacksRoom(log)) log.local.checkSpace();
+  if (lacksRoom(log)) log.disk.checkSpace();
   const admit = (batch: RecordBatch): void => {
     const { hasProducerId } = batch;
     const known = hasProducerId ? log.producerState.activeProducers.get(batch.producerId) : undefined;
     const check = (): void => {
       if (hasProducerId && known === undefined)
-        log.local.environment.producerBudget?.admit(topicPartitionKey(log.topicPartition), batch);
+        log.environment.producerBudget?.admit(topicPartitionKey(log.topicPartition), batch);
       options.admit?.(batch);
     };
     const isFirst = hasProducerId && known?.producerEpoch !== batch.producerEpoch;
@@ -68,5 +68,5 @@ export function noteRefusal(
 
 /** Whether the records of a client, or of a leader, must wait for disk space. */
 export function lacksRoom(log: UnifiedLog): boolean {
-  return log.local.hasNoRoom || (log.isShortOfSpace && !mayUseReserve(log.topicPartition.topic));
+  return log.disk.hasNoRoom || (log.isShortOfSpace && !mayUseReserve(log.topicPartition.topic));
 }

@@ -84,7 +84,7 @@ export const listOffsetsHandler = defineHandler({
         if (isOver()) await broker.runtime.turns.answers.next();
         const found = listOne(context, request, name, wanted, broker);
         const log = broker.replicaManager.partition(name, partitionIndex)?.log;
-        if (!readsTier(timestamp, log) && log?.local.readLimit === undefined) {
+        if (!readsTier(timestamp, log) && log?.readers.readLimit === undefined) {
           listed.push({ partitionIndex, ...(await found) });
           continue;
         }
@@ -155,7 +155,7 @@ async function listOne(
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
     if (context.apiVersion > 0 && timestamp === LATEST && isolation !== 'logEnd')
       checkOffsetsAreKnown(context, partition, log);
-    const { readLimit } = log.local;
+    const { readLimit } = log.readers;
     if (readLimit !== undefined && isLimited(isolation) && timestamp !== EARLIEST) {
       await readLimit.refresh().catch((error: Error) => {
         throw notAvailable(context, error.message);

@@ -55,7 +55,7 @@ export const restorePartition = defineHandler({
       await writeShareState(persister, partition, groupId, request, confirm).finally(restoringLog);
     } else if (records.length === 0 && endOffset > 0 && endOffset === fromOffset) {
       await log.flush();
-      await log.cutter.persistLogStartOffset();
+      await log.start.persistLogStartOffset();
     }
     const { produce } = quotas;
     const throttleTimeMs = produce.isEnabled ? produce.recordAndGetThrottleMs(context, records.length) : 0;

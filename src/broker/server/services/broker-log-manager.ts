@@ -44,8 +44,8 @@ export class BrokerLogManager extends LogManager {
     log.damage.checker ??= new LogChecker(this.damage, log);
     log.remotePart ??= this.tier && new LogTier(this.tier, log);
     if (isRestoring(log)) {
-      log.local.readLimit?.stop();
-      log.local.readLimit = RESTORE_LIMIT;
+      log.readers.readLimit?.stop();
+      log.readers.readLimit = RESTORE_LIMIT;
     } else attachDelay(log);
   }
 

@@ -72,7 +72,7 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
     logManager.setDuplicatesAside(name => topics.topic(name)?.id);
     for (const log of [...logManager.allLogs, ...logManager.futures.all]) {
       const { topicPartition, topicId, isFuture } = log;
-      const { hasLostTopicId } = log.local;
+      const { hasLostTopicId } = log.completeness;
       const topic = topics.topic(topicPartition.topic);
       const isSame = topic !== undefined && (topicId === undefined ? !hasLostTopicId : topicId === topic.id);
       const partition = topic?.partitions[topicPartition.partition];

@@ -30,7 +30,7 @@ export async function checkBeforeCopy(
   if (!fitsEpochs)
     throw new KafkaError(
       Errors.CORRUPT_MESSAGE,
-      `${segment.log.path} is not copied, because its batches contradict ${log.local.leaderEpochCache.path}: ` +
+      `${segment.log.path} is not copied, because its batches contradict ${log.epochs.path}: ` +
         'remove that file while the broker is stopped, and it is rebuilt',
     );
   // The tier's retention goes by the highest timestamp.

@@ -64,7 +64,7 @@ export class LogTier implements RemotePart {
    */
   get hasAllEpochs(): boolean {
     const { logStartOffset, localLogStartOffset } = this.log;
-    const { earliest } = this.log.local.leaderEpochCache;
+    const { earliest } = this.log.epochs;
     return (
       logStartOffset === localLogStartOffset ||
       (earliest !== undefined && earliest.startOffset <= logStartOffset)
@@ -85,12 +85,12 @@ export class LogTier implements RemotePart {
     minOneMessage: boolean,
     connectionId?: string,
   ): FetchDataInfo {
-    const { local } = this.log;
-    const maxOffset = min64(local.endOfRead(startOffset, isolation), local.highWatermark);
+    const { log } = this;
+    const maxOffset = min64(log.readers.endOfRead(startOffset, isolation), log.highWatermark);
     const onlyCommitted = isReadCommitted(isolation);
     const request = { startOffset, maxOffset, maxBytes, minOneMessage, onlyCommitted };
     if (startOffset >= maxOffset || (maxBytes <= 0 && !minOneMessage)) return withoutRecords(request);
-    const found = this.tier.reads.read(local, this.readableRemote(), request, connectionId);
+    const found = this.tier.reads.read(log, this.readableRemote(), request, connectionId);
     return 'continuesAt' in found
       ? this.log.read(found.continuesAt, maxBytes, isolation, minOneMessage, connectionId)
       : found;
@@ -113,22 +113,21 @@ export class LogTier implements RemotePart {
     isolation: FetchIsolation = 'highWatermark',
   ): Promise<TimestampAndOffset | undefined> {
     const { log } = this;
-    const { local, queries } = this.log;
-    local.checkOnline();
+    log.disk.checkOnline();
     const { LATEST_TIERED, EARLIEST_PENDING_UPLOAD } = ListOffsetsTimestamp;
     if (target === LATEST_TIERED || target === EARLIEST_PENDING_UPLOAD) {
-      const edge = (target === LATEST_TIERED ? latestTiered : earliestPendingUpload)(local, this.remote);
+      const edge = (target === LATEST_TIERED ? latestTiered : earliestPendingUpload)(log, this.remote);
       // As in Apache Kafka, a consumer is not told an offset that is not committed. The delay does not hide copies.
       const committedEnd = isReadCommitted(isolation) ? log.lastStableOffset : log.highWatermark;
       return isolation === 'logEnd' || edge.offset < committedEnd ? edge : undefined;
     }
-    const bound = local.upperBound(isolation);
+    const bound = log.upperBound(isolation);
     let found: TimestampAndOffset | undefined;
     let corruption: unknown;
     try {
-      found = await queries.fetchOffsetByTimestamp(
+      found = await log.queries.fetchOffsetByTimestamp(
         target,
-        local.readLimit === undefined ? 'logEnd' : isolation,
+        log.readers.readLimit === undefined ? 'logEnd' : isolation,
       );
     } catch (error) {
       if (target < 0 || errorCodeOf(error) !== Errors.CORRUPT_MESSAGE) throw error;
@@ -148,8 +147,8 @@ export class LogTier implements RemotePart {
    * known yet, and its indexes are read for a later call.
    */
   closedSegments(from: Offset): ClosedSegment[] {
-    this.log.local.checkOnline();
-    return this.log.local.dir.onDisk(() => closedSegments(this.log, from));
+    this.log.disk.checkOnline();
+    return this.log.dir.onDisk(() => closedSegments(this.log, from));
   }
 
   /**
@@ -168,8 +167,8 @@ export class LogTier implements RemotePart {
    * compacted away, or may be older than leader epochs; as in Apache Kafka, these get epoch 0.
    */
   private completeEpochs(): void {
-    const { leaderEpochCache, logStartOffset, localLogStartOffset, segments } = this.log.local;
-    const { earliest } = leaderEpochCache;
+    const { epochs, logStartOffset, localLogStartOffset, segments } = this.log;
+    const { earliest } = epochs;
     if (logStartOffset < localLogStartOffset || earliest === undefined) return;
     if (earliest.startOffset <= logStartOffset) return;
     let { epoch } = earliest;
@@ -178,7 +177,7 @@ export class LogTier implements RemotePart {
       if (batch.partitionLeaderEpoch < 0) epoch = 0;
       return false;
     });
-    leaderEpochCache.prepend([{ epoch, startOffset: logStartOffset }]);
+    epochs.prepend([{ epoch, startOffset: logStartOffset }]);
   }
 
   /**
@@ -193,8 +192,7 @@ export class LogTier implements RemotePart {
 
   private async deleteCopiedNow(): Promise<number> {
     const { log, remote } = this;
-    const { local, cutter, life } = log;
-    const { environment } = local;
+    const { environment, life } = log;
     if (remote === undefined || !log.config.remoteStorageEnable) return 0;
     this.completeEpochs();
     const excess = () => beyondLocalRetention(log, remote, environment.runtime.clock.wallMs());
@@ -207,10 +205,10 @@ export class LogTier implements RemotePart {
       .map(({ baseOffset }) => baseOffset)
       .filter(offset => offset <= upTo);
     const steps = [
-      () => (local.checkpointedStartOffset === undefined ? cutter.persistLogStartOffset() : undefined),
-      () => local.flush(upTo),
-      () => local.persistBesideSegments(),
-      ...starts.flatMap(offset => [() => snapshotAt(log, offset), () => log.syncSnapshot(offset)]),
+      () => (log.durability.checkpointedStartOffset === undefined ? log.start.persistLogStartOffset() : undefined),
+      () => log.flush(upTo),
+      () => log.durability.persistBesideSegments(),
+      ...starts.flatMap(offset => [() => snapshotAt(log, offset), () => log.durability.syncSnapshot(offset)]),
       () => environment.disk.syncDirectory(log.directory),
     ];
     for (const step of steps) {
@@ -218,8 +216,8 @@ export class LogTier implements RemotePart {
       await step();
     }
     if (isOver() || !log.config.remoteStorageEnable || excess().upTo < upTo) return 0;
-    local.checkOnline();
-    return cutter.deleteLocalSegments(upTo, cause);
+    log.disk.checkOnline();
+    return log.localStart.deleteLocalSegments(upTo, cause);
   }
 
   // Histories that come from elsewhere.
@@ -230,20 +228,19 @@ export class LogTier implements RemotePart {
    */
   restoreRemoteHistory(epochs: readonly EpochEntry[], logStartOffset: Offset): Promise<boolean> {
     const { log } = this;
-    const { local, cutter } = this.log;
     return this.onDisk(async () => {
       if (
-        !local.leaderEpochCache.prepend(epochs.filter(({ startOffset }) => startOffset < log.logEndOffset))
+        !log.epochs.prepend(epochs.filter(({ startOffset }) => startOffset < log.logEndOffset))
       ) {
         return false;
       }
-      cutter.maybeIncrementLogStartOffset(
+      log.maybeIncrementLogStartOffset(
         min64(logStartOffset, log.localLogStartOffset),
         'the start of the tier',
       );
-      local.leaderEpochCache.truncateFromStart(log.logStartOffset);
-      await local.persistBesideSegments();
-      await cutter.persistLogStartOffset();
+      log.epochs.truncateFromStart(log.logStartOffset);
+      await log.durability.persistBesideSegments();
+      await log.start.persistLogStartOffset();
       return true;
     });
   }
@@ -269,25 +266,24 @@ export class LogTier implements RemotePart {
    */
   startAfter(state: RemoteState, logStartOffset: Offset, isWanted: () => boolean): Promise<void> {
     const { log } = this;
-    const { local, cutter } = log;
-    const { environment, leaderEpochCache, producerState } = local;
+    const { environment, producerState } = log;
     const { nextOffset } = state;
     return this.onDisk(async () => {
       const snapshot = checkedSnapshot(state.producerSnapshot, nextOffset);
       const epochs = epochsBetween(state.epochs, logStartOffset, nextOffset);
-      cutter.truncateFullyAndStartAt(logStartOffset, logStartOffset);
+      log.truncateFullyAndStartAt(logStartOffset, logStartOffset);
       if (nextOffset <= logStartOffset) return;
       const { life } = log;
       let producers: ProducerStateManager | undefined;
       const steps = [
-        () => local.settled(),
-        () => (log.isFuture ? undefined : cutter.persistLogStartOffset()),
+        () => log.settled(),
+        () => (log.isFuture ? undefined : log.start.persistLogStartOffset()),
         () => {
-          leaderEpochCache.announce(epochs);
+          log.epochs.announce(epochs);
           producerState.addSnapshot(nextOffset, snapshot);
-          return local.persistBesideSegments();
+          return log.durability.persistBesideSegments();
         },
-        () => log.syncSnapshot(nextOffset),
+        () => log.durability.syncSnapshot(nextOffset),
         () => environment.disk.syncDirectory(log.directory),
         async () => {
           producers = await runInTurns(producerState.scratchSteps(logStartOffset, nextOffset));
@@ -297,31 +293,31 @@ export class LogTier implements RemotePart {
       try {
         for (const step of steps) {
           await step();
-          local.checkOnline();
+          log.disk.checkOnline();
           if (!isWanted() || log.life !== life || log.stagedEndOffset !== logStartOffset)
             throw logChangedError();
         }
       } catch (error) {
         // A truncation has removed both already, and another start may have put its own in their place.
-        if (log.life === life && !local.dir.isOffline) {
-          leaderEpochCache.announce([]);
+        if (log.life === life && !log.dir.isOffline) {
+          log.epochs.announce([]);
           producerState.removeSnapshot(nextOffset);
         }
         throw error;
       }
-      local.dir.onDisk(() => cutter.skipTo(nextOffset, epochs, producers!));
-      await local.syncNames();
+      log.dir.onDisk(() => log.localStart.skipTo(nextOffset, epochs, producers!));
+      await log.durability.syncNames();
     });
   }
 
   /** Runs `work`, and converts its disk errors. The files of a log that was closed meanwhile may be gone. */
   private async onDisk<T>(work: () => Promise<T>): Promise<T> {
-    const { local } = this.log;
-    local.checkOnline();
+    const { log } = this;
+    log.disk.checkOnline();
     try {
       return await work();
     } catch (error) {
-      throw local.isClosed ? logChangedError() : local.dir.roomError(error);
+      throw log.disk.isClosed ? logChangedError() : log.dir.roomError(error);
     }
   }
 }

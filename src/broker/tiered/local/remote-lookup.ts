@@ -2,7 +2,7 @@ import { add64, max64, type Timestamp } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from '../../log/read/log-offset-lookup.ts';
 import type { RemoteLog, RemoteRecordSource } from './remote-log.ts';
-import type { LogState } from '../../log/state/log-state.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
 
 const NO_OFFSET: TimestampAndOffset = { timestamp: -1, offset: -1, leaderEpoch: -1 };
 
@@ -12,7 +12,7 @@ export function tierNotReadyError(reason: string): KafkaError {
 }
 
 /** The answer for LATEST_TIERED (KIP-1005). Throws REPLICA_NOT_AVAILABLE if there is one, but it is not known yet. */
-export function latestTiered(log: LogState, remote: RemoteLog | undefined): TimestampAndOffset {
+export function latestTiered(log: UnifiedLog, remote: RemoteLog | undefined): TimestampAndOffset {
   if (remote?.isLoaded !== true && log.logStartOffset < log.localLogStartOffset) {
     throw tierNotReadyError('this broker has not loaded the list of remote segments yet');
   }
@@ -23,11 +23,11 @@ export function latestTiered(log: LogState, remote: RemoteLog | undefined): Time
 }
 
 /** The answer for EARLIEST_PENDING_UPLOAD (KIP-1023); offset -1 while it is not known. */
-export function earliestPendingUpload(log: LogState, remote: RemoteLog | undefined): TimestampAndOffset {
+export function earliestPendingUpload(log: UnifiedLog, remote: RemoteLog | undefined): TimestampAndOffset {
   const last = remote?.lastCopied;
   if (last === undefined && log.logStartOffset < log.localLogStartOffset) return NO_OFFSET;
   const offset = max64(add64(last?.offset ?? -1, 1), log.logStartOffset);
-  return { timestamp: -1, offset, leaderEpoch: log.leaderEpochCache.epochForOffset(offset) ?? -1 };
+  return { timestamp: -1, offset, leaderEpoch: log.epochs.epochForOffset(offset) ?? -1 };
 }
 
 /**

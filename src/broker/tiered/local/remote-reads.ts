@@ -12,7 +12,7 @@ import {
 } from '../../log/read/fetch-data-info.ts';
 import { cutAt } from '../../log/read/batch-cuts.ts';
 import type { RemoteRead, RemoteRecordSource } from './remote-log.ts';
-import type { LogState } from '../../log/state/log-state.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
 
 const MIB = 1024 * 1024;
 const READ_BYTES_MAX = 16 * MIB;
@@ -50,7 +50,7 @@ interface RemoteRecords {
 
 /** The reads that one connection has started. */
 interface Consumer {
-  readonly key: string | LogState;
+  readonly key: string | UnifiedLog;
   /** The number of its downloads, which is about the number of partitions that it reads at once. */
   downloads: number;
   /** The size of its downloads that are in its window. */
@@ -61,7 +61,7 @@ interface Download {
   readonly consumer: Consumer;
   /** True while the download runs, and then until it is served or {@link PROTECT_MS} have passed. */
   isInWindow: boolean;
-  readonly log: LogState;
+  readonly log: UnifiedLog;
   readonly life: number;
   request: RemoteRead;
   /** Resolves when `outcome` is set. */
@@ -82,9 +82,9 @@ interface Download {
  */
 export class RemoteReads {
   private readonly runtime: Runtime;
-  private readonly downloads = new Map<LogState, Set<Download>>();
+  private readonly downloads = new Map<UnifiedLog, Set<Download>>();
   private readonly consumers = new Map<Consumer['key'], Consumer>();
-  private readonly refused = new Set<LogState>();
+  private readonly refused = new Set<UnifiedLog>();
   private refusal: { readonly timer: Timer; readonly ended: Promise<void> } | undefined;
   private bytes = 0;
 
@@ -98,7 +98,7 @@ export class RemoteReads {
    * The reads of a log that have no `connectionId` count as one consumer.
    */
   read(
-    log: LogState,
+    log: UnifiedLog,
     remote: RemoteRecordSource,
     request: RemoteRead,
     connectionId?: string,
@@ -126,7 +126,7 @@ export class RemoteReads {
   }
 
   /** Also drops the downloads of the log that its readers have passed. */
-  private find(log: LogState, { startOffset, onlyCommitted }: RemoteRead): Download | undefined {
+  private find(log: UnifiedLog, { startOffset, onlyCommitted }: RemoteRead): Download | undefined {
     let found: Download | undefined;
     for (const download of this.downloads.get(log) ?? []) {
       const isPassed = download.served?.nextOffset === startOffset;
@@ -153,7 +153,7 @@ export class RemoteReads {
   }
 
   private start(
-    log: LogState,
+    log: UnifiedLog,
     remote: RemoteRecordSource,
     wanted: RemoteRead,
     key: Consumer['key'],
@@ -222,7 +222,7 @@ export class RemoteReads {
       const error = isOutOfRange ? new KafkaError(Errors.REPLICA_NOT_AVAILABLE, String(cause)) : cause;
       this.end(download, { error }, 0);
     }
-    log.listener?.onReadable?.();
+    log.readers.listener?.onReadable?.();
   }
 
   private end(download: Download, outcome: NonNullable<Download['outcome']>, bytes: number): void {
@@ -267,7 +267,7 @@ export class RemoteReads {
   }
 
   /** Resolves, and wakes the readers of `log`, when they may try again. */
-  private refuse(log: LogState): Promise<void> {
+  private refuse(log: UnifiedLog): Promise<void> {
     this.refused.add(log);
     if (this.refusal !== undefined) return this.refusal.ended;
     let timer!: Timer;
@@ -276,7 +276,7 @@ export class RemoteReads {
         const logs = [...this.refused];
         this.refused.clear();
         this.refusal = undefined;
-        for (const each of logs) each.listener?.onReadable?.();
+        for (const each of logs) each.readers.listener?.onReadable?.();
         resolve();
       });
     });

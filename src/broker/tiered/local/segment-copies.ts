@@ -1,7 +1,6 @@
 import { max64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { epochsBetween, formatEpochs } from '../../log/state/leader-epoch-file-cache.ts';
-import { withTransactionIndex } from '../../log/read/aborted-transactions.ts';
 import { readUpToAsync } from '../../log/segment/disk-bytes.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
 import { type ReadSteps, runInTurns } from '../../log/segment/read-steps.ts';
@@ -48,7 +47,7 @@ export async function openCopy(log: UnifiedLog, baseOffset: Offset): Promise<Seg
     throw error;
   }
   if (isGone() || files === undefined) return undefined;
-  const below = log.local.leaderEpochCache.entries.filter(({ startOffset }) => startOffset < nextOffset);
+  const below = log.epochs.entries.filter(({ startOffset }) => startOffset < nextOffset);
   const epochs = epochsBetween(below, max64(baseOffset, log.logStartOffset), nextOffset);
   const indexes = { ...files, producerSnapshot, leaderEpochs: formatEpochs(below) };
   return { ...describe(segment, nextOffset), epochs, indexes, ...holdOpen(log, segment) };
@@ -63,7 +62,7 @@ function* indexesOf(log: UnifiedLog, segment: LogSegment): ReadSteps<IndexConten
     indexes.addMaxTimestamp();
     return { offsets: yield* indexes.offsets.content(), times: yield* indexes.times.content() };
   });
-  const aborted = yield* withTransactionIndex(log.local, segment, index => index.content());
+  const aborted = yield* log.queries.transactionIndexSteps(segment);
   indexes.forget();
   return aborted && { ...both, transactions: aborted.length === 0 ? undefined : aborted };
 }
@@ -82,7 +81,7 @@ function holdOpen(log: UnifiedLog, segment: LogSegment): Pick<SegmentCopy, 'read
       try {
         count = await readUpToAsync(file, target, target.length, position);
       } catch (error) {
-        if (log.life === life) throw log.local.dir.storageError(error);
+        if (log.life === life) throw log.dir.storageError(error);
       } finally {
         segment.log.unpin();
       }

@@ -91,7 +91,7 @@ export class SegmentExpirer {
     const start = term.agreedStart;
     const unmarked = (): RemoteSegment[] => this.deletable(term, start).filter(each => !isMarked(each));
     if (unmarked().length > 0) {
-      await term.log.cutter.persistLogStartOffset();
+      await term.log.start.persistLogStartOffset();
       await catalog.catchUp(partition);
       // All partitions that wait for the catalog continue in the same turn.
       await runtime.turns.background.pause();

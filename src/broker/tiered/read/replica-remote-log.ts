@@ -102,8 +102,8 @@ export class ReplicaRemoteLog implements RemoteLog {
 
   /** {@link soundLineage}, with the epochs of the remote segments where the replica has lost its own. */
   get repairLineage(): Lineage | undefined {
-    const { damage, local, epochEntries, logEndOffset } = this.log;
-    const ranges = damage.all.filter(each => local.manifest.hasLostEpochsOf(each));
+    const { damage, manifest, epochEntries, logEndOffset } = this.log;
+    const ranges = damage.all.filter(each => manifest.hasLostEpochsOf(each));
     const segments = this.catalog.of(this.partition)?.segments;
     if (segments === undefined || ranges.length === 0) return this.soundLineage;
     const isHidden = ({ epoch, startOffset }: EpochEntry): boolean => {
