@@ -323,7 +323,8 @@ describe('sources', () => {
 
   test('reach the parts of a log only inside log/', () => {
     const outside = sources.filter(({ path }) => /^src\/broker\/(?!log\/)/.test(path));
-    const parts = /[\w)?!]\.(local|cutter|roller)\b(?!\.retention)|[{,] (local|cutter|roller)\b[^=;]*\} = [\w.]*log\b/;
+    const parts =
+      /[\w)?!]\.(local|cutter|roller)\b(?!\.retention)|[{,] (local|cutter|roller)\b[^=;]*\} = [\w.]*log\b/;
     expect(found(outside, parts)).toEqual([]);
     expect(found(outside, /\b(LocalLog|LogState|LogCutter|LogRoller)\b/)).toEqual([]);
   });

@@ -126,9 +126,9 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.queue.write();
   }
 
-  /** See {@link AppendQueue.hold}. */
-  holdAppends(work: Promise<void>): void {
-    this.queue.hold(work);
+  /** See {@link AppendQueue.pause}. */
+  pauseAppends(work: Promise<void>): void {
+    this.queue.pause(work);
   }
 
   /** Resolves when no append is pending; returns `undefined` if none is pending now. */
@@ -379,7 +379,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
       await this.persistEpochs();
     };
     this.cutting = finish();
-    this.queue.hold(
+    this.queue.pause(
       this.cutting.catch(error => {
         // Ignore errors of a closed log: its files may have been renamed or removed.
         if (!this.closed) throw error;
@@ -429,7 +429,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     if (this.truncatesNow) {
       this.syncNamesNow();
       onSynced();
-    } else this.queue.hold(this.syncStart().then(onSynced));
+    } else this.queue.pause(this.syncStart().then(onSynced));
   }
 
   /** Whether a power failure may still bring back an earlier first segment. */
@@ -591,7 +591,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   private async flushNow(upTo: Offset | undefined): Promise<void> {
     this.checkOnline();
     this.queue.write();
-    if (!this.queue.isWritten || this.queue.isHeld) await this.queue.settled();
+    if (!this.queue.isWritten || this.queue.isPaused) await this.queue.settled();
     this.checkOnline();
     const target = upTo === undefined ? this.stagedEnd : min64(upTo, this.stagedEnd);
     if (target <= this.recoveryPointOffset) return;

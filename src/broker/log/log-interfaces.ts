@@ -12,7 +12,10 @@ import type { LogManifest } from './state/log-manifest.ts';
 export type LogDisk = Pick<LocalLog, 'hasNoRoom' | 'isDiskSlow' | 'isClosed' | 'checkSpace' | 'checkOnline'>;
 
 /** The log directory, as far as it converts the errors of work on a log's files, and goes offline after them. */
-export type LogDirectoryErrors = Pick<LogDirectoryState, 'isOffline' | 'onDisk' | 'storageError' | 'roomError'>;
+export type LogDirectoryErrors = Pick<
+  LogDirectoryState,
+  'isOffline' | 'onDisk' | 'storageError' | 'roomError'
+>;
 
 /** Lets staged appends reach the disk sooner than at the end of the turn. */
 export type LogWrites = Pick<LocalLog, 'writeStaged' | 'finishAppends' | 'whenNotSyncing'>;
@@ -48,7 +51,10 @@ export type LogRepairs = Pick<
 >;
 
 /** The files that `tiered/` must make durable before it moves the local start of a log (S14). */
-export type LogDurability = Pick<LocalLog, 'checkpointedStartOffset' | 'persistBesideSegments' | 'syncNames' | 'syncSnapshot'>;
+export type LogDurability = Pick<
+  LocalLog,
+  'checkpointedStartOffset' | 'persistBesideSegments' | 'syncNames' | 'syncSnapshot'
+>;
 
 /** The two ways in which `tiered/` moves the local start of a log. */
 export type LocalStart = Pick<LogCutter, 'deleteLocalSegments' | 'skipTo'>;

@@ -13,7 +13,18 @@ import { LogCutter, type StartCause } from './log-cutter.ts';
 import type { LogEnvironment } from './state/log-environment.ts';
 import type { LoadedLog } from './recovery/log-loader.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from './read/log-offset-lookup.ts';
-import type { LocalStart, LogCompleteness, LogDirectoryErrors, LogDisk, LogDurability, LogReaders, LogRepairs, LogStart, LogWrites, RecordedFacts } from './log-interfaces.ts';
+import type {
+  LocalStart,
+  LogCompleteness,
+  LogDirectoryErrors,
+  LogDisk,
+  LogDurability,
+  LogReaders,
+  LogRepairs,
+  LogStart,
+  LogWrites,
+  RecordedFacts,
+} from './log-interfaces.ts';
 import type { RemovalHistory } from './state/removal-history.ts';
 import { LogQueries } from './log-queries.ts';
 import { LogRoller } from './log-roller.ts';

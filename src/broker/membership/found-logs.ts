@@ -38,7 +38,8 @@ export class FoundLogs {
     const found: { topicId: Uuid; partition: number }[] = [];
     for (const log of logManager.allLogs) {
       const { topic, partition } = log.topicPartition;
-      const topicId = log.topicId ?? (log.completeness.hasLostTopicId ? undefined : image.topics.topic(topic)?.id);
+      const topicId =
+        log.topicId ?? (log.completeness.hasLostTopicId ? undefined : image.topics.topic(topic)?.id);
       if (topicId === undefined) continue;
       logs.set(`${topicId}:${partition}`, log);
       if (!isStandIn(log, image, brokerId)) found.push({ topicId, partition });
@@ -110,6 +111,7 @@ function isStandIn(
 }
 
 function isIntact(log: UnifiedLog, { logEndOffset }: ClosedLog): boolean {
-  const isInDoubt = log.isOffline || log.completeness.lacksCommittedRecords || log.damage.unsyncedFrom !== undefined;
+  const isInDoubt =
+    log.isOffline || log.completeness.lacksCommittedRecords || log.damage.unsyncedFrom !== undefined;
   return !isInDoubt && log.logEndOffset === logEndOffset;
 }

@@ -699,10 +699,10 @@ export class ReplicaManager {
     this.moves.alter(this.partitionOrThrow(topicPartition), logDir);
   }
 
-  /** Puts a held replica into service, unless it still has an unsynced range. Returns whether it has one. */
-  staysHeld(partition: Partition): boolean {
+  /** Puts a replica that awaits a repair into service, unless it still has an unsynced range. Returns whether it has one. */
+  stillAwaitsRepair(partition: Partition): boolean {
     const { log } = partition;
-    if (!partition.isHeld || log === undefined || log.isOffline) return false;
+    if (!partition.awaitsRepair || log === undefined || log.isOffline) return false;
     if (log.damage.unsyncedFrom !== undefined) return true;
     partition.release(log);
     if (!partition.isLeader) this.fetchers.follow(partition);
@@ -737,13 +737,13 @@ export class ReplicaManager {
   private removePartition(
     topic: HostedTopic,
     partition: Partition,
-    removal: { isTopicDeleted: boolean },
+    deletion: { isTopicDeleted: boolean },
   ): void {
     topic.partitions.delete(partition.topicPartition.partition);
     if (topic.partitions.size === 0) this.topics.delete(topic.name);
     this.closePartition(partition);
     this.unfit.withdraw(topic.id, partition.topicPartition.partition);
-    const deleteLog = (): void => this.logManager.asyncDelete(partition.topicPartition, removal);
+    const deleteLog = (): void => this.logManager.asyncDelete(partition.topicPartition, deletion);
     if (++this.changedDirectories > CHANGE_DIRECTORIES_MAX) {
       this.deletions.add(partition.topicPartition, deleteLog);
       this.newDeletions.push(partition.topicPartition);

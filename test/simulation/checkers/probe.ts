@@ -293,7 +293,7 @@ export class Probe {
     for (const partition of services.replicaManager.partitions()) {
       const { log, topicPartition, leaderEpoch } = partition;
       // A held leader is still recovering: no client and no follower sees its log.
-      const isLeader = partition.isLeader && !partition.isHeld;
+      const isLeader = partition.isLeader && !partition.awaitsRepair;
       if (log === undefined) continue;
       const { isr, maximalIsr, partitionEpoch } = partition.partitionState;
       // Computed here again: the partition's own word is what is looked at.

@@ -25,7 +25,7 @@ import { type Point, startOfRun } from '../format/point-format.ts';
 import { keepSettingsOf, periodOf } from '../points/point-keeping.ts';
 import { SweepTimer } from '../sweep/sweep-timer.ts';
 
-const REMOVALS_AT_ONCE = 4;
+const DELETIONS_AT_ONCE = 4;
 /** A broker leaves so many sweeps in a row to the broker that writes the points. */
 const SKIPS_MAX = 11;
 
@@ -226,7 +226,7 @@ export class SegmentKeeper {
     const { store, catalog, metadata } = this.options;
     const errors: unknown[] = [];
     let count = 0;
-    await mapLimited(notes, REMOVALS_AT_ONCE, async note => {
+    await mapLimited(notes, DELETIONS_AT_ONCE, async note => {
       let deleted: Deleted;
       try {
         deleted = await readNote(store.objects, note);

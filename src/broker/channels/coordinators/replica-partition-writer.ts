@@ -172,7 +172,8 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
 
   async afterDamage({ topic, partition }: CoordinatorPartition, offset: Offset): Promise<Offset | undefined> {
     const replica = this.replicaManager.partition(topic, partition);
-    if (replica?.isHeld) throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'the log waits for a repair');
+    if (replica?.awaitsRepair)
+      throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'the log waits for a repair');
     // A shard without some records expires, prunes and ends transactions wrongly, and no later repair undoes that.
     return replica?.log?.damage.checker?.outwait(offset, this.skipsDamage() ? DAMAGE_PATIENCE_MS : Infinity);
   }

@@ -122,7 +122,7 @@ export class DelegationTokenControlManager {
     const token = this.requireToken(image, hmac);
     const now = this.runtime.clock.wallMs();
     requireRenewer(token, principal);
-    if (expiryPeriodMs < 0) return atomicResult([removalOf(token)], now);
+    if (expiryPeriodMs < 0) return atomicResult([deletionOf(token)], now);
     if (hasExpired(token, now)) throw expired();
     return endsAt(token, later(now, expiryPeriodMs));
   }
@@ -134,7 +134,7 @@ export class DelegationTokenControlManager {
     const found = [...image.delegationTokens.tokens.values()].filter(isExpired);
     // A token may have been renewed or removed between two steps.
     const remove = ({ delegationTokens }: MetadataImage, tokens: readonly DelegationToken[]) =>
-      tokens.filter(({ tokenId }) => isExpired(delegationTokens.tokens.get(tokenId))).map(removalOf);
+      tokens.filter(({ tokenId }) => isExpired(delegationTokens.tokens.get(tokenId))).map(deletionOf);
     return inSteps(image, found, remove, found.length);
   }
 
@@ -204,6 +204,6 @@ function recordOf(token: DelegationToken) {
   return metadataRecord('DelegationTokenRecord', { ...token, renewers: [...token.renewers] });
 }
 
-function removalOf({ tokenId }: DelegationToken) {
+function deletionOf({ tokenId }: DelegationToken) {
   return metadataRecord('RemoveDelegationTokenRecord', { tokenId });
 }

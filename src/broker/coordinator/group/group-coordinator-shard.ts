@@ -137,14 +137,14 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
   deleteGroups(groupIds: readonly string[]): Result<DeletedGroupResult[]> {
     const records: GroupRecord[] = [];
     const results = groupIds.map(groupId => {
-      let removal: readonly GroupRecord[];
+      let deletion: readonly GroupRecord[];
       try {
-        removal = this.groups.removal(groupId);
+        deletion = this.groups.deletion(groupId);
       } catch (error) {
         return { groupId, errorCode: errorCodeOf(error) };
       }
       this.offsets.deleteAll(groupId, records);
-      records.push(...removal);
+      records.push(...deletion);
       return { groupId, errorCode: Errors.NONE };
     });
     return { records, response: results, atomic: false };

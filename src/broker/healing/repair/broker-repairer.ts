@@ -89,14 +89,14 @@ export class BrokerRepairer {
     void this.releaseRepaired();
   }
 
-  /** Only startup holds a replica. A repair, a truncation, retention or a second read can each end the reason. */
+  /** Only startup makes a replica wait. A repair, a truncation, retention or a second read can each end the reason. */
   private async releaseRepaired(): Promise<void> {
     const { replicaManager, runtime } = this.services;
     const { signal } = this.stopping;
-    let held = [...replicaManager.partitions()];
-    while (held.length > 0 && !signal.aborted) {
-      held = held.filter(partition => replicaManager.staysHeld(partition));
-      if (held.length > 0) await sleep(runtime.timers, RELEASE_MS, signal);
+    let waiting = [...replicaManager.partitions()];
+    while (waiting.length > 0 && !signal.aborted) {
+      waiting = waiting.filter(partition => replicaManager.stillAwaitsRepair(partition));
+      if (waiting.length > 0) await sleep(runtime.timers, RELEASE_MS, signal);
     }
   }
 

@@ -88,8 +88,7 @@ export class CheckedCopy {
     const epoch = first.partitionLeaderEpoch;
     if (epoch === -1 && this.fits(first)) return;
     // Unreadable bytes can only have hidden the start of an epoch, so a copy cannot lower the recorded one there.
-    const lowest =
-      log.epochs.epochForOffset(add64(offset, damage.kind === 'epoch' ? -1 : 0)) ?? 0;
+    const lowest = log.epochs.epochForOffset(add64(offset, damage.kind === 'epoch' ? -1 : 0)) ?? 0;
     const knownFrom = max64(damage.endOffset, log.epochs.earliest?.startOffset ?? 0);
     const highest = this.epochAt(knownFrom);
     const isTrusted = isCommitted && damage.kind !== 'epoch';

@@ -34,8 +34,8 @@ const LOOK_MS = 250;
 /** Corruption that no attempt has repaired for this long needs an operator. */
 export const BLOCKED_AFTER_MS = 60_000;
 /** Logs with an unsynced range are out of service, so this many are repaired at once, beside one other log. */
-const HELD_LANES = 4;
-const HELD_RETRIES = new Backoff(250, 1_000);
+const URGENT_LANES = 4;
+const URGENT_RETRIES = new Backoff(250, 1_000);
 const NO_SOURCE = 'the partition has no other replica, no tier and no backup';
 const NOT_REPAIRED = 'corrupt records cannot be repaired now';
 
@@ -111,17 +111,17 @@ export class LogRepairer {
 
   private wake(): void {
     if (this.options.damage.logs.size === 0) return;
-    for (let lane = 0; lane <= HELD_LANES; lane++) this.lanes[lane] ??= this.run(lane);
+    for (let lane = 0; lane <= URGENT_LANES; lane++) this.lanes[lane] ??= this.run(lane);
   }
 
   private async run(lane: number): Promise<void> {
     const { logs } = this.options.damage;
     // A listener is called in the middle of a change of the log.
     await this.sleepers.sleep(0);
-    while (!this.isStopped && [...logs].some(log => lane === 0 || isHeld(log))) {
+    while (!this.isStopped && [...logs].some(log => lane === 0 || awaitsRepair(log))) {
       for (const log of [...logs]) {
         const isDue = (this.failures.get(log)?.retryAtMs ?? 0) <= this.nowMs;
-        if (!isDue || (lane > 0 && !isHeld(log)) || this.busy.has(log) || !this.isWanted(log)) continue;
+        if (!isDue || (lane > 0 && !awaitsRepair(log)) || this.busy.has(log) || !this.isWanted(log)) continue;
         this.busy.add(log);
         await this.attempt(log);
         this.busy.delete(log);
@@ -132,7 +132,7 @@ export class LogRepairer {
   }
 
   private isWanted(log: UnifiedLog): boolean {
-    return !this.isStopped && (this.options.isEnabled() || isHeld(log)) && this.options.isCurrent(log);
+    return !this.isStopped && (this.options.isEnabled() || awaitsRepair(log)) && this.options.isCurrent(log);
   }
 
   private async attempt(log: UnifiedLog): Promise<void> {
@@ -140,7 +140,7 @@ export class LogRepairer {
     const before = this.failures.get(log);
     const sources = options.isEnabled() ? options.sourcesOf(log) : [];
     const attempt = new RepairAttempt(log, sources, () => this.isWanted(log));
-    if (isHeld(log)) {
+    if (awaitsRepair(log)) {
       const leader = options.leaderOf(log);
       if (leader === undefined || !this.ledSinceMs.has(log)) this.ledSinceMs.set(log, this.nowMs);
       const patienceMs = log.config.uncleanLeaderElection
@@ -149,7 +149,7 @@ export class LogRepairer {
       attempt.isOverdue = startMs - this.ledSinceMs.get(log)! > patienceMs;
     }
     if (options.isEnabled()) await this.copy(attempt);
-    if (isHeld(log))
+    if (awaitsRepair(log))
       await this.step(attempt, damagesOf(log), truncateUnsynced(attempt, options.leaderOf(log)));
     if (!attempt.isOver && log.damage.all.length > 0) this.postpone(attempt, startMs, before);
   }
@@ -163,7 +163,7 @@ export class LogRepairer {
     };
     const segments = [...new Set(damagesOf(log).map(({ segment }) => segment))];
     // A patch closes the active segment, whose records would then be compacted before `segment.ms` is over.
-    const active = segments.at(-1) === log.segments.active && !isHeld(log) ? segments.pop() : undefined;
+    const active = segments.at(-1) === log.segments.active && !awaitsRepair(log) ? segments.pop() : undefined;
     for (const segment of segments) await patch(segment);
     if (log.mayBeCompacted || log.manifest.hasGaps || compactedEnd(log) > 0)
       await this.step(attempt, damagesOf(log), resyncLog(attempt, replacements, onReplaced));
@@ -194,7 +194,8 @@ export class LogRepairer {
     const { count = 0, sinceMs = startMs } = before ?? {};
     const restMs = Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (this.nowMs - startMs));
     const retryAtMs =
-      this.nowMs + (isHeld(log) ? HELD_RETRIES.delayMs(count) : Math.max(RETRIES.delayMs(count), restMs));
+      this.nowMs +
+      (awaitsRepair(log) ? URGENT_RETRIES.delayMs(count) : Math.max(RETRIES.delayMs(count), restMs));
     this.failures.set(log, { count: count + 1, sinceMs, retryAtMs, refusals });
     for (const damage of damagesOf(log)) {
       const now = copies.length === 0 ? attempt.refusalsOf(damage) : refusals.get(damage.endOffset);
@@ -279,7 +280,7 @@ function damagesOf({ damage, segments, logStartOffset }: UnifiedLog): Damage[] {
   );
 }
 
-function isHeld(log: UnifiedLog): boolean {
+function awaitsRepair(log: UnifiedLog): boolean {
   return log.damage.unsyncedFrom !== undefined;
 }
 

@@ -64,8 +64,8 @@ export class AppendQueue {
   /** Set during {@link finishNow}, which syncs the written appends itself. */
   private finishing = false;
   private writing = false;
-  /** The number of {@link hold}s in progress. Nothing is written meanwhile. */
-  private holds = 0;
+  /** The number of {@link pause}s in progress. Nothing is written meanwhile. */
+  private pauses = 0;
   private scheduled = false;
   private unsyncedRecords = 0;
   private failure: KafkaError | undefined;
@@ -78,7 +78,7 @@ export class AppendQueue {
   }
 
   get isIdle(): boolean {
-    return this.isWritten && !this.isHeld && this.unsynced.length === 0 && !this.syncing;
+    return this.isWritten && !this.isPaused && this.unsynced.length === 0 && !this.syncing;
   }
 
   /** Whether all appends are written. An fsync may still be in progress. */
@@ -86,19 +86,19 @@ export class AppendQueue {
     return this.staged.length === 0 && !this.writing;
   }
 
-  /** Whether a {@link hold} delays the writes. */
-  get isHeld(): boolean {
-    return this.holds > 0;
+  /** Whether a {@link pause} delays the writes. */
+  get isPaused(): boolean {
+    return this.pauses > 0;
   }
 
   /**
    * Delays all writes until `work` is done, because their data must not be on disk before it. If `work` fails, the log
    * is lost, as after a failed write.
    */
-  hold(work: Promise<void>): void {
-    this.holds++;
+  pause(work: Promise<void>): void {
+    this.pauses++;
     const release = (): void => {
-      this.holds--;
+      this.pauses--;
       this.write();
       this.wake();
     };
@@ -110,7 +110,7 @@ export class AppendQueue {
 
   stage(append: PendingAppend): void {
     this.staged.push(append);
-    if (this.scheduled || this.writing || this.isHeld) return;
+    if (this.scheduled || this.writing || this.isPaused) return;
     this.scheduled = true;
     this.writer.schedule(this);
   }
@@ -118,18 +118,18 @@ export class AppendQueue {
   /** Writes the staged appends, on or off the event loop as the {@link WriteMode} says. */
   write(): void {
     this.scheduled = false;
-    if (this.staged.length === 0 || this.writing || this.isHeld) return;
+    if (this.staged.length === 0 || this.writing || this.isPaused) return;
     const { mode } = this.writer;
     if (mode === 'pooled' || (mode === 'adaptive' && !this.owner.diskState.isFast)) this.writePooled();
     else this.writeNow();
   }
 
   /**
-   * Writes the staged appends on the event loop. Does nothing during a pooled write or a {@link hold}: see
+   * Writes the staged appends on the event loop. Does nothing during a pooled write or a {@link pause}: see
    * {@link settled}. Starts a pooled write instead if the disk defers changes.
    */
   writeNow(): void {
-    if (this.staged.length === 0 || this.writing || this.isHeld) return;
+    if (this.staged.length === 0 || this.writing || this.isPaused) return;
     if (this.owner.diskState.defers) {
       this.writePooled();
       return;
@@ -299,7 +299,7 @@ export class AppendQueue {
     this.unsyncedRecords = 0;
   }
 
-  /** Resolves when no append or hold is pending; returns `undefined` if there is none now. */
+  /** Resolves when no append or pause is pending; returns `undefined` if there is none now. */
   settled(): Promise<void> | undefined {
     if (this.isIdle) return undefined;
     return new Promise(resolve => this.waiters.push(resolve));

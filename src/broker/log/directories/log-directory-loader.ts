@@ -126,7 +126,7 @@ export async function loadLogDirectory(
   // A flush waits for held appends, so on a full disk an earlier hold would keep the broker from starting.
   for (const log of loaded) {
     const lowered = log.local.manifest.truncateTo(log.logEndOffset);
-    if (lowered !== undefined) log.local.holdAppends(lowered);
+    if (lowered !== undefined) log.local.pauseAppends(lowered);
   }
   logger.info('logs loaded', {
     logDir: directory.path,

@@ -47,7 +47,7 @@ export class LogDirectory {
   partitions = 0;
   checkpointsAreStale = false;
   /** Resolves when the directories of deleted partitions that are due have been removed. */
-  removals = Promise.resolve();
+  deletions = Promise.resolve();
   /** The cleaner checkpoint was corrupt at start, so any log may have been compacted. */
   hasLostCleanerOffsets = false;
   /** The checkpoint of the log start offsets was missing or corrupt at start. */

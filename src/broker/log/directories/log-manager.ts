@@ -102,7 +102,7 @@ const CLOSES_AT_ONCE = 8;
 const SLOW_LOG_PERIOD_MS = 60_000;
 /** The interval between checks of the free space. Other processes write to the disk too. */
 const SPACE_CHECK_MS = 1_000;
-const REMOVAL_CHECK_MS = 3_000;
+const MISSING_FILES_CHECK_MS = 3_000;
 /** The time that running reads have to finish with a log that a repair has replaced. */
 const REPLACED_DELAY_MS = 1_000;
 
@@ -276,7 +276,7 @@ export class LogManager {
           .checkpointedIn(directory.path)
           .filter(({ local }) => local.checkpointedRecoveryPoint > local.recoveryPoint);
         if (lowered.length > 0 && !(await write()))
-          for (const { local } of lowered) local.holdAppends(local.untilStored(write));
+          for (const { local } of lowered) local.pauseAppends(local.untilStored(write));
       } catch (error) {
         this.logger.error('a log directory cannot be loaded', { logDir: directory.path, error });
         directory.state.fail(error as Error);
@@ -423,9 +423,9 @@ export class LogManager {
       // The checkpoints may still have entries of a deleted partition with the same name. Remove them before any
       // append.
       if (directory.checkpointsName(topicPartition))
-        log.local.holdAppends(this.directories.writeCheckpoints(directory));
+        log.local.pauseAppends(this.directories.writeCheckpoints(directory));
       const lowered = log.local.manifest.truncateTo(log.logEndOffset);
-      if (lowered !== undefined) log.local.holdAppends(lowered);
+      if (lowered !== undefined) log.local.pauseAppends(lowered);
       if (!isNew && topicId !== undefined) log.assignTopicId(topicId);
       log.updateConfig(loaded.config);
       this.register(directory, log);
@@ -476,7 +476,7 @@ export class LogManager {
     this.keptIn(directory).forgetBelow(log.directory);
     if (stray) this.logger.info('a replica becomes a stray', { log: log.directory, path });
     else
-      this.reportRemoval(
+      this.reportDeletion(
         log,
         log.isFuture ? 'a move is cancelled' : 'the replica is removed from this broker',
       );
@@ -493,7 +493,7 @@ export class LogManager {
     });
   }
 
-  private reportRemoval(log: UnifiedLog, reason: string): void {
+  private reportDeletion(log: UnifiedLog, reason: string): void {
     const setting = `file.delete.delay.ms=${log.config.fileDeleteDelayMs}`;
     reportDeletion(this.logger, log.directory, log.segments.all, { reason, setting });
   }
@@ -508,7 +508,7 @@ export class LogManager {
   }
 
   private removeReplaced(log: UnifiedLog, directory: LogDirectory, reason: string, delayMs: number) {
-    this.reportRemoval(log, reason);
+    this.reportDeletion(log, reason);
     return this.removeLater(log.directory, delayMs, directory, { before: () => log.local.closeFiles() });
   }
 
@@ -527,10 +527,10 @@ export class LogManager {
       this.scheduler.after(delayMs, () => {
         before?.();
         // One at a time: the timers of a large topic end together, and appends need the same threads.
-        directory.removals = directory.removals
+        directory.deletions = directory.deletions
           .then(remove)
           .catch((error: Error) => directory.state.fail(error));
-        resolve(directory.removals);
+        resolve(directory.deletions);
       });
     });
   }
@@ -627,12 +627,12 @@ export class LogManager {
     directories.checkSpace();
     scheduler.every(SPACE_CHECK_MS, () => directories.checkSpace());
     // A segment that an operator has removed takes up its space for as long as it is open.
-    scheduler.repeat(REMOVAL_CHECK_MS, async () => {
+    scheduler.repeat(MISSING_FILES_CHECK_MS, async () => {
       const logs = directories.online.flatMap(({ space, path }) =>
         space.isLow ? this.registry.currentIn(path) : [],
       );
       await this.runtime.turns.background.each(logs, log => log.cutter.forgetRemovedSegments());
-      return REMOVAL_CHECK_MS;
+      return MISSING_FILES_CHECK_MS;
     });
     scheduler.every(options.flushSchedulerIntervalMs, () => void this.flushDirtyLogs());
     const checkpoint = (kind: CheckpointKind) => () => void directories.checkpoint(kind);

@@ -19,7 +19,7 @@ export interface CachedFile {
   /** Closes the file if it is idle, or parks it if `isUrgent`. Spares it once if it was used since the last call. */
   evict(isUrgent: boolean): void;
   /** Gives the file a descriptor, and does not park it until the returned function is called. */
-  hold(): () => void;
+  pin(): () => void;
 }
 
 /** A rename or a removal. */
@@ -98,7 +98,7 @@ export class DescriptorCache {
   /** Call it when `file` is first opened, before any name can change. */
   register(file: CachedFile): void {
     this.files.add(file.pathNow, file);
-    if (this.running.size > 0 && this.changesAround([file.pathNow]).length > 0) file.hold();
+    if (this.running.size > 0 && this.changesAround([file.pathNow]).length > 0) file.pin();
   }
 
   renameSync(from: string, to: string): void {
@@ -143,9 +143,9 @@ export class DescriptorCache {
       rivals.length > 0
         ? [...rivals.flatMap(rival => rival.moved), ...moved]
         : moved.filter(file => file.isOpening);
-    // These holds last until the files are closed.
+    // These pins last until the files are closed.
     const kept = new Set([...this.files.atOrBelow(target), ...inDoubt]);
-    for (const file of kept) file.hold();
+    for (const file of kept) file.pin();
     return { paths, moved: moved.filter(file => !kept.has(file)) };
   }
 
@@ -158,13 +158,13 @@ export class DescriptorCache {
   }
 
   private async during(change: NameChange, run: () => Promise<void>): Promise<void> {
-    const held = change.moved.map(file => file.hold());
+    const pins = change.moved.map(file => file.pin());
     this.running.add(change);
     try {
       await run();
     } finally {
       this.running.delete(change);
-      for (const release of held) release();
+      for (const release of pins) release();
     }
   }
 

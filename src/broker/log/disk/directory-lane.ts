@@ -51,7 +51,7 @@ export class DirectoryLane {
   onNoRoom: () => void = () => {};
   /** Whether changes may be deferred when the disk is slow. */
   mayDefer: () => boolean = () => false;
-  private isHeldOnLoop = false;
+  private isForcedOnLoop = false;
 
   constructor(clock: Clock, timers: Timers, limit: number, logDir = '') {
     this.changes = new DeferredChanges(logDir, operation => this.runChange(operation));
@@ -74,7 +74,7 @@ export class DirectoryLane {
   stateAt(path?: string): DiskState {
     if (path === undefined ? !this.changes.isEmpty : this.changes.has(path)) return BEHIND;
     if (!this.isSlow) return FAST;
-    return !this.isHeldOnLoop && this.mayDefer() ? DEFERRING : SLOW;
+    return !this.isForcedOnLoop && this.mayDefer() ? DEFERRING : SLOW;
   }
 
   /** Defers `change`, or makes it on the event loop by calling `now`. */
@@ -133,12 +133,12 @@ export class DirectoryLane {
   /** Runs `work` without deferring its changes, even if the disk turns out to be slow in the middle of it. */
   onLoop<Value>(path: string, work: () => Value): Value {
     this.checkNoChanges(path);
-    const { isHeldOnLoop } = this;
-    this.isHeldOnLoop = true;
+    const { isForcedOnLoop } = this;
+    this.isForcedOnLoop = true;
     try {
       return work();
     } finally {
-      this.isHeldOnLoop = isHeldOnLoop;
+      this.isForcedOnLoop = isForcedOnLoop;
     }
   }
 

@@ -40,7 +40,7 @@ export class FileInLane implements DiskFile, CachedFile {
   /** The deferred open, until it has ended. */
   private opening: DeferredChange | undefined;
   /** The number of reasons not to park the file. */
-  private holds = 0;
+  private pins = 0;
   /** The error of every further use: the file is closed, could not be opened, or has lost a write. */
   private end: Error | undefined;
 
@@ -110,7 +110,7 @@ export class FileInLane implements DiskFile, CachedFile {
       owner.usedLately = false;
       return;
     }
-    const parks = isUrgent && this.holds === 0;
+    const parks = isUrgent && this.pins === 0;
     if (parks) this.park();
     if (parks || owner?.pinned === false) owner?.close();
   }
@@ -128,15 +128,15 @@ export class FileInLane implements DiskFile, CachedFile {
     }
   }
 
-  hold(): () => void {
-    this.holds++;
+  pin(): () => void {
+    this.pins++;
     try {
       if (this.slot < 0 && this.end === undefined) this.openNow();
     } catch (error) {
       // Later the path may name another file.
       this.release(error as Error);
     }
-    return () => void this.holds--;
+    return () => void this.pins--;
   }
 
   /** Takes the file out of the cache. Returns the descriptor that is still to be closed, if there is one. */
@@ -159,11 +159,11 @@ export class FileInLane implements DiskFile, CachedFile {
 
   /** Runs an operation off the event loop. The file is not parked meanwhile. */
   private async use<Value>(operation: (descriptor: DiskFile) => Promise<Value>): Promise<Value> {
-    this.holds++;
+    this.pins++;
     try {
       return await operation(this.opened);
     } finally {
-      this.holds--;
+      this.pins--;
     }
   }
 

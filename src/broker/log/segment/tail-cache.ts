@@ -67,7 +67,7 @@ export class TailCache {
   }
 
   /** For {@link TailCacheOfLog}: adds an entry, and drops the oldest ones if the limit is exceeded. */
-  hold(entry: TailEntry): void {
+  admit(entry: TailEntry): void {
     const memory = entry.records.buffer;
     const uses = this.pinned.get(memory) ?? 0;
     if (uses === 0) this.pinnedBytes += memory.byteLength;
@@ -148,7 +148,7 @@ export class TailCacheOfLog {
     };
     this.entries.push(entry);
     this.bytes += records.length;
-    this.cache.hold(entry);
+    this.cache.admit(entry);
     while (this.bytes > this.maxBytes && this.head < this.entries.length) this.dropOldest();
   }
 

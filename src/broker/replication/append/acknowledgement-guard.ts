@@ -10,7 +10,7 @@ import { HeadStart } from './head-start.ts';
 const PAUSE_MS = 1_000;
 /** For this long after a pause or a reassignment, in ms, an election may still be on its way. */
 const ELECTION_MS = 2_000;
-/** How long held acknowledgements wait for the followers before other nodes are asked, in ms. */
+/** How long deferred acknowledgements wait for the followers before other nodes are asked, in ms. */
 const FOLLOWERS_MS = 500;
 
 /** The sources from which a broker can learn that it is being replaced, before its metadata says so. */
@@ -28,22 +28,22 @@ interface Doubt {
   readonly change?: Offset | undefined;
 }
 
-/** The held acknowledgements of one partition. */
-interface Hold {
+/** The deferred acknowledgements of one partition. */
+interface Deferral {
   readonly releases: Set<HighWatermarkCallback>;
   timer: Timer;
 }
 
 /**
  * Decides when a write with `acks=1` is acknowledged. A successor fetches no more, so the records that its predecessor
- * acknowledges after the election are lost. Acknowledgements are therefore held while the leadership is in doubt:
+ * acknowledges after the election are lost. Acknowledgements are therefore deferred while the leadership is in doubt:
  *
  * - **After a pause of the process,** until the ISR has copied a record written at least {@link ELECTION_MS} later.
  * - **While the metadata log has an unapplied change** of the leader or the replicas. The record usually arrives before
  *   it is committed, so before a successor acts on it.
  * - **For {@link ELECTION_MS} after a change of the replicas,** which an election often follows.
  *
- * A held record is acknowledged as soon as the ISR has it, because every successor then has it too. If that takes
+ * A deferred record is acknowledged as soon as the ISR has it, because every successor then has it too. If that takes
  * longer than {@link FOLLOWERS_MS}, other nodes are asked. The doubt ends unless one of them knows of a successor, so a
  * broker that reaches nobody goes on serving, as in Apache Kafka.
  */
@@ -52,7 +52,7 @@ export class AcknowledgementGuard {
   private readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   private readonly evidence: LeadershipEvidence;
   private readonly handoverTimeoutMs: () => number | undefined;
-  private readonly holds = new Map<Partition, Hold>();
+  private readonly deferrals = new Map<Partition, Deferral>();
   /** The latest doubt that has ended for a partition. */
   private readonly cleared = new WeakMap<Partition, Doubt>();
   private pauseMs = Number.POSITIVE_INFINITY;
@@ -83,7 +83,7 @@ export class AcknowledgementGuard {
 
   close(): void {
     this.ticker?.cancel();
-    for (const partition of this.holds.keys()) this.release(partition, replaced(partition));
+    for (const partition of this.deferrals.keys()) this.release(partition, replaced(partition));
   }
 
   /** Calls `callback` once: without an error if the written records below `offset` may be acknowledged. */
@@ -96,7 +96,7 @@ export class AcknowledgementGuard {
     this.headStart.give(partition, offset, () => {
       const error = partition.errorUnlessLedSince(leaderEpoch);
       if (error === undefined && this.isInDoubt(partition))
-        this.hold(partition, offset, leaderEpoch, callback);
+        this.defer(partition, offset, leaderEpoch, callback);
       else callback(error);
     });
   }
@@ -127,23 +127,26 @@ export class AcknowledgementGuard {
     this.seenWallMs = wallMs;
   }
 
-  private hold(
+  private defer(
     partition: Partition,
     offset: Offset,
     leaderEpoch: LeaderEpoch,
     callback: HighWatermarkCallback,
   ): void {
-    const hold = this.holds.get(partition) ?? { releases: new Set(), timer: this.askLater(partition) };
-    this.holds.set(partition, hold);
+    const deferral = this.deferrals.get(partition) ?? {
+      releases: new Set(),
+      timer: this.askLater(partition),
+    };
+    this.deferrals.set(partition, deferral);
     const release: HighWatermarkCallback = error => {
-      if (!hold.releases.delete(release)) return;
-      if (hold.releases.size === 0) {
-        hold.timer.cancel();
-        this.holds.delete(partition);
+      if (!deferral.releases.delete(release)) return;
+      if (deferral.releases.size === 0) {
+        deferral.timer.cancel();
+        this.deferrals.delete(partition);
       }
       callback(error ?? partition.errorUnlessLedSince(leaderEpoch));
     };
-    hold.releases.add(release);
+    deferral.releases.add(release);
     const { wokeMs } = this;
     const isLate = this.seenMs - wokeMs >= ELECTION_MS;
     partition.awaitHighWatermark(offset, leaderEpoch, error => {
@@ -155,21 +158,21 @@ export class AcknowledgementGuard {
 
   private askLater(partition: Partition): Timer {
     return this.runtime.timers.after(FOLLOWERS_MS, async () => {
-      const hold = this.holds.get(partition)!;
+      const deferral = this.deferrals.get(partition)!;
       this.lookForPause();
       const doubt = this.doubtAbout(partition);
       const code = await this.evidence.confirm(partition).then(() => Errors.NONE, errorCodeOf);
-      if (this.holds.get(partition) !== hold) return;
+      if (this.deferrals.get(partition) !== deferral) return;
       if (code === Errors.NOT_LEADER_OR_FOLLOWER) return this.release(partition, replaced(partition));
       this.cleared.set(partition, doubt);
       // The answer may be older than another reason.
-      if (this.isInDoubt(partition)) hold.timer = this.askLater(partition);
+      if (this.isInDoubt(partition)) deferral.timer = this.askLater(partition);
       else this.release(partition);
     });
   }
 
   private release(partition: Partition, error?: KafkaError): void {
-    for (const release of this.holds.get(partition)!.releases) release(error);
+    for (const release of this.deferrals.get(partition)!.releases) release(error);
   }
 }
 

@@ -199,7 +199,7 @@ export class FetchReader {
   ): FetchPartitionResult {
     const { clientRack, isolation } = params;
     if (params.isRepair === true) {
-      const log = partition.isHeld ? partition.log! : partition.anyLog();
+      const log = partition.awaitsRepair ? partition.log! : partition.anyLog();
       const { logStartOffset } = log;
       if (wanted.fetchOffset < logStartOffset || wanted.fetchOffset > log.logEndOffset)
         return { ...failedFetch(Errors.OFFSET_OUT_OF_RANGE), logStartOffset };
@@ -276,8 +276,7 @@ export class FetchReader {
       });
     }
     const result = resultOf(log, data, fetchOffset >= log.logEndOffset);
-    const isPast =
-      fetchOffset >= log.removals.endOffset && fetchOffset >= (log.cleanerCheckpoint ?? 0);
+    const isPast = fetchOffset >= log.removals.endOffset && fetchOffset >= (log.cleanerCheckpoint ?? 0);
     return isPast ? result : { removals: removalsOf(log), ...result };
   }
 

@@ -90,7 +90,7 @@ export class ReplicaFetcherManager {
     if (
       this.stopped ||
       partition.isOffline ||
-      partition.isHeld ||
+      partition.awaitsRepair ||
       leaderId === NO_LEADER ||
       log === undefined
     )

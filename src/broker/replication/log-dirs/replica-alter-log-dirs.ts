@@ -101,7 +101,7 @@ export class ReplicaAlterLogDirsManager {
 
   private begin(partition: Partition, future: UnifiedLog): void {
     const current = partition.log;
-    if (current === undefined || partition.isHeld || this.moves.has(partition)) return;
+    if (current === undefined || partition.awaitsRepair || this.moves.has(partition)) return;
     const isSuspect = future.logEndOffset < current.removals.endOffset;
     const move = { partition, current, future, isSuspect, isEnded: false, isClose: false, isFlushed: false };
     this.moves.set(partition, move);

@@ -65,13 +65,13 @@ export class PartitionIsr {
   adopt({ isr, partitionEpoch, leader }: PartitionRegistration): void {
     if (leader === this.context.localId && this.current.kind === 'committed') {
       const removed = this.current.isr.filter(brokerId => !isr.includes(brokerId));
-      if (removed.length > 0) this.noteRemoval(removed, isr);
+      if (removed.length > 0) this.noteShrink(removed, isr);
     }
     this.current = committedState(isr, partitionEpoch);
   }
 
   /** The controller takes brokers out of every ISR at once. One line for each partition would flood the log. */
-  private noteRemoval(removed: readonly number[], isr: readonly number[]): void {
+  private noteShrink(removed: readonly number[], isr: readonly number[]): void {
     const { cluster, logger } = this.context;
     const reasons = removed.map(brokerId => {
       const broker = cluster().broker(brokerId);

@@ -40,7 +40,7 @@ export class Partition implements LogOffsetsListener {
   /** Counts the traffic of all partitions of the topic. */
   readonly traffic: TopicTraffic;
   /** The log has an unsynced range, and may still be truncated there. Only repairs may use it until {@link release}. */
-  isHeld = false;
+  awaitsRepair = false;
   /** When the replicas or their order last changed while this broker led. Monotonic clock, ms. */
   reassignedMs = Number.NEGATIVE_INFINITY;
   private readonly context: PartitionContext;
@@ -177,7 +177,8 @@ export class Partition implements LogOffsetsListener {
   /** The log, whatever the role. Throws NOT_LEADER_OR_FOLLOWER, or KAFKA_STORAGE_ERROR if its disk has failed. */
   anyLog(): UnifiedLog {
     if (this.offlineError !== undefined) throw this.offlineError;
-    if (this.isHeld) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} waits for a repair`);
+    if (this.awaitsRepair)
+      throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} waits for a repair`);
     if (this.localLog !== undefined) return this.localLog;
     throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} has no log here yet`);
   }
@@ -229,9 +230,9 @@ export class Partition implements LogOffsetsListener {
       replica.reset(nowMs, !knowsFollowers, this.isInSync(replica.brokerId), log.logEndOffset);
   }
 
-  /** Ends {@link isHeld}. No client or follower has seen this leader epoch, so it can begin at the new log end. */
+  /** Ends {@link awaitsRepair}. No client or follower has seen this leader epoch, so it can begin at the new log end. */
   release(log: UnifiedLog): void {
-    this.isHeld = false;
+    this.awaitsRepair = false;
     if (!this.isLeader) return;
     this.noteLoss(log);
     this.beginEpoch(log, false);
@@ -292,7 +293,7 @@ export class Partition implements LogOffsetsListener {
       .filter(id => id !== this.context.localId && !isr.includes(id))
       .map(brokerId => this.absences.find(each => each.brokerId === brokerId) ?? { brokerId, sinceMs });
     log.damage.checker?.onLeaderEpoch(this.current.leaderEpoch);
-    this.isHeld ||= log.damage.unsyncedFrom !== undefined;
+    this.awaitsRepair ||= log.damage.unsyncedFrom !== undefined;
     this.localLog = log;
     this.offlineError = undefined;
     log.readers.listener = this;
@@ -328,7 +329,7 @@ export class Partition implements LogOffsetsListener {
 
   /** The partition leaves this broker. */
   close(): void {
-    this.isHeld = false;
+    this.awaitsRepair = false;
     this.epochStartOffset = undefined;
     this.offlineError = undefined;
     if (this.localLog !== undefined) this.localLog.readers.listener = undefined;
@@ -557,7 +558,7 @@ export class Partition implements LogOffsetsListener {
    */
   private maybeIncrementHighWatermark(): void {
     const log = this.localLog;
-    if (log === undefined || !this.isLeader || this.isHeld || this.isUnderMinIsr) return;
+    if (log === undefined || !this.isLeader || this.awaitsRepair || this.isUnderMinIsr) return;
     const end = log.logEndOffset;
     let offset = end;
     for (const replica of this.replicas.values()) {

@@ -205,7 +205,8 @@ export class LogTier implements RemotePart {
       .map(({ baseOffset }) => baseOffset)
       .filter(offset => offset <= upTo);
     const steps = [
-      () => (log.durability.checkpointedStartOffset === undefined ? log.start.persistLogStartOffset() : undefined),
+      () =>
+        log.durability.checkpointedStartOffset === undefined ? log.start.persistLogStartOffset() : undefined,
       () => log.flush(upTo),
       () => log.durability.persistBesideSegments(),
       ...starts.flatMap(offset => [() => snapshotAt(log, offset), () => log.durability.syncSnapshot(offset)]),
@@ -229,9 +230,7 @@ export class LogTier implements RemotePart {
   restoreRemoteHistory(epochs: readonly EpochEntry[], logStartOffset: Offset): Promise<boolean> {
     const { log } = this;
     return this.onDisk(async () => {
-      if (
-        !log.epochs.prepend(epochs.filter(({ startOffset }) => startOffset < log.logEndOffset))
-      ) {
+      if (!log.epochs.prepend(epochs.filter(({ startOffset }) => startOffset < log.logEndOffset))) {
         return false;
       }
       log.maybeIncrementLogStartOffset(

@@ -9,8 +9,8 @@ import type { UnknownTopic } from './tier-status.ts';
 /** Brokers of a higher rank wait as long as those of this rank. */
 const RANK_MAX = 3;
 
-/** The removal of one partition by this broker. */
-export interface PartitionRemoval {
+/** The deletion of one partition by this broker. */
+export interface PendingDeletion {
   readonly partition: TopicIdPartition;
   /** Monotonic clock. */
   dueMs: number;
@@ -31,7 +31,7 @@ export class DeletedTopics {
   private readonly context: TierContext;
   private readonly seen: SeenTopics;
   private readonly image: () => MetadataImage;
-  private removals = new Map<string, PartitionRemoval>();
+  private deletions = new Map<string, PendingDeletion>();
   /** The unknown topics of the latest look. A topic may be missing once if the metadata lags behind the catalog. */
   private missing: ReadonlySet<Uuid> = new Set();
   /** The partitions of unknown topics whose objects are gone. They stay in the catalog, and are not reported. */
@@ -45,12 +45,12 @@ export class DeletedTopics {
     this.image = image;
   }
 
-  /** Goes through the partitions of the catalog, and returns the removals that are due. */
-  look(partitions: Iterable<TopicIdPartition>): PartitionRemoval[] {
+  /** Goes through the partitions of the catalog, and returns the deletions that are due. */
+  look(partitions: Iterable<TopicIdPartition>): PendingDeletion[] {
     const { catalog, runtime } = this.context;
     const image = this.image();
     const nowMs = runtime.clock.monotonicMs();
-    const removals = new Map<string, PartitionRemoval>();
+    const deletions = new Map<string, PendingDeletion>();
     const unknown: PartitionSegments[] = [];
     for (const partition of partitions) {
       const stored =
@@ -62,21 +62,21 @@ export class DeletedTopics {
       }
       const key = keyOf(partition);
       const first = () => ({ partition, dueMs: nowMs + this.delayMs(partition, image), isSweptOnce: false });
-      removals.set(key, this.removals.get(key) ?? first());
+      deletions.set(key, this.deletions.get(key) ?? first());
     }
-    this.removals = removals;
+    this.deletions = deletions;
     this.report(unknown.filter(each => !this.emptied.has(each)));
     if (unknown.length > 0 && nowMs >= this.nextSurveyMs) void this.survey(unknown);
-    return [...removals.values()].filter(({ dueMs }) => dueMs <= nowMs);
+    return [...deletions.values()].filter(({ dueMs }) => dueMs <= nowMs);
   }
 
   /** Sweeps a partition once. Returns false if that is not due. */
-  async step(removal: PartitionRemoval): Promise<boolean> {
+  async step(deletion: PendingDeletion): Promise<boolean> {
     const { context } = this;
     const { catalog, store, runtime, totals, logger } = context;
-    const { partition } = removal;
+    const { partition } = deletion;
     const isDue =
-      this.removals.get(keyOf(partition)) === removal && removal.dueMs <= runtime.clock.monotonicMs();
+      this.deletions.get(keyOf(partition)) === deletion && deletion.dueMs <= runtime.clock.monotonicMs();
     if (!isDue || context.isReadOnly()) return false;
     await catalog.catchUp(partition);
     if (!this.isDeleting(partition)) {
@@ -91,13 +91,13 @@ export class DeletedTopics {
     // A storage plug-in may have put these segments outside the partition's prefix.
     for (const segment of segments) if (segment.customMetadata !== null) await store.remove(segment);
     await store.removePartition(partition);
-    if (!removal.isSweptOnce) {
-      removal.isSweptOnce = true;
-      removal.dueMs = runtime.clock.monotonicMs() + graceMs(context);
+    if (!deletion.isSweptOnce) {
+      deletion.isSweptOnce = true;
+      deletion.dueMs = runtime.clock.monotonicMs() + graceMs(context);
       return true;
     }
     await catalog.updateDeletion(partition, PartitionDeletion.FINISHED);
-    this.removals.delete(keyOf(partition));
+    this.deletions.delete(keyOf(partition));
     const bytes = bytesOf(segments);
     totals.deletedSegments += segments.length;
     totals.deletedBytes += bytes;

@@ -13,7 +13,7 @@ import { tierConfigOf } from '../../../common/config/tier/tier-config.ts';
 import { clusterIdInKeys, listNotes } from '../layout/deletion-notes.ts';
 import type { RemoteSegment } from '../remote-segment.ts';
 import { CopyQuota } from './copy-quota.ts';
-import { DeletedTopics, type PartitionRemoval } from './deleted-topics.ts';
+import { DeletedTopics, type PendingDeletion } from './deleted-topics.ts';
 import { FailureReporter } from './failure-reporter.ts';
 import { HistoryRepair } from './history-repair.ts';
 import { partitionStatus } from './partition-status.ts';
@@ -64,7 +64,7 @@ export class RemoteLogManager {
   private readonly untieredStart: UntieredStart;
   private readonly failures: FailureReporter;
   private readonly queues: Readonly<Record<WorkKind, WorkQueue<TierReplica>>>;
-  private readonly removals: WorkQueue<PartitionRemoval>;
+  private readonly deletions: WorkQueue<PendingDeletion>;
   /** The replicas that wait for a look. */
   private readonly pending = new Set<TierReplica>();
   /** The topics that had remote segments in the latest round, tiered or not. */
@@ -116,12 +116,12 @@ export class RemoteLogManager {
       audit: this.queue('audit', expirers, term => this.audit.step(term)),
       deletion: this.queue('deletion', expirers, term => this.expirer.step(term)),
     };
-    this.removals = new WorkQueue(runtime, {
+    this.deletions = new WorkQueue(runtime, {
       config,
       parallelism: expirers,
-      work: removal =>
-        this.topics!.deleted.step(removal).catch((error: unknown) => {
-          if (this.isRunning) this.failures.report('deletion', error, { ...removal.partition });
+      work: deletion =>
+        this.topics!.deleted.step(deletion).catch((error: unknown) => {
+          if (this.isRunning) this.failures.report('deletion', error, { ...deletion.partition });
           throw error;
         }),
     });
@@ -223,7 +223,7 @@ export class RemoteLogManager {
     this.isRunning = false;
     this.timer?.cancel();
     this.pending.clear();
-    for (const queue of [...Object.values(this.queues), this.removals]) queue.close();
+    for (const queue of [...Object.values(this.queues), this.deletions]) queue.close();
     for (const term of this.terms.values()) term.end();
     this.terms.clear();
     this.fence.close();
@@ -242,7 +242,7 @@ export class RemoteLogManager {
     if (catalog.problem === undefined) seen.prune(this.withSegments, this.image);
     seen.note(this.withSegments, this.image);
     this.fence.save(this.image);
-    for (const removal of deleted.look(partitions)) this.removals.add(removal);
+    for (const deletion of deleted.look(partitions)) this.deletions.add(deletion);
   }
 
   private lookSoon(replica: TierReplica): void {

@@ -15,7 +15,7 @@ import type { SegmentCopier } from './segment-copier.ts';
 import { graceMs, type TierContext } from './tier-context.ts';
 
 /** The number of segments that one partition removes before the next partition has its turn. */
-const REMOVALS_PER_STEP = 100;
+const DELETIONS_PER_STEP = 100;
 
 /**
  * Applies the retention of tiered logs on their leaders, and deletes the remote segments that no replica needs:
@@ -100,7 +100,7 @@ export class SegmentExpirer {
       if (ids.length > 0) await catalog.update(partition, ids, SegmentState.DELETE_STARTED);
       term.failedUploads = term.failedUploads.filter(id => !ids.includes(id));
     }
-    const marked = this.deletable(term, start).filter(isMarked).slice(0, REMOVALS_PER_STEP);
+    const marked = this.deletable(term, start).filter(isMarked).slice(0, DELETIONS_PER_STEP);
     await this.remove(term, marked);
     return marked.length > 0;
   }

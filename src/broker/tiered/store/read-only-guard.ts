@@ -1,7 +1,7 @@
 import { type ObjectStore, StoreError } from './object-store.ts';
 
 /** The number of objects that one permit covers. A deletion of more could outlast the lease behind the permit. */
-const REMOVALS_PER_PERMIT = 100;
+const DELETIONS_PER_PERMIT = 100;
 
 export type StoreChange = 'write' | 'delete';
 
@@ -22,8 +22,8 @@ export function guardedStore(objects: ObjectStore, isReadOnly: () => boolean, pe
     throw new StoreError('denied', `Cannot ${verb} ${objects.name}/${key}: ${reason}`);
   };
   const remove = async (keys: readonly string[]): Promise<void> => {
-    for (let start = 0; start < keys.length; start += REMOVALS_PER_PERMIT) {
-      const some = keys.slice(start, start + REMOVALS_PER_PERMIT);
+    for (let start = 0; start < keys.length; start += DELETIONS_PER_PERMIT) {
+      const some = keys.slice(start, start + DELETIONS_PER_PERMIT);
       await change('delete', some[0]!, () => objects.remove(some));
     }
   };
@@ -37,7 +37,7 @@ export function guardedStore(objects: ObjectStore, isReadOnly: () => boolean, pe
     removeAll: async prefix => {
       if (permit !== undefined && prefix.endsWith('/')) {
         const found = await change('delete', prefix, () => objects.list(prefix));
-        await remove(found.slice(REMOVALS_PER_PERMIT).map(({ key }) => key));
+        await remove(found.slice(DELETIONS_PER_PERMIT).map(({ key }) => key));
       }
       await change('delete', prefix, () => objects.removeAll(prefix));
     },

@@ -34,7 +34,7 @@ export function planSubjectDeletion(
   // The record replaces an earlier one in a compaction, so it covers the versions of that one too.
   const soft = subjectRecord('DELETE_SUBJECT', subject, { version: all.at(-1)!.version });
   return {
-    records: isPermanent ? removalOf(store, subject, all) : [soft],
+    records: isPermanent ? permanentDeletionOf(store, subject, all) : [soft],
     answer: () => versions.map(({ version }) => version),
   };
 }
@@ -57,7 +57,9 @@ export function planVersionDeletion(
   return {
     records: [
       ...homeRecords(store, subject),
-      ...(isPermanent ? removalOf(store, subject, [found]) : [schemaRecord({ ...found, deleted: true })]),
+      ...(isPermanent
+        ? permanentDeletionOf(store, subject, [found])
+        : [schemaRecord({ ...found, deleted: true })]),
     ],
     answer: () => found.version,
   };
@@ -72,7 +74,11 @@ export function planContextDeletion(store: SchemaStore, context: string): Plan<v
 }
 
 /** A subject's settings go with its last version. They come first, so that a removal in parts ends with a version. */
-function removalOf(store: SchemaStore, subject: string, versions: readonly StoredVersion[]): TopicRecord[] {
+function permanentDeletionOf(
+  store: SchemaStore,
+  subject: string,
+  versions: readonly StoredVersion[],
+): TopicRecord[] {
   const isLast = versions.length === store.versionsOf(subject).length;
   return [
     ...(isLast && store.configs.has(subject) ? store.tombstonesOf(subjectKey('CONFIG', subject)) : []),

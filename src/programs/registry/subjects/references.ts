@@ -28,18 +28,18 @@ export function pinnedReferences(
 export function checkUnreferenced(
   store: SchemaStore,
   versions: readonly StoredVersion[],
-  isRemoval: boolean,
+  isPermanent: boolean,
 ): void {
   const leaving = new Set(versions);
   for (const each of versions) {
     const referrer = store
       .referrersOf(each)
-      .find(other => !leaving.has(other) && (isRemoval || !other.deleted));
+      .find(other => !leaving.has(other) && (isPermanent || !other.deleted));
     if (referrer === undefined) continue;
     throw new RegistryError(
       Codes.REFERENCED,
       `Version ${each.version} of '${each.subject}' is needed by the schema with the id ${referrer.id}. ` +
-        `Delete that one first${isRemoval ? ', permanently' : ''}.`,
+        `Delete that one first${isPermanent ? ', permanently' : ''}.`,
     );
   }
 }

@@ -194,11 +194,11 @@ export class ClassicMembers {
       }
       return { memberId, groupInstanceId, errorCode };
     });
-    const removal =
+    const departure =
       leaving.size === 0
         ? emptyResult<GroupRecord>()
         : yield* this.manager.remove(group, [...leaving.values()]);
-    return { ...removal, response: { members } };
+    return { ...departure, response: { members } };
   }
 
   /** A member that has been told to join again must do so in its rebalance timeout. */

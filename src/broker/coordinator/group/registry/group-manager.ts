@@ -103,7 +103,7 @@ export class GroupManager {
   }
 
   /** Returns the tombstones of a group. Throws `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`. */
-  removal(groupId: string): readonly GroupRecord[] {
+  deletion(groupId: string): readonly GroupRecord[] {
     const group = this.group(groupId);
     group.validateDeleteGroup();
     return group.tombstones();

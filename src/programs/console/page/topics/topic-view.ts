@@ -47,7 +47,7 @@ export function TopicView({ topic }: { topic: string }): View {
       { id: 'schemas', label: 'Subjects', view: () => h(SubjectList, { topic }) },
       { id: 'config', label: 'Configuration', view: () => h(TopicConfig, { topic }) },
       ...(mayChange
-        ? [{ id: 'remove', label: 'Empty or delete', view: () => h(TopicRemoval, { topic }) }]
+        ? [{ id: 'remove', label: 'Empty or delete', view: () => h(TopicDeletion, { topic }) }]
         : []),
     ]);
   return [
@@ -97,7 +97,7 @@ function TopicGroups({ topic }: { topic: string }): View {
   );
 }
 
-function TopicRemoval({ topic }: { topic: string }): View {
+function TopicDeletion({ topic }: { topic: string }): View {
   const { open } = useFrame();
   return html`<div class="card card-body downloads">
     ${button('Empty', () => open(emptyTopicDialog(topic)))}

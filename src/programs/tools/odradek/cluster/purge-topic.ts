@@ -28,7 +28,7 @@ import { parseMark } from '../../../restore/topic/restore-mark.ts';
 
 const METADATA = { request: MetadataRequest, response: MetadataResponse };
 /** The pins, the owner and the restores are checked again after this many objects. */
-const REMOVALS_AT_ONCE = 1_000;
+const DELETIONS_AT_ONCE = 1_000;
 const NO_BROKER = 'no broker is serving. Run this again when one is';
 
 export interface PurgeArguments extends AdminArguments {
@@ -83,7 +83,7 @@ export async function purgeTopic(context: ToolContext, args: PurgeArguments): Pr
     const keys = objects.map(({ key }) => key);
     while (keys.length > 0) {
       await refuseNeeded();
-      await folder.store.remove(keys.splice(0, REMOVALS_AT_ONCE));
+      await folder.store.remove(keys.splice(0, DELETIONS_AT_ONCE));
     }
     for (const topicId of ids) {
       for (let partition = 0; partition < partitionCounts.get(topicId)!; partition++) {

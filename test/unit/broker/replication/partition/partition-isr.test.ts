@@ -328,7 +328,7 @@ describe('the high watermark of a leader', () => {
   it('stays while the partition waits for a repair', async () => {
     const { partition, append, known, log } = await leader([1, 2]);
     await append();
-    partition.isHeld = true;
+    partition.awaitsRepair = true;
     partition.makeLeader({ ...known, isr: [1], leaderEpoch: 5, partitionEpoch: 11 }, log);
     expect(log.highWatermark).toBe(0);
     partition.release(log);
