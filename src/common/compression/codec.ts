@@ -16,6 +16,11 @@ export interface CheckingCodec extends CodecImplementation {
   /**
    * Like `decompress`, but only for input in the common form: the form that clients write, and that the Java client and
    * librdkafka both read. Returns `undefined` for other input, which `decompress` may still read.
+   *
+   *     gzip     one member and nothing after it
+   *     snappy   one raw block, or one stream of a known version without empty blocks
+   *     lz4      one frame and nothing after it, without empty blocks; each block ends as the format asks
+   *     zstd     one frame with a window of at most 128 MiB, which no block and no match exceeds
    */
   decompressCommon(input: Buffer, maxOutputBytes: number, scratch?: Buffer): Buffer | undefined;
 }

@@ -25,6 +25,14 @@ const CONFLICTS: ReadonlySet<number> = new Set([
  * Appends a batch only if no instance of the registry has appended one since a given head. All instances write as one
  * idempotent producer, and take the sequence from the last batch that they have read. So the partition's leader stores
  * one of the batches that follow the same head, however late the others arrive.
+ *
+ * After `producer.id.expiration.ms` without a write, the leader stores any sequence. Readers pass over such a late
+ * batch, and the registry writes its keys again, so that compaction keeps the right values. The late batch wins only if
+ * compaction comes before any instance runs.
+ *
+ * Each batch ends with an id mark, a record with the key type NOOP that other registries pass over. It has the highest
+ * ids, and the ids of the cluster and the topic, by which a restore is noticed. It also keeps compaction from removing
+ * the last batch.
  */
 export class TopicWriter {
   private readonly client: ClusterClient;
