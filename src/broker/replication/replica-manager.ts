@@ -699,7 +699,7 @@ export class ReplicaManager {
     this.moves.alter(this.partitionOrThrow(topicPartition), logDir);
   }
 
-  /** Puts a replica that awaits a repair into service, unless it still has an unsynced range. Returns whether it has one. */
+  /** Puts a waiting replica into service, unless it still has an unsynced range. Returns whether it has one. */
   stillAwaitsRepair(partition: Partition): boolean {
     const { log } = partition;
     if (!partition.awaitsRepair || log === undefined || log.isOffline) return false;

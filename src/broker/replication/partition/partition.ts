@@ -230,7 +230,7 @@ export class Partition implements LogOffsetsListener {
       replica.reset(nowMs, !knowsFollowers, this.isInSync(replica.brokerId), log.logEndOffset);
   }
 
-  /** Ends {@link awaitsRepair}. No client or follower has seen this leader epoch, so it can begin at the new log end. */
+  /** Ends {@link awaitsRepair}. Nobody has seen this leader epoch, so it can begin at the new log end. */
   release(log: UnifiedLog): void {
     this.awaitsRepair = false;
     if (!this.isLeader) return;
