@@ -528,8 +528,7 @@ export class ReplicaManager {
     };
     const fetch = new DelayedFetch(this.runtime, context, params, steps, reads => {
       this.reader.recordSent(params, reads);
-      const isClient = params.replicaId === CONSUMER && params.isRepair !== true;
-      onComplete(isClient ? this.damagePatience.soften(reads) : reads);
+      onComplete(params.replicaId === CONSUMER ? this.damagePatience.soften(reads) : reads);
     });
     fetch.start();
     return fetch.isDone ? undefined : () => fetch.cancel();

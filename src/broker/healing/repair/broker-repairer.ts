@@ -1,14 +1,11 @@
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
-import {
-  FETCH,
-  type FetchPosition,
-  type FetchQuery,
-  fetchRequestOf,
-  partitionAnswersOf,
-} from '../../../common/client/cluster/fetch.ts';
+import { FETCH } from '../../../common/client/cluster/fetch.ts';
 import type { HostAndPort, NetworkClient } from '../../../common/client/connection/network-client.ts';
-import { Errors, errorName } from '../../../common/protocol/errors.ts';
-import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import { Errors, errorCodeOf, errorName } from '../../../common/protocol/errors.ts';
+import {
+  ReadReplicaRequest,
+  ReadReplicaResponse,
+} from '../../../common/protocol/messages/30006-read-replica.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import {
   AbsentError,
@@ -19,6 +16,7 @@ import {
   RepairRefusedError,
 } from './copy-source.ts';
 import { LogRepairer } from './log-repairer.ts';
+import { asFetch, FETCH_VERSION_MIN, fromFetchResponse } from './read-replica-as-fetch.ts';
 import { THIS_BROKER } from './repair-attempt.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
@@ -42,19 +40,15 @@ export interface RepairingBroker {
   readonly tier?: { copiesOf(log: UnifiedLog): CopySource[] } | undefined;
 }
 
-/** From this version on, a Fetch names its topic by id. */
-const FIRST_VERSION_OF_TOPIC_IDS = 13;
-const FETCH_BYTES = 1024 * 1024;
+const READ_REPLICA = { request: ReadReplicaRequest, response: ReadReplicaResponse };
+const READ_BYTES = 1024 * 1024;
+const READ_TIMEOUT_MS = 10_000;
 const RELEASE_MS = 50;
-const FETCH_WAIT_MS = 100;
-const FETCH_TIMEOUT_MS = 10_000;
+const WITHHELD_PAUSE_MS = 100;
 /** A source that withholds its records this often in a row counts as unavailable. */
 const WITHHELD_MAX = 5;
 
-/**
- * Joins the {@link LogRepairer} of a broker with its sources: the other replicas, then the tier and the backup.
- * Apache Kafka and earlier releases ignore `isRepair`, and respond as to a consumer.
- */
+/** Joins the {@link LogRepairer} of a broker with its sources: the other replicas, then the tier and the backup. */
 export class BrokerRepairer {
   private readonly services: RepairingBroker;
   private readonly client: NetworkClient;
@@ -123,47 +117,43 @@ export class BrokerRepairer {
       .filter(id => id !== this.services.nodeId)
       .map(id => ({
         name: `broker ${id}`,
-        read: offset => this.read(id, { ...log.topicPartition, topicId, offset }, FETCH_BYTES),
+        read: offset => this.read(id, { topicId, partition, offset, maxBytes: READ_BYTES }),
       }));
   }
 
   /** Waits while the source withholds records that it has, because of a quota or a download from the tier. */
-  private async read(brokerId: number, position: FetchPosition, maxBytes: number): Promise<Copy> {
-    const { topicId, offset } = position;
+  private async read(brokerId: number, request: ReadReplicaRequest): Promise<Copy> {
+    const { topicId, offset } = request;
     if (topicId === ZERO_UUID) throw new Error('the corrupt log has no topic id');
     for (let withheld = 1; ; withheld++) {
-      const response = await this.fetch(brokerId, {
-        positions: [position],
-        maxWaitMs: FETCH_WAIT_MS,
-        maxBytes,
-      });
-      const { errorCode, throttleTimeMs } = response;
-      const [partition] = partitionAnswersOf(response);
-      const code = partition?.errorCode ?? errorCode;
-      const refusal = `it answers ${errorName(code)} at offset ${offset}`;
-      const start = partition?.logStartOffset ?? -1;
-      if (code === Errors.CORRUPT_MESSAGE) throw new CorruptCopyError(refusal, start);
-      if (code === Errors.OFFSET_OUT_OF_RANGE) {
-        throw start < 0
+      const response = await this.send(this.addressOf(brokerId), request);
+      const { errorCode, throttleTimeMs, startOffset, highWatermark, removals } = response;
+      const refusal = `it answers ${errorName(errorCode)} at offset ${offset}`;
+      if (errorCode === Errors.CORRUPT_MESSAGE) throw new CorruptCopyError(refusal, startOffset);
+      if (errorCode === Errors.OFFSET_OUT_OF_RANGE) {
+        throw startOffset < 0
           ? new NoCopyError(refusal)
-          : new AbsentError(offset, start > offset ? start : undefined);
+          : new AbsentError(offset, startOffset > offset ? startOffset : undefined);
       }
-      if (code !== Errors.NONE) throw new RepairRefusedError(refusal);
-      const records = partition?.bytes ?? Buffer.alloc(0);
-      if (partition !== undefined && (records.length > 0 || offset >= partition.highWatermark))
-        return { records, highWatermark: partition.highWatermark, removals: partition.removals ?? undefined };
-      if (withheld === WITHHELD_MAX || throttleTimeMs > FETCH_TIMEOUT_MS)
+      if (errorCode !== Errors.NONE) throw new RepairRefusedError(refusal);
+      const records = response.records ?? Buffer.alloc(0);
+      if (records.length > 0 || offset >= highWatermark)
+        return { records, highWatermark, removals: removals ?? undefined };
+      if (withheld === WITHHELD_MAX || throttleTimeMs > READ_TIMEOUT_MS)
         throw new Error(throttleTimeMs > 0 ? 'a consumer quota throttles it' : 'it sends no records in time');
-      await sleep(this.services.runtime.timers, throttleTimeMs + FETCH_WAIT_MS, this.stopping.signal);
+      await sleep(this.services.runtime.timers, throttleTimeMs + WITHHELD_PAUSE_MS, this.stopping.signal);
     }
   }
 
-  private async fetch(brokerId: number, query: FetchQuery): Promise<FetchResponse> {
-    const request = fetchRequestOf({ ...query, ignoresDelay: true, isRepair: true });
-    return this.client.send(this.addressOf(brokerId), FETCH, request, {
-      timeoutMs: FETCH_TIMEOUT_MS,
-      minVersion: FIRST_VERSION_OF_TOPIC_IDS,
-    });
+  /** Apache Kafka and earlier releases do not advertise ReadReplica. The client then rejects it without sending it. */
+  private async send(to: HostAndPort, request: ReadReplicaRequest): Promise<ReadReplicaResponse> {
+    try {
+      return await this.client.send(to, READ_REPLICA, request, { timeoutMs: READ_TIMEOUT_MS });
+    } catch (error) {
+      if (errorCodeOf(error) !== Errors.UNSUPPORTED_VERSION) throw error;
+      const options = { timeoutMs: READ_TIMEOUT_MS, minVersion: FETCH_VERSION_MIN };
+      return fromFetchResponse(await this.client.send(to, FETCH, asFetch(request), options));
+    }
   }
 
   private addressOf(brokerId: number): HostAndPort {

@@ -29,8 +29,6 @@ export interface FetchParams {
    * unless consumers read from them: a response per advance would double the replication requests.
    */
   readonly ignoresHighWatermark: boolean;
-  /** Another broker reads this replica to repair its own. That is no follower's progress. */
-  readonly isRepair?: boolean;
   /** Whether the answer can carry ranges of files. `DiskReader` decides which records stay in theirs. */
   readonly sendsFiles?: boolean;
   /** Whether the consumer may read a topic; left out where everybody may read everything. */

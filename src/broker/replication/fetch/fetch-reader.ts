@@ -198,26 +198,6 @@ export class FetchReader {
     minOneMessage: boolean,
   ): FetchPartitionResult {
     const { clientRack, isolation } = params;
-    if (params.isRepair === true) {
-      const log = partition.awaitsRepair ? partition.log! : partition.anyLog();
-      const { logStartOffset } = log;
-      if (wanted.fetchOffset < logStartOffset || wanted.fetchOffset > log.logEndOffset)
-        return { ...failedFetch(Errors.OFFSET_OUT_OF_RANGE), logStartOffset };
-      const [range] = log.damage.overlapping(wanted.fetchOffset, log.logEndOffset);
-      const isInside = range !== undefined && range.firstOffset <= wanted.fetchOffset;
-      if (isInside && range.position < range.endPosition) return failedFetch(Errors.CORRUPT_MESSAGE);
-      // A repair gets the records behind lost ones, or only their offset if it could take the gap for compaction.
-      if (isInside && (range.endOffset >= log.logEndOffset || log.mayBeCompacted))
-        return { ...failedFetch(Errors.CORRUPT_MESSAGE), logStartOffset: range.endOffset };
-      const data = log.read(
-        isInside ? range.endOffset : wanted.fetchOffset,
-        maxBytes,
-        'logEnd',
-        minOneMessage,
-        params.connectionId,
-      );
-      return { removals: removalsOf(log), ...consumerResult(log, params, wanted, data) };
-    }
     const log =
       clientRack === undefined ? partition.leaderLog(wanted.currentLeaderEpoch) : partition.anyLog();
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
@@ -305,7 +285,7 @@ export class FetchReader {
 
   /** Counts the bytes sent, and the share that goes to throttled replicas. */
   recordSent(params: FetchParams, reads: readonly TargetRead[]): void {
-    const isConsumer = params.replicaId === CONSUMER && params.isRepair !== true;
+    const isConsumer = params.replicaId === CONSUMER;
     for (const { target, result } of reads) {
       const { partition } = target;
       const sizeInBytes = result.data?.sizeInBytes ?? 0;

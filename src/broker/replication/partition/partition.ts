@@ -183,6 +183,11 @@ export class Partition implements LogOffsetsListener {
     throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} has no log here yet`);
   }
 
+  /** As {@link anyLog}, but also while the replica {@link awaitsRepair}. */
+  logForRepair(): UnifiedLog {
+    return this.awaitsRepair ? this.localLog! : this.anyLog();
+  }
+
   // Roles.
 
   /**

@@ -8,6 +8,7 @@ import {
   FetchResponse,
 } from '../../../common/protocol/messages/01-fetch.ts';
 import { type Input, inVersions } from '../../../common/protocol/schema.ts';
+import { asFetchResponse, fromFetch } from '../../healing/repair/read-replica-as-fetch.ts';
 import { consumerIsolation } from '../../log/state/read-limit.ts';
 import {
   CONSUMER,
@@ -30,6 +31,7 @@ import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
 import { knownErrorCode } from './storage-error.ts';
 import { behindUnreadable, hasOldFormat, inOldFormat } from './01-fetch-old-formats.ts';
+import { serveReadReplica } from './30006-read-replica.ts';
 import { NARROW_PARTITIONS_MAX } from '../../replication/fetch/delayed-fetch.ts';
 
 const READ_COMMITTED = 1;
@@ -81,6 +83,7 @@ export const fetchHandler = defineHandler({
   handle(context, request, broker, rights) {
     const isConsumer = !isFromBroker(context, request);
     if (!isConsumer && !rights.allows('ClusterAction Cluster')) return refusedFollower(request);
+    if (request.isRepair) return serveEarlierRepair(context, request, broker);
     const mayRead = isConsumer ? rights.filter('Read Topic') : undefined;
     if (!isConsumer || !hasOldFormat(context.apiVersion)) return serve(context, request, broker, mayRead);
     return behindUnreadable(request, broker, mayRead).then(moved => serve(context, moved, broker, mayRead));
@@ -102,6 +105,12 @@ type MayRead = ((topic: string) => boolean) | undefined;
 function refusedFollower({ sessionEpoch, topics }: FetchRequest): FetchAnswer {
   if (sessionEpoch > INITIAL_EPOCH) return { errorCode: Errors.FETCH_SESSION_ID_NOT_FOUND };
   return failedPartitions(topics, Errors.TOPIC_AUTHORIZATION_FAILED, []);
+}
+
+/** Earlier releases send ReadReplica in the form of a Fetch. */
+async function serveEarlierRepair(context: RequestContext, request: FetchRequest, broker: BrokerServices) {
+  const read = fromFetch(request);
+  return asFetchResponse(read, await serveReadReplica(context, read, broker));
 }
 
 function failedPartitions(
@@ -216,9 +225,7 @@ function paramsOf(
     request.maxBytes,
     broker.config.int('fetch.max.bytes'),
     // A response larger than the client's quota would be throttled on every attempt.
-    isFromBroker(context, request)
-      ? request.maxBytes
-      : Math.floor(broker.quotas.fetch.maxValueInWindow(context)),
+    replicaId === CONSUMER ? Math.floor(broker.quotas.fetch.maxValueInWindow(context)) : request.maxBytes,
   );
   const isDebugging = replicaIdOf(context, request) === DEBUGGING_CONSUMER;
   const canMove = isDebugging || context.apiVersion >= FIRST_VERSION_OF_RACKS;
@@ -230,15 +237,13 @@ function paramsOf(
     ignoresHighWatermark: replicaId !== CONSUMER && !broker.replicaManager.selectsByRack,
     replicaEpoch:
       context.apiVersion >= FIRST_VERSION_OF_REPLICA_STATE ? request.replicaState.replicaEpoch : -1,
-    isRepair: request.isRepair,
     clientRack: canMove ? request.rackId : undefined,
     maxWaitMs: request.maxWaitMs,
     minBytes: Math.min(request.minBytes, maxBytes),
     maxBytes,
-    isolation:
-      isDebugging || request.isRepair
-        ? 'logEnd'
-        : consumerIsolation(request.isolationLevel === READ_COMMITTED, request.ignoresDelay),
+    isolation: isDebugging
+      ? 'logEnd'
+      : consumerIsolation(request.isolationLevel === READ_COMMITTED, request.ignoresDelay),
   };
 }
 
@@ -254,7 +259,7 @@ function throttleOf(
   broker: BrokerServices,
 ): number {
   const quota = broker.quotas.fetch;
-  if (!quota.isEnabled || params.replicaId !== CONSUMER || params.isRepair === true) return 0;
+  if (!quota.isEnabled || params.replicaId !== CONSUMER) return 0;
   const size = sizeOf(context, session, reads, broker);
   const throttleMs = quota.recordAndGetThrottleMs(context, size);
   if (throttleMs > 0) quota.record(context, -size);

@@ -103,6 +103,7 @@ import { describeTier } from './30001-describe-tier.ts';
 import { describeHealing, describeHealingOfController } from './30002-describe-healing.ts';
 import { removeKeptFiles } from './30004-remove-kept-files.ts';
 import { describeHealth, describeHealthOfController } from './30005-describe-health.ts';
+import { readReplica } from './30006-read-replica.ts';
 import { restorePartition } from './30003-restore-partition.ts';
 
 /** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
@@ -212,6 +213,7 @@ export const ownHandlers: readonly Handler<BrokerServices>[] = [
   restorePartition,
   removeKeptFiles,
   describeHealth,
+  readReplica,
 ];
 
 /** Likewise for controller listeners. */

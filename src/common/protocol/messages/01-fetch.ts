@@ -17,9 +17,9 @@ export const FetchRequest = message(
       '15+',
       { tag: 1, tagged: '15+' },
     ),
-    /** Odradek's own field, for repairs and rehearsals: the answer also has the records that are not due yet. */
+    /** Odradek's own field, for consumers such as a rehearsal: the answer also has the records that are not due yet. */
     ignoresDelay: f('bool', '12+', { tag: 30_000, tagged: '12+', ignorable: true }),
-    /** Odradek's own field: a broker reads any replica up to its log end, with the rights of a follower. */
+    /** Odradek's own field: the request is a ReadReplica of an earlier release. See `read-replica-as-fetch.ts`. */
     isRepair: f('bool', '12+', { tag: 30_001, tagged: '12+', ignorable: true }),
     // Tag 30_002 is reserved. Earlier releases send it before they delete a removed replica. If it is ignored, they
     // compare the replicas by fetching, as they do with Apache Kafka.
@@ -119,7 +119,7 @@ export const FetchResponse = message(
                   '12+',
                   { tag: 2, tagged: '12+' },
                 ),
-                /** Odradek's own field, for replicas. Kafka numbers its tags from 0, and passes over unknown ones. */
+                /** Odradek's own field, for followers. Kafka numbers its tags from 0, and passes over unknown ones. */
                 removals: f(
                   struct('Removals', {
                     endOffset: f('int64', '12+'),

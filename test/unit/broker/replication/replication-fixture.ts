@@ -44,6 +44,11 @@ import type { Runtime } from '../../../../src/common/runtime/runtime.ts';
 import type { BrokerServices } from '../../../../src/broker/server/services/broker-services.ts';
 import type { RequestContext } from '../../../../src/broker/server/network/request-context.ts';
 import { fetchHandler } from '../../../../src/broker/server/handlers/01-fetch.ts';
+import { readReplica } from '../../../../src/broker/server/handlers/30006-read-replica.ts';
+import {
+  ReadReplicaRequest,
+  ReadReplicaResponse,
+} from '../../../../src/common/protocol/messages/30006-read-replica.ts';
 import { NO_RATE_LIMITS } from '../../../../src/broker/server/quotas/connection-rates.ts';
 import { QuotaManagers } from '../../../../src/broker/server/quotas/quota-managers.ts';
 import { listOffsetsHandler } from '../../../../src/broker/server/handlers/02-list-offsets.ts';
@@ -229,6 +234,12 @@ export class TestBroker {
     return answer === undefined
       ? undefined
       : overTheWire(FetchResponse, version, answer as Input<typeof FetchResponse>);
+  }
+
+  async readReplica(body: Input<typeof ReadReplicaRequest>) {
+    const request = overTheWire(ReadReplicaRequest, 0, body);
+    const answer = await readReplica.handle({ apiVersion: 0 } as RequestContext, request, this.services);
+    return overTheWire(ReadReplicaResponse, 0, answer as Input<typeof ReadReplicaResponse>);
   }
 
   async listOffsets(body: Input<typeof ListOffsetsRequest>, version = LIST_OFFSETS_VERSION) {

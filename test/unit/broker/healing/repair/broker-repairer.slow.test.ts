@@ -4,6 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { alterQuotas } from '../../../../../src/common/client/admin/quotas.ts';
 import { awaitPropagation } from '../../../../../src/common/client/admin/metadata-propagation.ts';
+import {
+  ReadReplicaRequest,
+  ReadReplicaResponse,
+} from '../../../../../src/common/protocol/messages/30006-read-replica.ts';
+import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { temporaryFolder } from '../../../../support/broker-target.ts';
 import { awaitBackup, BACKUP_KEY } from '../../../../support/restore-site.ts';
 import { numbers, TieredCluster } from '../../../../support/tiered-cluster.ts';
@@ -78,6 +83,19 @@ test('the only replica is repaired from the tier', async () => {
   await cluster.configure('orders', { 'segment.ms': 1 });
   await expect.poll(() => cluster.offsetAt('orders', -5), { timeout: 30_000 }).toBe(29);
   expect(await damageAndRepair()).toBe('the tier');
+});
+
+test('a source gives a repair the records that it has only in the tier', async () => {
+  cluster = await TieredCluster.start({ brokers: 1, properties: { 'remote.fetch.max.wait.ms': 20_000 } });
+  await cluster.create('orders', [1], { 'local.retention.ms': 1, 'segment.ms': 1 });
+  await write();
+  await cluster.untilRemote('orders');
+  const { client } = cluster;
+  const { topicId } = (await client.metadata('find the topic', ['orders'])).topics[0]!;
+  const api = { request: ReadReplicaRequest, response: ReadReplicaResponse };
+  const request = { topicId, partition: 0, offset: 10, maxBytes: 1 };
+  const { records } = await client.send('read a replica', (await client.brokers()).get(1)!, api, request);
+  expect(Array.from(batchesOf(records!), ({ baseOffset }) => baseOffset)).toEqual([10]);
 });
 
 test('the only replica is repaired from the backup', async () => {
