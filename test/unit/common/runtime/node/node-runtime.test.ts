@@ -1,3 +1,4 @@
+import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { NodeExecutor } from '../../../../../src/common/runtime/node/workers/node-executor.ts';
 import { IDLE_MS } from '../../../../../src/common/runtime/node/workers/worker-pool.ts';
@@ -31,6 +32,15 @@ describe('NodeRuntime', () => {
     expect(runtime.random.bytes(16)).not.toEqual(runtime.random.bytes(16));
     const seen = new Set(Array.from({ length: 200 }, () => runtime.random.below(3)));
     expect([...seen].sort()).toEqual([0, 1, 2]);
+  });
+
+  test('reports the waits for a core that the system has counted, or none', () => {
+    const path = '/proc/thread-self/schedstat';
+    const countedMs = () => (existsSync(path) ? Number(readFileSync(path, 'latin1').split(' ')[1]) / 1e6 : 0);
+    const beforeMs = countedMs();
+    const reportedMs = runtime.clock.coreWaitMs!();
+    expect(reportedMs).toBeGreaterThanOrEqual(beforeMs);
+    expect(reportedMs).toBeLessThanOrEqual(countedMs());
   });
 
   test('has a wall clock in whole ms', () => {
