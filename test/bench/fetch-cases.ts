@@ -86,7 +86,7 @@ export const firstFetch: WarmCase = {
   setup: ONE_BROKER,
   warmUpSeconds: 8,
   figures: READ_FIGURES,
-  async prepare(brokers, scale, atEnd) {
+  async prepare(brokers, scale) {
     const [broker, partitions] = [brokers.nodes[0]!, UNREAD_PARTITIONS[scale.name]];
     const topic = await brokers.createTopic({ partitions });
     await broker.stop();
@@ -102,10 +102,6 @@ export const firstFetch: WarmCase = {
     await writeBack(brokers.folder.path);
     await broker.start();
     await waitForLeaders(broker.port, [topic], partitions);
-    // The start has discarded the compiled code, so the next case warms the broker up as a new one.
-    atEnd(() => {
-      brokers.isWarm = false;
-    });
     let unread = 0;
     return async () => {
       if (unread === partitions) throw new Error('all partitions have been read: use fewer rounds');

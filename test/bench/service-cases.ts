@@ -47,7 +47,7 @@ export const everyday: WarmCase = {
   baseline: 'f678fee8',
   // The delay lets both members of a group join in one rebalance.
   setup: { nodes: 3, hasTls: true, properties: { 'group.initial.rebalance.delay.ms': '500' } },
-  warmUpSeconds: 30,
+  warmUpSeconds: 25,
   figures: Object.fromEntries([
     ...RATES.flatMap((rate): [string, FigureInfo][] => [
       [`CPU at ${rate}/s`, { ...cost('% of a core'), barBaseline: 0.75, barFloor: 1.5 }],
@@ -57,8 +57,7 @@ export const everyday: WarmCase = {
     ['resident memory', cost('MB')],
   ]),
   async prepare(brokers, scale) {
-    const topics: string[] = [];
-    while (topics.length < TOPICS) topics.push(await brokers.createTopic({ partitions: PARTITIONS }));
+    const topics = await brokers.createTopics(TOPICS, { partitions: PARTITIONS });
     const run = await serviceClients(brokers, SMALL_SERVICES);
     return async warmUpSecondsLeft => {
       const results = await run(topics, everydaySchedule(scale, warmUpSecondsLeft));

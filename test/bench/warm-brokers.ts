@@ -140,11 +140,16 @@ export class WarmBrokers implements LoadTarget {
   }
 
   /** Creates a topic with a replica on each node and returns its name. It lives until the end of the case. */
-  async createTopic({ partitions, configs }: TopicShape): Promise<string> {
-    const name = `load-${this.topicCount++}`;
-    this.topics.add(name);
-    await createServingTopics(this.port, [name], partitions, configs);
-    return name;
+  async createTopic(shape: TopicShape): Promise<string> {
+    return (await this.createTopics(1, shape))[0]!;
+  }
+
+  /** As {@link createTopic}, for several topics. */
+  async createTopics(count: number, { partitions, configs }: TopicShape): Promise<string[]> {
+    const names = Array.from({ length: count }, () => `load-${this.topicCount++}`);
+    for (const name of names) this.topics.add(name);
+    await createServingTopics(this.port, names, partitions, configs);
+    return names;
   }
 
   /** Waits until the `count` partitions of a topic are served. Returns the port of each leader with its partitions. */
