@@ -5,6 +5,11 @@ import { DerTag, DerValue } from './der.ts';
 import { derObjectIdentifier, derSequence, derTime, derValue } from './der-writer.ts';
 import { pemOf } from './pem.ts';
 
+/*
+ * Node's crypto cannot issue certificates. A library could replace this file and der-writer.ts, but it would add about
+ * 2 MB to every installation for less than 200 lines. der.ts compares the libraries.
+ */
+
 const ECDSA_WITH_SHA256 = derSequence(derObjectIdentifier('1.2.840.10045.4.3.2'));
 const COMMON_NAME = '2.5.4.3';
 /** Four numbers with dots, or anything with a colon. All other hosts are names. */
