@@ -454,7 +454,7 @@ test('every folder of test/ is a suite that docs/contributors/CONTRIBUTING.md ex
   const folders = readdirSync(join(root, 'test'), { withFileTypes: true }).filter(entry =>
     entry.isDirectory(),
   );
-  expect(folders.map(({ name }) => name).filter(name => !page.includes(`| \`${name}/\``))).toEqual([]);
+  expect(folders.map(({ name }) => name).filter(name => !page.includes(`| \`${name}/`))).toEqual([]);
 });
 
 test('every invariant that the code cites is in docs/contributors/INVARIANTS.md', () => {

@@ -5,6 +5,13 @@
  *
  * The compiler is zig, from PyPI. For this machine alone, `CC` can name another one, with flags; `cc` is used if zig cannot
  * be installed. The compiler, the libraries' sources and all results are cached in .tools/codecs/.
+ *
+ * After a change in src/native/, run the tests under AddressSanitizer, and then remove src/native/build/ again:
+ *
+ *   rm -rf src/native/build
+ *   export ASAN_OPTIONS=detect_leaks=0 LD_PRELOAD=$(gcc -print-file-name=libasan.so)
+ *   CC='gcc -fsanitize=address' npm run codecs
+ *   DRAWS=300 npx vitest run -c test/vitest.config.ts common/compression crc32c batch-check hostile-input/batches
  */
 import { execFile, execFileSync, execSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

@@ -58,7 +58,10 @@ export async function compileJava(program: string, version: JavaClientVersion): 
   return compileAgainst(libraries, join(projectRoot, 'test/interop/clients/java', program), version);
 }
 
-/** As `compileJava`, of a program of `test/interop/streams-and-connect/java/<program>/` against what was fetched to `libraries`. */
+/**
+ * As `compileJava`, of a program of `test/interop/streams-and-connect/java/<program>/` against what was fetched to
+ * `libraries`.
+ */
 export function compileConformanceProgram(program: string, libraries: string): Promise<string> {
   return compileAgainst(
     libraries,
@@ -200,8 +203,8 @@ export async function fetchPython(version = CONFLUENT_KAFKA_VERSION): Promise<st
 }
 
 /**
- * A Python environment with the packages of a file of `test/interop/clients/surface/python/`, in which every version is pinned.
- * Returns its interpreter.
+ * A Python environment with the packages of a file of `test/interop/clients/surface/python/`, in which every version is
+ * pinned. Returns its interpreter.
  */
 export async function fetchPythonClients(age: 'newest' | 'older'): Promise<string> {
   const requirements = join(projectRoot, 'test/interop/clients/surface/python', `${age}.txt`);

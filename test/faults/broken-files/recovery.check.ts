@@ -14,7 +14,40 @@ import { KAFKA, readWithKafka } from './read-with-kafka.ts';
 import { Verdict } from './verdict.ts';
 import { type Plan, TOPICS, writeHistory } from './write-history.ts';
 
-/** Odradek and Apache Kafka start on copies of directories with faults. docs/contributors/CONTRIBUTING.md has the rules. */
+/*
+ * Odradek is never worse than Apache Kafka on files that crashes and operators have changed.
+ *
+ *   SEED=12 PARTITIONS=400 KEEP=1 npm run check -- test/faults/broken-files -t crash   # one node; its files stay
+ *
+ * Real brokers fill four single nodes with plain, compacted, once-compacted and transactional partitions. Apache Kafka is
+ * one of the writers on two of them. Most partitions then get one or two faults of file-faults.ts, some move to another
+ * log directory, and two of the four log directories lose their checkpoints or get old ones. Apache Kafka starts on a
+ * copy. Odradek must meet these rules after its startup, a pass of the scrubber, two kills and a clean restart:
+ *
+ * - A consumer that reads from the start gets at least the right records that it gets from Apache Kafka, at both
+ *   isolation levels.
+ * - It gets no wrong or aborted record, unless the fault has destroyed the evidence and Apache Kafka serves that record.
+ * - It reaches the end of the log if Apache Kafka's consumer does, unless a batch is corrupt. With `read_committed` it
+ *   may wait in front of a lost segment in which an open transaction begins.
+ * - The partition takes writes, and keeps them.
+ * - Every batch with a valid checksum is still in the log, or is set aside.
+ *
+ * The first rule does not require these records, with which Apache Kafka hides a loss or serves outdated data:
+ *
+ * - Records behind a corrupt batch. Apache Kafka sometimes skips the batch silently; Odradek returns CORRUPT_MESSAGE (S2).
+ * - Records behind a segment that is shorter than its roll mark. A crash must leave a prefix of the log (S4), so Odradek
+ *   sets them aside.
+ * - With `read_committed`, records behind the start of an open transaction. Apache Kafka forgets the transaction if its
+ *   producer snapshots are lost.
+ * - The same for a transaction that is open at a corrupt base offset, or after the kills at any corrupt batch. A recovery
+ *   cannot know its outcome.
+ * - Records in an overlapping old segment that compaction had removed. They can bring back deleted keys.
+ *
+ * The check leaves out internal topics, replicas and the tier. A partition with which Apache Kafka does not start is
+ * removed from its copy. The same seed and number of partitions give the same faults, except where the brokers' timing
+ * changes the files.
+ */
+
 const SEED = Number(process.env['SEED'] ?? 7);
 const PARTITIONS = Number(process.env['PARTITIONS'] ?? 2_000);
 /** A smaller run may miss a fault by chance. */

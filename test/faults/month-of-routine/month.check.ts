@@ -9,8 +9,20 @@ import { Month } from './month.ts';
 import { MONTH_MS } from './site.ts';
 
 /*
- * Routine needs nobody. `SEEDS=n` runs n seeds from `SEED` on. `UPGRADE=0` leaves all nodes on the release, which does
- * not keep that promise, and so shows that the check can fail.
+ * Routine events need no operator. Four or five brokers with a backup live through all of them in about three minutes,
+ * while franz-go and kcat use plain, compacted and transactional topics. site.ts shortens the configured times to seconds.
+ * Each day has one of the machine-events.ts, sometimes a second one on another node, and some chores.ts of an operator. A
+ * node loses data only while two other replicas of each of its partitions are in sync. Then the cluster is left alone, and
+ * end-state.ts demands this:
+ *
+ * - Each replica leads once, and serves all acknowledged records, committed transactions, last values of keys and
+ *   committed offsets.
+ * - No shipped alert has fired in a real Prometheus, and no expression of one is true at the end.
+ * - Every directory and file belongs to a replica, and no file has bytes of a deleted topic or key.
+ * - Each broker has made a backup since the last write.
+ *
+ * `SEEDS=n` runs n seeds from `SEED` on. A seed fixes the calendar, but not the timing. `KEEP=1` keeps the timeline, the
+ * logs and the disks. `UPGRADE=0` leaves all nodes on an earlier release, and so shows that the check can fail.
  */
 
 const RELEASE = 'f678fee8';

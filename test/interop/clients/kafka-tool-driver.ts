@@ -7,8 +7,8 @@ const SESSION_MS = 1_800_000;
 const ANSWER_MS = 200_000;
 
 /**
- * Apache Kafka's command-line tools, or the programs of `test/interop/clients/java`, one after the other in one JVM: the start
- * of a JVM takes longer than most of what they do. What tools log is not part of their output here.
+ * Apache Kafka's command-line tools, or the programs of `test/interop/clients/java`, one after the other in one JVM:
+ * the start of a JVM takes longer than most of what they do. What tools log is not part of their output here.
  */
 export class KafkaToolDriver {
   private readonly command: RunningCommand;
@@ -54,7 +54,10 @@ export class KafkaToolDriver {
     throw new Error(`${mainClass} ${args.join(' ')} ended with ${exitCode}\n${stdout}\n${stderr}`);
   }
 
-  /** Runs the class `Main` of a program of `test/interop/clients/java`. Returns its standard output; rejects if it fails. */
+  /**
+   * Runs the class `Main` of a program of `test/interop/clients/java`. Returns its standard output; rejects if it
+   * fails.
+   */
   async runProgram(program: string, version: JavaClientVersion, args: readonly string[]): Promise<string> {
     const [jar] = (await compileJava(program, version)).split(':');
     return this.runWell(`Main@${jar}`, args);

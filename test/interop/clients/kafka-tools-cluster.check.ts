@@ -19,8 +19,9 @@ import type { RunningCommand } from '../../support/run-command.ts';
 /*
  * The tools of Apache Kafka 4.4 that are about a cluster: every command goes to three brokers of ours and to three of
  * Apache Kafka, set up alike, and must have the same exit code and the same output. What is normalised is in
- * `test/interop/kafka-comparison/tool-side.ts`, the sentences that are our own in `test/interop/kafka-comparison/tool-words.ts`; what depends on who leads
- * the quorum, on chance or on time is taken out where a command is run.
+ * `test/interop/kafka-comparison/tool-side.ts`, the sentences that are our own in
+ * `test/interop/kafka-comparison/tool-words.ts`; what depends on who leads the quorum, on chance or on time is taken
+ * out where a command is run.
  */
 
 type Arguments = readonly string[];

@@ -6,8 +6,8 @@ import { readTopic } from '../../support/kcat-records.ts';
 
 /*
  * The Java client commits without flush(), against our broker and against Apache Kafka as the control. A race in that client
- * can send EndTxn before the records of the transaction; test/interop/clients/java/unflushed-commits describes it. That race, shown
- * by a client that has sent no record, is the only accepted reason for a commit to fail.
+ * can send EndTxn before the records of the transaction; test/interop/clients/java/unflushed-commits describes it. That
+ * race, shown by a client that has sent no record, is the only accepted reason for a commit to fail.
  */
 
 const PARTITIONS = 6;

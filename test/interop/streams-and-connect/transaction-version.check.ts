@@ -8,9 +8,9 @@ import { LateBytesProxy } from '../../support/late-bytes-proxy.ts';
 
 /*
  * The feature transaction.version is moved to 1 and back to 2 by Apache Kafka's own tool while the bank of
- * `test/interop/clients/bank.ts` works. A client learns of the level when it connects: each time a broker is killed, and the
- * clients go on in the other protocol, with the producer id and the epoch that they have. Connections that were not cut
- * go on in the protocol before.
+ * `test/interop/clients/bank.ts` works. A client learns of the level when it connects: each time a broker is killed,
+ * and the clients go on in the other protocol, with the producer id and the epoch that they have. Connections that were
+ * not cut go on in the protocol before.
  */
 
 /** How long it goes on at least, for so many moves. */

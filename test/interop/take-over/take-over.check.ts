@@ -10,6 +10,12 @@ import { activeController } from '../../support/cluster-process-admin.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { CLIENTS, LIFE_MS, PARTITIONS, TakeOver } from './take-over.ts';
 
+/*
+ * Three brokers take over data from Apache Kafka, and go through restarts, a kill, a full re-read and a cut in retention.
+ * Run `npm run take-over` before a release: it has default settings and more data than the machine has memory, needs that
+ * much room in `TMPDIR`, and takes over half an hour. `TAKE_OVER_GB` sets a smaller size.
+ */
+
 const GB = 1e9;
 const REPLICAS = 3 * CLIENTS.length * PARTITIONS.length;
 /** Each replica needs a closed segment, and a part of the next one. */

@@ -18,7 +18,10 @@ import {
   zstdRaw,
 } from '../../../support/odd-frames.ts';
 
-/* test/interop/kafka-comparison/odd-frames.check.ts holds these rules against the decoders of the Java client and of librdkafka. */
+/*
+ * test/interop/kafka-comparison/odd-frames.check.ts holds these rules against the decoders of the Java client and of
+ * librdkafka.
+ */
 
 const { GZIP, SNAPPY, LZ4, ZSTD } = CompressionType;
 const LIMIT = 4 * 1024 * 1024;

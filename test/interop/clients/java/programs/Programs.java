@@ -17,11 +17,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs programs one after the other in this JVM, whose start takes longer than most of them: Apache Kafka's
- * command-line tools, and those of test/interop/clients/java. A line of standard input is a main class and its arguments, with
- * tabs between; for a program that has a jar, the class is followed by "@" and the path of the jar. A line of the
- * answer is "answer", the exit code, and in Base64 what the program wrote to standard output and to standard error.
- * Ends with standard input. A first word "input=" has in Base64 what the program reads from its own standard input.
- * Works with every client from 0.8.2 on.
+ * command-line tools, and those of test/interop/clients/java. A line of standard input is a main class and its
+ * arguments, with tabs between; for a program that has a jar, the class is followed by "@" and the path of the jar. A
+ * line of the answer is "answer", the exit code, and in Base64 what the program wrote to standard output and to
+ * standard error. Ends with standard input. A first word "input=" has in Base64 what the program reads from its own
+ * standard input. Works with every client from 0.8.2 on.
  */
 public final class Programs {
   /** Where Apache Kafka's tools end the process, by the version. */

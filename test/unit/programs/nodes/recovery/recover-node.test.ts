@@ -27,7 +27,10 @@ import { brokerConfig } from '../../../../support/broker-config.ts';
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
 import { TestCluster } from '../../../../support/test-cluster.ts';
 
-/* Static voters 1 to 3, and brokers 4 and 5, on one disk. test/faults/disks-and-networks/runbooks.check.ts recovers real clusters. */
+/*
+ * Static voters 1 to 3, and brokers 4 and 5, on one disk. test/faults/disks-and-networks/runbooks.check.ts recovers
+ * real clusters.
+ */
 
 const CLUSTER_ID = 'b2RyYWRlay10ZXN0LWNsdQ';
 const TOPIC_ID = 'dG9waWMtb2YtdGhlLXRlcw';
