@@ -9,9 +9,6 @@ import {
 } from '../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 
-/** The number of records that the header of each batch below declares. */
-export const DECLARED_RECORDS = 3;
-
 /** An uncompressed batch with the keys `k0`, `k1`, ... at these offset deltas. */
 function plainBatch(timestamp: number, deltas: readonly number[]): Buffer {
   const builder = new RecordBatchBuilder();
@@ -56,7 +53,7 @@ const PAYLOADS = {
 export type Flaw = keyof typeof PAYLOADS;
 export const FLAWS = Object.keys(PAYLOADS) as Flaw[];
 
-/** A compressed batch with a valid header and checksum, whose content has `flaw`. */
+/** A compressed batch of three offsets with a valid header and checksum, whose content has `flaw`. */
 export function unreadableBatch(flaw: Flaw, timestamp: number): Buffer {
   const [codec, payload] = PAYLOADS[flaw];
   const header = plainBatch(timestamp, [0, 1, 2]).subarray(0, RECORD_BATCH_OVERHEAD);

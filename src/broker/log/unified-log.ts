@@ -39,6 +39,7 @@ import type { LogDamage } from './state/log-damage.ts';
 import type { FetchIsolation } from './state/read-limit.ts';
 import type { TopicPartition } from './format/topic-partition.ts';
 import type { VerificationGuard } from './producers/verification-guard.ts';
+import type { UnreadableBatches } from './state/unreadable-batches.ts';
 
 export type { OffsetAndEpoch } from './state/leader-epoch-file-cache.ts';
 export type { TimestampAndOffset } from './read/log-offset-lookup.ts';
@@ -146,6 +147,10 @@ export class UnifiedLog {
 
   get config(): LogConfig {
     return this.local.config;
+  }
+
+  get unreadable(): UnreadableBatches {
+    return this.local.unreadable;
   }
 
   get logStartOffset(): Offset {

@@ -242,7 +242,7 @@ export class DeadLetterWriter {
     });
     const offsets = letters.map(({ offset }) => offset);
     const copies = hasCopies
-      ? await readCopies(log, offsets, new RecordSelector(runtime.executor))
+      ? await readCopies(log, offsets, new RecordSelector(runtime.executor, log))
       : offsets.map(() => ({ key: null, value: null }));
     const { records, count } = deadLetterBatch(letters, copies, maxBytes, runtime.clock.wallMs());
     return { records, count, uncopied: offsets.slice(0, count).filter((_, at) => copies[at] === undefined) };

@@ -52,7 +52,7 @@ export async function readBatches(
     const slices: Buffer[] = [];
     for (const slice of data.slices)
       slices.push(slice.isLoaded ? (slice.load() as Buffer) : await slice.load());
-    const looked = logBatches(slices, data.abortedTransactions, options);
+    const looked = logBatches(log, slices, data.abortedTransactions, options);
     const part = looked instanceof Promise ? await looked : looked;
     const last = part.batches.at(-1);
     // The byte limit is too small for the first batch.
@@ -76,6 +76,7 @@ export async function readBatches(
 
 /** Parses the batches in `slices`. Returns a promise if the keys of a large batch must be read. */
 function logBatches(
+  log: ShareLog,
   slices: readonly Buffer[],
   abortedTransactions: readonly AbortedTransaction[] | undefined,
   { origin, keysFrom, secret, executor }: LogBatchesOptions,
@@ -91,7 +92,7 @@ function logBatches(
       isHidden: aborted.has(batch) || batch.isControlBatch || batch.count === 0,
     };
     if (keysFrom === undefined || plain.isHidden || batch.lastOffset < keysFrom) return plain;
-    const keys = readKeys(batch, keysFrom, origin, secret, executor);
+    const keys = readKeys(batch, keysFrom, origin, secret, executor, log);
     if (!(keys instanceof Promise)) return { ...plain, keys: keys.records, keysTo: keys.to };
     isAsync = true;
     return keys.then(({ records, to }) => ({ ...plain, keys: records, keysTo: to }));

@@ -6,7 +6,9 @@ import { outputBound } from '../../common/compression/output-bound.ts';
 import { type HashSecret, KeyHash } from '../log/cleaner/key-hash.ts';
 import { RECORD_BATCH_OVERHEAD, RecordBatch } from '../../common/record/record-batch.ts';
 import type { Executor } from '../../common/runtime/runtime.ts';
+import { type UnreadableBatch, UnreadableBatchError } from '../../common/record/unreadable-batch.ts';
 import type { KeyedRecord } from './in-flight-records.ts';
+import type { ShareLog } from './share-log.ts';
 
 /** The name under which {@link readKeysInWorker} is registered with `Executor.run`. */
 export const READ_KEYS_TASK = 'read-keys';
@@ -31,10 +33,17 @@ interface ReadKeysInput {
   /** Relative to the base offset of the batch. */
   readonly from: number;
   readonly secret: HashSecret;
+  /** The most bytes to which the batch is decompressed. */
+  readonly maxBytes: number;
 }
 
 /** Two numbers for each record: its offset relative to the base offset, and the hash of its key or -1. */
 type FlatKeys = Float64Array;
+
+interface ReadKeysResult {
+  readonly flat: FlatKeys;
+  readonly unreadable?: UnreadableBatch | undefined;
+}
 
 /**
  * Reads hashes of the keys of a batch, from offset `from` on. Offsets in the result are relative to `origin`. Returns a
@@ -47,26 +56,33 @@ export function readKeys(
   origin: Offset,
   secret: HashSecret,
   executor: Executor,
+  log: Pick<ShareLog, 'unreadable'>,
 ): RecordKeys | Promise<RecordKeys> {
   const start = Math.max(0, diff64(from, batch.baseOffset));
   const base = diff64(batch.baseOffset, origin);
   const last = diff64(batch.lastOffset, origin);
-  if (plainBytes(batch) <= LARGE_BYTES) return keysOf(flatKeys(batch, start, secret), base, last);
+  const finish = ({ flat, unreadable }: ReadKeysResult): RecordKeys => {
+    if (unreadable !== undefined) log.unreadable.report(unreadable);
+    return keysOf(flat, base, last);
+  };
+  // The declared size may be false, so the limit applies here too.
+  if (plainBytes(batch) <= LARGE_BYTES) return finish(flatKeys(batch, start, secret, LARGE_BYTES));
+  const { maxBytes } = log.unreadable;
   // Copied, because a view would send its whole underlying buffer to the worker.
-  const input: ReadKeysInput = { batch: new Uint8Array(batch.bytes), from: start, secret };
-  return executor.run(READ_KEYS_TASK, input).then(flat => keysOf(flat as FlatKeys, base, last));
+  const input: ReadKeysInput = { batch: new Uint8Array(batch.bytes), from: start, secret, maxBytes };
+  return executor.run(READ_KEYS_TASK, input).then(result => finish(result as ReadKeysResult));
 }
 
 /** The task that a worker runs: loads the codecs, then calls {@link readKeysOfBatch}. */
-export async function readKeysInWorker(input: ReadKeysInput): Promise<FlatKeys> {
+export async function readKeysInWorker(input: ReadKeysInput): Promise<ReadKeysResult> {
   await prepareCodecs();
   return readKeysOfBatch(input);
 }
 
 /** Reads hashes of the keys of one batch. The codecs must be loaded. */
-export function readKeysOfBatch({ batch, from, secret }: ReadKeysInput): FlatKeys {
+export function readKeysOfBatch({ batch, from, secret, maxBytes }: ReadKeysInput): ReadKeysResult {
   const bytes = Buffer.from(batch.buffer, batch.byteOffset, batch.byteLength);
-  return flatKeys(new RecordBatch(bytes), from, secret);
+  return flatKeys(new RecordBatch(bytes), from, secret, maxBytes);
 }
 
 /** The size of a batch after decompression, as its headers declare it. */
@@ -76,11 +92,11 @@ export function plainBytes(batch: RecordBatch): number {
   return outputBound(codec, batch.buffer.subarray(batch.position + RECORD_BATCH_OVERHEAD, batch.end));
 }
 
-function flatKeys(batch: RecordBatch, from: number, secret: HashSecret): FlatKeys {
+function flatKeys(batch: RecordBatch, from: number, secret: HashSecret, maxBytes: number): ReadKeysResult {
   const hash = new KeyHash(secret);
   const flat: number[] = [];
   try {
-    const cursor = batch.cursor();
+    const cursor = batch.cursor(maxBytes);
     while (!cursor.done && flat.length < 2 * KEYS_MAX) {
       cursor.next();
       if (cursor.offsetDelta < from) continue;
@@ -94,14 +110,13 @@ function flatKeys(batch: RecordBatch, from: number, secret: HashSecret): FlatKey
     }
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error;
-    return Float64Array.from(
-      Array.from({ length: Math.min(KEYS_MAX, batch.lastOffsetDelta + 1 - from) }, (_, index) => [
-        from + index,
-        -1,
-      ]).flat(),
-    );
+    const count = Math.min(KEYS_MAX, batch.lastOffsetDelta + 1 - from);
+    return {
+      flat: Float64Array.from({ length: 2 * count }, (_, at) => (at % 2 === 0 ? from + at / 2 : -1)),
+      unreadable: error instanceof UnreadableBatchError ? error.batch : undefined,
+    };
   }
-  return Float64Array.from(flat);
+  return { flat: Float64Array.from(flat) };
 }
 
 function keysOf(flat: FlatKeys, base: number, last: number): RecordKeys {

@@ -11,7 +11,9 @@ import {
   RecordBatch,
 } from '../../common/record/record-batch.ts';
 import type { Executor } from '../../common/runtime/runtime.ts';
+import { type UnreadableBatch, UnreadableBatchError } from '../../common/record/unreadable-batch.ts';
 import { plainBytes } from './record-keys.ts';
+import type { ShareLog } from './share-log.ts';
 
 /** The name under which {@link selectRecordsInWorker} is registered with `Executor.run`. */
 export const SELECT_RECORDS_TASK = 'select-records';
@@ -35,20 +37,27 @@ interface Selection {
   readonly batch: Uint8Array;
   readonly ranges: readonly DeltaRange[];
   readonly maxBytes: number;
+  /** The most bytes to which the batch is decompressed. */
+  readonly maxBatchBytes: number;
 }
+
+/** The bytes of the copy; `undefined` if the batch is damaged. */
+type Selected = Uint8Array | UnreadableBatch | undefined;
 
 /** Copies single records out of the batches of one read. */
 export class RecordSelector {
   private readonly executor: Executor;
+  private readonly unreadable: ShareLog['unreadable'];
   private decompressedBytes = 0;
 
-  constructor(executor: Executor) {
+  constructor(executor: Executor, { unreadable }: Pick<ShareLog, 'unreadable'>) {
     this.executor = executor;
+    this.unreadable = unreadable;
   }
 
   /**
    * Returns an uncompressed copy of `batch` with only the records in `ranges`, which ascend; `undefined` if the batch is
-   * damaged. Offsets, timestamps and sequences stay, as in a compacted batch. If the records exceed `maxBytes`, the copy
+   * damaged or unreadable. Offsets, timestamps and sequences stay, as in a compacted batch. If the records exceed `maxBytes`, the copy
    * ends with the record that reaches this size, and so does its `lastOffset`.
    */
   async select(
@@ -60,24 +69,27 @@ export class RecordSelector {
     const isInline = !batch.isCompressed || this.decompressedBytes <= INLINE_BYTES;
     // The worker gets a copy, because a view would send its whole underlying buffer.
     const selected = isInline
-      ? selectRecords({ batch: batch.bytes, ranges, maxBytes })
-      : await this.executor.run(SELECT_RECORDS_TASK, {
+      ? selectRecords({ batch: batch.bytes, ranges, maxBytes, maxBatchBytes: INLINE_BYTES })
+      : ((await this.executor.run(SELECT_RECORDS_TASK, {
           batch: new Uint8Array(batch.bytes),
           ranges,
           maxBytes,
-        });
-    return selected === undefined ? undefined : batchIn(selected as Uint8Array);
+          maxBatchBytes: this.unreadable.maxBytes,
+        })) as Selected);
+    if (selected instanceof Uint8Array) return batchIn(selected);
+    if (selected !== undefined) this.unreadable.report(selected);
+    return undefined;
   }
 }
 
 /** The task that a worker runs: loads the codecs, then calls {@link selectRecords}. */
-export async function selectRecordsInWorker(selection: Selection): Promise<Uint8Array | undefined> {
+export async function selectRecordsInWorker(selection: Selection): Promise<Selected> {
   await prepareCodecs();
   return selectRecords(selection);
 }
 
 /** See {@link RecordSelector.select}. The codecs must be loaded. */
-export function selectRecords({ batch: bytes, ranges, maxBytes }: Selection): Uint8Array | undefined {
+export function selectRecords({ batch: bytes, ranges, maxBytes, maxBatchBytes }: Selection): Selected {
   const batch = batchIn(bytes);
   // The copy gets a new checksum, which would hide the damage.
   if (!batch.isValid()) return undefined;
@@ -85,7 +97,7 @@ export function selectRecords({ batch: bytes, ranges, maxBytes }: Selection): Ui
   let size = RECORD_BATCH_OVERHEAD;
   let { lastOffsetDelta } = batch;
   try {
-    const cursor = batch.cursor();
+    const cursor = batch.cursor(maxBatchBytes);
     for (let at = 0; !cursor.done && at < ranges.length; ) {
       cursor.next();
       while (at < ranges.length && ranges[at]!.last < cursor.offsetDelta) at++;
@@ -97,6 +109,7 @@ export function selectRecords({ batch: bytes, ranges, maxBytes }: Selection): Ui
       break;
     }
   } catch (error) {
+    if (error instanceof UnreadableBatchError) return error.batch;
     if (error instanceof MalformedError) return undefined;
     throw error;
   }

@@ -23,11 +23,13 @@ export class ReplicaShareLogs implements ShareLogs {
 }
 
 class ReplicaShareLog implements ShareLog, PartitionWatcher {
+  readonly unreadable: ShareLog['unreadable'];
   private readonly partition: Partition;
   private listener: ((event: ShareLogEvent) => void) | undefined;
 
   constructor(partition: Partition) {
     this.partition = partition;
+    this.unreadable = partition.leaderLog().unreadable;
   }
 
   get leaderEpoch(): LeaderEpoch | undefined {

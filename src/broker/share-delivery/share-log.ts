@@ -2,6 +2,7 @@ import type { LeaderEpoch, Offset, Timestamp } from '../../common/base/int64.ts'
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { FetchDataInfo } from '../log/read/fetch-data-info.ts';
 import type { FetchIsolation } from '../log/state/read-limit.ts';
+import type { UnreadableBatches } from '../log/state/unreadable-batches.ts';
 
 /** A partition of a topic, by the id of the topic. */
 export interface ShareTopicPartition {
@@ -23,6 +24,7 @@ export interface ShareLog {
   readonly epochs: readonly { readonly epoch: LeaderEpoch; readonly startOffset: Offset }[];
   /** As `UnifiedLog.lossEpochs`. */
   readonly lossEpochs: readonly LeaderEpoch[];
+  readonly unreadable: Pick<UnreadableBatches, 'maxBytes' | 'report'>;
   /** The offset up to which consumers may read, exclusive. */
   endOffset(isolation: FetchIsolation): Offset;
   /** In a topic with a delay: resolves when {@link endOffset} is up to date. See `LogDelay.refresh`. */

@@ -349,7 +349,7 @@ export class SharePartition {
     if (archived.length > 0) this.writer?.writeSettled(archived);
     if (acquired.length === 0) return records.nextFetchOffset() === from ? NOTHING : undefined;
     this.setAlarm(lockedUntilMs);
-    const selector = new RecordSelector(this.services.runtime.executor);
+    const selector = new RecordSelector(this.services.runtime.executor, this.log);
     const bytes = await acquiredBytes(batches, acquired, ordersKeys, selector);
     const count = acquired.reduce((sum, { first, last }: AcquiredRange) => sum + last - first + 1, 0);
     this.recordBytes = bytes.reduce((sum, { length }) => sum + length, 0) / count;

@@ -28,6 +28,8 @@ import {
   TimestampType,
 } from './record.ts';
 import { RecordCursor } from './record-cursor.ts';
+import { checkRecords } from './record-scan.ts';
+import { UnreadableBatchError } from './unreadable-batch.ts';
 
 export const MAGIC_V0 = 0;
 export const MAGIC_V1 = 1;
@@ -270,13 +272,21 @@ export class RecordBatch {
   }
 
   /**
-   * A cursor over the records, decompressed where they are compressed. Throws `MalformedError` for compressed bytes
-   * that are not what the codec writes, or that hold more than `maxDecompressedBytes`.
+   * A cursor over the records. The leader may have stored a compressed batch unopened, so its records are checked
+   * against the header first: the caller gets all of them, or an {@link UnreadableBatchError}.
    */
   cursor(maxDecompressedBytes: number = DEFAULT_MAX_DECOMPRESSED_BYTES): RecordCursor {
     if (!this.isCompressed)
       return new RecordCursor(this.buffer, this.position + RECORD_BATCH_OVERHEAD, this.end);
-    return new RecordCursor(decompress(this.compressionType, this.payload, maxDecompressedBytes));
+    try {
+      const records = decompress(this.compressionType, this.payload, maxDecompressedBytes);
+      checkRecords(new RecordCursor(records), this.count, this.lastOffsetDelta);
+      return new RecordCursor(records);
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      const { baseOffset: firstOffset, lastOffset } = this;
+      throw new UnreadableBatchError({ firstOffset, lastOffset, reason: error.message });
+    }
   }
 
   /**

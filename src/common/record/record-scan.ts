@@ -1,3 +1,4 @@
+import { MalformedError } from '../base/bytes/byte-reader.ts';
 import type { RecordCursor } from './record-cursor.ts';
 
 /** The result of scanning all records of a batch. */
@@ -112,6 +113,25 @@ export function scanRecords(cursor: RecordCursor, count: number, scan: RecordSca
   scan.minTimestampDelta = minDelta;
   scan.nullKeys = nullKeys;
   return true;
+}
+
+/**
+ * Throws `MalformedError` unless the cursor has exactly `count` well-formed records, whose offset deltas ascend within 0
+ * to `lastOffsetDelta`. Gaps are allowed, since compaction leaves them. It may move the cursor.
+ */
+export function checkRecords(cursor: RecordCursor, count: number, lastOffsetDelta: number): void {
+  const scan: RecordScan = { maxTimestampDelta: 0, minTimestampDelta: 0, nullKeys: false };
+  if (count === lastOffsetDelta + 1 && scanRecords(cursor, count, scan)) return;
+  for (let index = 0, previous = -1; index < count; index++) {
+    if (cursor.done) throw new MalformedError(`a batch declares ${count} records and holds ${index}`);
+    cursor.next();
+    if (cursor.offsetDelta <= previous || cursor.offsetDelta > lastOffsetDelta)
+      throw new MalformedError(
+        `record ${index} has the offset delta ${cursor.offsetDelta}, which is out of order`,
+      );
+    previous = cursor.offsetDelta;
+  }
+  if (!cursor.done) throw new MalformedError(`a batch declares ${count} records and holds more`);
 }
 
 /** Returns the position after the headers, or -1 if they are malformed or need the slow path. */

@@ -24,6 +24,7 @@ import {
 import { RecordBatchBuilder } from '../../common/record/record-batch-builder.ts';
 import { RecordCursor } from '../../common/record/record-cursor.ts';
 import type { LoopShare } from '../../common/runtime/turn-budget.ts';
+import { UnreadableBatchError } from '../../common/record/unreadable-batch.ts';
 import type { RecordMatcher, Verdict } from './record-matcher.ts';
 import type { SearchQuery } from './search-query.ts';
 import { memoryOf, type Tally } from './tally.ts';
@@ -128,7 +129,8 @@ export class FetchScan {
         if (!this.isOver) this.next = max64(this.next, end);
       } catch (error) {
         if (!(error instanceof MalformedError)) throw error;
-        this.skipTo(end, `a batch cannot be read: ${error.message}`);
+        const reason = error instanceof UnreadableBatchError ? error.batch.reason : error.message;
+        this.skipTo(end, `a batch cannot be read: ${reason}`);
       }
       if (turns.isOver) await turns.next();
     }

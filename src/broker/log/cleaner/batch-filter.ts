@@ -21,6 +21,7 @@ import {
 } from '../../../common/record/record-batch.ts';
 import { emptyBatch } from '../../../common/record/record-batch-builder.ts';
 import { RecordCursor } from '../../../common/record/record-cursor.ts';
+import { type UnreadableBatch, unreadableBatchOf } from '../../../common/record/unreadable-batch.ts';
 import type { CleanedTransactions } from './cleaned-transactions.ts';
 import type { LastBatches } from './last-batches.ts';
 import type { OffsetMap } from './offset-map.ts';
@@ -34,6 +35,9 @@ export interface RetentionRules {
   readonly deleteRetentionMs: number;
   /** Tombstones and markers from this offset on stay beyond their delete horizon. */
   readonly removalLimit?: Offset | undefined;
+  readonly logStartOffset: Offset;
+  /** The most bytes to which a batch is decompressed. */
+  readonly maxBatchBytes: number;
 }
 
 /**
@@ -49,6 +53,8 @@ export interface RetentionRules {
  * - Unlike in Kafka, a record whose marker may be lost replaces nothing, and stays until a later one replaces it.
  * - The last batch of a producer is kept, if necessary without records, because it has the last sequence. The last
  *   batch of the cleaned part is kept too, because it has the last offset.
+ * - Unlike in Kafka, an unreadable batch does not stop compaction. It is kept as it is, and replaces nothing. The
+ *   tombstones and markers after it stay, because some client may be able to read the records that they delete.
  * - Offsets, order and all other batch fields stay the same. A batch that loses no record is copied byte for byte.
  */
 export class BatchFilter {
@@ -56,6 +62,8 @@ export class BatchFilter {
   recordsKept = 0;
   /** The offset after the last tombstone or marker that was removed for its age; 0 if there was none. */
   removedEnd: Offset = 0;
+  /** The unreadable batches that were kept, except those below the log start offset. */
+  readonly unreadable: UnreadableBatch[] = [];
   private readonly rules: RetentionRules;
   /** The start and end positions of the kept records in the cursor's buffer, alternating. */
   private readonly runs: number[] = [];
@@ -74,7 +82,7 @@ export class BatchFilter {
   /**
    * The checksum of `batch` must be valid. Returns the part of it to keep: its own bytes, a rewritten batch that is
    * valid until the next call, or `undefined`. With `isLast` at least an empty batch is kept. Throws `MalformedError`
-   * if the records cannot be read.
+   * if uncompressed records cannot be read.
    */
   filter(batch: RecordBatch, isLast: boolean): Buffer | undefined {
     const { rules } = this;
@@ -85,13 +93,22 @@ export class BatchFilter {
     const isOver =
       deleteHorizonMs !== undefined &&
       deleteHorizonMs <= rules.nowMs &&
+      this.unreadable.length === 0 &&
       (rules.removalLimit === undefined || batch.lastOffset < rules.removalLimit);
     const staysEmpty = isLast || this.rules.lastBatches.has(batch);
     this.recordsRead += batch.count;
     if (isUseless && isControlBatch && isOver && batch.count > 0) this.removedEnd = batch.nextOffset;
     if (isUseless && (!isControlBatch || isOver)) return staysEmpty ? emptied(batch) : undefined;
 
-    const cursor = batch.cursor();
+    let cursor: RecordCursor;
+    try {
+      cursor = batch.cursor(rules.maxBatchBytes);
+    } catch (error) {
+      const unreadable = unreadableBatchOf(error);
+      if (batch.lastOffset >= rules.logStartOffset) this.unreadable.push(unreadable);
+      this.recordsKept += batch.count;
+      return batch.bytes;
+    }
     const kept = this.selectRecords(batch, cursor, isOver);
     this.recordsKept += kept;
     if (kept === 0) return staysEmpty ? emptied(batch) : undefined;

@@ -1,4 +1,5 @@
 import type { Offset } from '../../../common/base/int64.ts';
+import type { UnreadableBatch } from '../../../common/record/unreadable-batch.ts';
 import type { CleanedTransactionsState } from './cleaned-transactions.ts';
 import type { OffsetMapState } from './offset-map.ts';
 
@@ -23,6 +24,8 @@ export interface StepSource {
   readonly maxBytes: number;
   /** The size of the read buffer and of the write buffer. */
   readonly bufferBytes: number;
+  /** The most bytes to which a batch is decompressed. */
+  readonly maxBatchBytes: number;
 }
 
 /** The position after a step. */
@@ -78,6 +81,7 @@ export interface CopyStep {
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
   readonly removalLimit: Offset | undefined;
+  readonly logStartOffset: Offset;
 }
 
 export interface CopyResult extends StepProgress {
@@ -87,6 +91,8 @@ export interface CopyResult extends StepProgress {
   readonly recordsKept: number;
   /** See `BatchFilter.removedEnd`. */
   readonly removedEnd: Offset;
+  /** See `BatchFilter.unreadable`. */
+  readonly unreadable: readonly UnreadableBatch[];
 }
 
 /** fsyncs the target and the names of its files. */

@@ -5,6 +5,8 @@ import { CompressionType } from '../../../common/compression/compression-type.ts
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { inFormatV2 } from '../../../common/record/stored-batch.ts';
 import type { Disk, DiskError, TaskEffects } from '../../../common/runtime/runtime.ts';
+import type { RecordCursor } from '../../../common/record/record-cursor.ts';
+import { UnreadableBatchError } from '../../../common/record/unreadable-batch.ts';
 import { readBatches } from '../segment/batch-reader.ts';
 import { isConsistent } from '../segment/batch-scanner.ts';
 import { runNow } from '../segment/read-steps.ts';
@@ -126,7 +128,10 @@ function mapKeys(disk: Disk, { map: state, clearMap, source, transactions: befor
   const gone = visitBatches(disk, source, batch => {
     if (batch.isControlBatch) {
       transactions.onControlBatch(batch);
-    } else if (!transactions.onDataBatch(batch) && !noteKeys(map, inFormatV2(batch, CompressionType.NONE))) {
+    } else if (
+      !transactions.onDataBatch(batch) &&
+      !noteKeys(map, inFormatV2(batch, CompressionType.NONE), source)
+    ) {
       // Some keys of this batch are in the map already. That is safe: their records are kept, and are newer than the
       // records that they supersede.
       isFull = true;
@@ -147,10 +152,17 @@ function mapKeys(disk: Disk, { map: state, clearMap, source, transactions: befor
 }
 
 /** Adds the keys of a batch to the map, except those below its first offset. Returns `false` if the map is full. */
-function noteKeys(map: OffsetMap, batch: RecordBatch): boolean {
+function noteKeys(map: OffsetMap, batch: RecordBatch, { maxBatchBytes }: StepSource): boolean {
   const { baseOffset, count } = batch;
   const { firstOffset } = map.state;
-  const cursor = batch.cursor();
+  let cursor: RecordCursor;
+  try {
+    cursor = batch.cursor(maxBatchBytes);
+  } catch (error) {
+    // The second pass keeps the batch, and reports it.
+    if (error instanceof UnreadableBatchError) return true;
+    throw error;
+  }
   const { buffer } = cursor;
   for (let index = 0; index < count; index++) {
     cursor.next();
@@ -171,6 +183,8 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
     nowMs: step.nowMs,
     deleteRetentionMs: step.deleteRetentionMs,
     removalLimit: step.removalLimit,
+    logStartOffset: step.logStartOffset,
+    maxBatchBytes: source.maxBatchBytes,
   });
   const target = new CleanedSegment(disk, step.target, source.bufferBytes);
   try {
@@ -191,6 +205,7 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
       recordsRead: filter.recordsRead,
       recordsKept: filter.recordsKept,
       removedEnd: filter.removedEnd,
+      unreadable: filter.unreadable,
     };
   } finally {
     target.close();

@@ -104,6 +104,8 @@ export class LogCleaning {
   private recordsKept = 0;
   /** The offset after the last tombstone or marker that the copy of the current group lacks; 0 if it has all. */
   private removedEnd: Offset = 0;
+  /** The first offset of the first unreadable batch. Tombstones and markers stay from there on. */
+  private unreadableFrom: Offset | undefined;
   /** The transactions at the place that the current pass has reached. */
   private transactions: CleanedTransactionsState = NO_TRANSACTIONS;
 
@@ -297,6 +299,7 @@ export class LogCleaning {
       abortsEnd,
       maxBytes: Math.max(STEP_BYTES_MIN, Math.min(STEP_BYTES, throttled)),
       bufferBytes,
+      maxBatchBytes: this.log.unreadable.maxBytes,
     };
   }
 
@@ -343,13 +346,16 @@ export class LogCleaning {
         kind: 'copy',
         ...tables,
         ...{ source, endOffset, target, transactions, nowMs, deleteRetentionMs },
-        removalLimit: log.holds.allowedUpTo('tombstones', endOffset),
+        removalLimit: log.holds.allowedUpTo('tombstones', this.unreadableFrom ?? endOffset),
+        logStartOffset: log.logStartOffset,
       });
       if (result.kind !== 'copy') throw new Error(`a step gave '${result.kind}'`);
       target = result.target;
       this.recordsRead += result.recordsRead;
       this.recordsKept += result.recordsKept;
       this.removedEnd = max64(this.removedEnd, result.removedEnd);
+      this.unreadableFrom ??= result.unreadable[0]?.firstOffset;
+      for (const batch of result.unreadable) log.unreadable.report(batch);
       source = await this.following(segment, source, result);
     }
     return target;

@@ -1,6 +1,7 @@
 import { INT64_MAX, max64, min64, type Offset, sub64, type Timestamp } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { unreadableBatchOf } from '../../../common/record/unreadable-batch.ts';
 import type { BatchRead } from '../segment/batch-reader.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
@@ -8,6 +9,7 @@ import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import type { TimestampOffset } from '../segment/time-index.ts';
 import type { LogState } from '../state/log-state.ts';
 import type { TimestampAndOffset } from './timestamp-and-offset.ts';
+import type { UnreadableBatches } from '../state/unreadable-batches.ts';
 
 export type { TimestampAndOffset } from './timestamp-and-offset.ts';
 
@@ -111,7 +113,7 @@ function* searchSegment(
     ...lookUpFrom(log, segment, floor),
     take(batch) {
       if (batch.maxTimestamp >= target && batch.lastOffset >= startOffset)
-        found = firstRecord(batch, target, startOffset);
+        found = firstRecord(batch, target, startOffset, log.unreadable);
       return found === undefined;
     },
     passes: ({ firstOffset, endOffset }) => endOffset <= max64(from, firstOffset),
@@ -132,17 +134,25 @@ export function lookUpFrom(
   return { from: { position, offset: segment.baseOffset }, endOffset, limit: INT64_MAX };
 }
 
-/** The first record of `batch` at or above `startOffset` whose timestamp is >= `target`. */
+/**
+ * The first record of `batch` at or above `startOffset` whose timestamp is >= `target`. The header must allow for such a
+ * record. If the batch is unreadable, the result is its first offset, so that the caller skips no record unawares.
+ */
 export function firstRecord(
   batch: RecordBatch,
   target: Timestamp,
   startOffset: Offset,
+  unreadable: UnreadableBatches,
 ): TimestampAndOffset | undefined {
-  for (const { offset, timestamp } of batch.records()) {
-    if (timestamp >= target && offset >= startOffset)
-      return { timestamp, offset, leaderEpoch: batch.partitionLeaderEpoch };
+  const leaderEpoch = batch.partitionLeaderEpoch;
+  try {
+    for (const { offset, timestamp } of batch.records(unreadable.maxBytes))
+      if (timestamp >= target && offset >= startOffset) return { timestamp, offset, leaderEpoch };
+    return undefined;
+  } catch (error) {
+    unreadable.report(unreadableBatchOf(error));
+    return { timestamp: batch.maxTimestamp, offset: max64(batch.baseOffset, startOffset), leaderEpoch };
   }
-  return undefined;
 }
 
 /** With `below`, only the records below that offset count. */

@@ -12,6 +12,7 @@ import type { LogSegments } from '../segment/log-segments.ts';
 import type { TopicPartition } from '../format/topic-partition.ts';
 import { LogDamage } from './log-damage.ts';
 import { type FetchIsolation, type ReadLimit, isLimited, isReadCommitted } from './read-limit.ts';
+import { UnreadableBatches } from './unreadable-batches.ts';
 
 /** Receives changes of a log's offsets. The methods are called synchronously and must not throw. */
 export interface LogOffsetsListener {
@@ -63,6 +64,7 @@ export class LogState {
   readonly leaderEpochCache: LeaderEpochFileCache;
   readonly producerState: ProducerStateManager;
   readonly damage: LogDamage = new LogDamage(this);
+  readonly unreadable: UnreadableBatches = new UnreadableBatches(this);
   topicId: Uuid | undefined;
   config: LogConfig;
   listener: LogOffsetsListener | undefined;

@@ -81,7 +81,7 @@ async function readableFrom(
       try {
         for (const slice of slices) {
           for (const batch of storedBatchesOf(await slice.load())) {
-            if (isReadable(batch, offset)) return offset;
+            if (isReadable(batch, offset, log.unreadable.maxBytes)) return offset;
             offset = batch.nextOffset;
           }
         }
@@ -96,10 +96,10 @@ async function readableFrom(
   }
 }
 
-function isReadable(batch: RecordBatch, offset: Offset): boolean {
+function isReadable(batch: RecordBatch, offset: Offset, maxBytes: number): boolean {
   if (batch.isControlBatch || batch.count <= 0) return false;
   // A batch that begins before the offset may have no record at or above the offset.
   if (batch.baseOffset >= offset) return true;
-  for (const record of batch.records()) if (record.offset >= offset) return true;
+  for (const record of batch.records(maxBytes)) if (record.offset >= offset) return true;
   return false;
 }

@@ -25,6 +25,7 @@ import {
 } from '../../replication/fetch/fetch-session.ts';
 import { releaseRead, type TargetRead } from '../../replication/fetch/fetch-target.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
+import { UnreadableBatchError } from '../../../common/record/unreadable-batch.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { type Answer, defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
@@ -325,6 +326,9 @@ async function convertAll(
       answers[index] = { ...answer, records: [step.value] };
       replicaManager.traffic.fetchConversions++;
     } catch (error) {
+      const { topic = '', partition } = answer.wanted;
+      if (error instanceof UnreadableBatchError)
+        replicaManager.partition(topic, partition)?.log?.unreadable.report(error.batch);
       const errorCode = error instanceof MalformedError ? Errors.CORRUPT_MESSAGE : errorCodeOf(error);
       answers[index] = { ...answer, errorCode, records: [] };
     }

@@ -9,6 +9,7 @@ import { abortedFrom, endsBelow, offsetBelowTimestamp } from './remote-indexes.t
 import { CHUNK_BYTES } from './range-cache.ts';
 import type { RemoteReader } from './remote-reader.ts';
 import { SegmentCursor } from './segment-cursor.ts';
+import type { UnreadableBatches } from '../../log/state/unreadable-batches.ts';
 
 /** The first record of `segment` at or above `from` whose timestamp is >= `target`. */
 export async function firstInSegment(
@@ -16,6 +17,7 @@ export async function firstInSegment(
   segment: RemoteSegment,
   target: Timestamp,
   from: Offset,
+  unreadable: UnreadableBatches,
 ): Promise<TimestampAndOffset | undefined> {
   const start = max64(from, await offsetBelowTimestamp(reader, segment, target));
   const cursor = await SegmentCursor.before(reader, segment, start);
@@ -27,7 +29,7 @@ export async function firstInSegment(
     try {
       for (const batch of read.batches) {
         if (batch.maxTimestamp < target || batch.lastOffset < from) continue;
-        const found = firstRecord(batch, target, from);
+        const found = firstRecord(batch, target, from, unreadable);
         if (found !== undefined) return found;
       }
     } finally {

@@ -274,7 +274,7 @@ export class ReplicaRemoteLog implements RemoteLog {
         const found =
           segment.maxTimestamp < target
             ? undefined
-            : await firstInSegment(this.reader, segment, target, next);
+            : await firstInSegment(this.reader, segment, target, next, this.log.unreadable);
         if (found !== undefined) return found;
         next = add64(segment.endOffset, 1);
       }
@@ -291,7 +291,13 @@ export class ReplicaRemoteLog implements RemoteLog {
         if (highest === undefined || segment.maxTimestamp > highest.maxTimestamp) highest = segment;
       }
       if (highest === undefined || highest.maxTimestamp < atLeast) return undefined;
-      return await firstInSegment(this.reader, highest, highest.maxTimestamp, highest.startOffset);
+      return await firstInSegment(
+        this.reader,
+        highest,
+        highest.maxTimestamp,
+        highest.startOffset,
+        this.log.unreadable,
+      );
     });
   }
 

@@ -1,9 +1,11 @@
 import { add64, type Offset } from '../../base/int64.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ControlRecordType, controlRecordTypeId } from '../../record/control-records.ts';
 import { LegacyMessage, legacyRecords } from '../../record/message-set.ts';
 import type { KafkaRecord, TimestampType } from '../../record/record.ts';
 import { MAGIC_POSITION, MAGIC_V2, HEADER_SIZE_UP_TO_MAGIC, RecordBatch } from '../../record/record-batch.ts';
-import type { TopicPartition } from '../cluster/topic-partition.ts';
+import { UnreadableBatchError } from '../../record/unreadable-batch.ts';
+import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 /** A consumed record. */
 export interface ReadRecord extends KafkaRecord, TopicPartition {
@@ -48,10 +50,14 @@ export class BatchFilter {
 /**
  * Decodes the records at or after the offset `from`, in order. It skips transaction markers and the records of
  * `abortedTransactions`. `nextOffset` is the offset for the next fetch.
+ *
+ * The result ends before an unreadable batch. If that batch comes first, it throws INVALID_RECORD. With `onUnreadable`
+ * it passes that error to the callback instead, and goes on after the batch.
  */
 export function readFetched(
   { topic, partition, bytes, abortedTransactions }: FetchedPartition,
   from: Offset,
+  onUnreadable?: (error: KafkaError) => void,
 ): { readonly records: ReadRecord[]; readonly nextOffset: Offset } {
   const records: ReadRecord[] = [];
   let nextOffset = from;
@@ -73,9 +79,20 @@ export function readFetched(
     const batch = RecordBatch.at(bytes, position);
     if (batch === undefined) break;
     position = batch.end;
+    try {
+      if (!filter.skips(batch)) for (const record of batch.records()) add(record, batch.timestampType);
+    } catch (cause) {
+      if (!(cause instanceof UnreadableBatchError)) throw cause;
+      const advice = `The records after it begin at offset ${batch.nextOffset}`;
+      const error = new KafkaError(
+        Errors.INVALID_RECORD,
+        `in ${partitionKey(topic, partition)}, ${cause.message}. ${advice}`,
+      );
+      if (onUnreadable !== undefined) onUnreadable(error);
+      else if (nextOffset > from) break;
+      else throw error;
+    }
     nextOffset = batch.nextOffset;
-    if (filter.skips(batch)) continue;
-    for (const record of batch.records()) add(record, batch.timestampType);
   }
   return { records, nextOffset };
 }

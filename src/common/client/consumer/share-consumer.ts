@@ -56,12 +56,20 @@ export class ShareConsumer {
   private readonly memberId: string;
   private readonly leaders: TopicLeaders;
   private readonly sessions = new Map<string, Session>();
+  private readonly onUnreadable: ((error: KafkaError) => void) | undefined;
   private memberEpoch = 0;
   private nextHeartbeatMs = 0;
   private topicId = '';
   private assigned: ReadonlySet<number> = new Set();
 
-  constructor(client: ClusterClient, group: string, topic: string) {
+  /** With `onUnreadable`, a poll leaves out an unreadable batch. Its records stay unacknowledged. */
+  constructor(
+    client: ClusterClient,
+    group: string,
+    topic: string,
+    onUnreadable?: (error: KafkaError) => void,
+  ) {
+    this.onUnreadable = onUnreadable;
     this.client = client;
     this.group = group;
     this.topic = topic;
@@ -219,7 +227,7 @@ export class ShareConsumer {
     const [first] = acquiredRecords;
     if (bytes === null || first === undefined) return { records: [], hasMoved: false };
     const fetched = { topic: this.topic, partition, bytes, abortedTransactions: null };
-    const { records } = readFetched(fetched, first.firstOffset);
+    const { records } = readFetched(fetched, first.firstOffset, this.onUnreadable);
     // The batches may also contain records that this member has not acquired.
     const acquired = records.flatMap((record): SharedRecord[] => {
       const range = acquiredRecords.find(

@@ -121,7 +121,8 @@ export const LOG_KEYS = [
     134217728,
     'MEDIUM',
     "The maximum decompressed size in bytes of all records of a batch. The limit protects the broker's " +
-      'memory, because it decompresses each batch to check it. A larger batch gets MESSAGE_TOO_LARGE.',
+      'memory, because it decompresses each batch to check it. A larger batch gets MESSAGE_TOO_LARGE. ' +
+      'If one is stored nevertheless, the broker treats it as unreadable.',
     { check: between(16777216, 1073741824) },
   ),
   string(

@@ -27,6 +27,8 @@ export interface LogConfig extends Omit<TopicValues, 'cleanupPolicy'> {
   readonly durability: 'page-cache' | 'fsync';
   /** `log.compressed.batch.validation`, or `full` if the topic makes demands on single records. */
   readonly compressedBatchValidation: 'full' | 'header';
+  /** `batch.decompressed.max.bytes` */
+  readonly maxDecompressedBatchBytes: number;
   /**
    * The topic keys whose stored value cannot be read. While there is one, the log is not compacted, and
    * its total and local retention are -1. An unreadable `cleanup.policy` is empty.

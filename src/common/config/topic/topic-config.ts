@@ -256,10 +256,11 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
   const keepsAll =
     unreadableKeys.length > 0 || (values.remoteStorageEnable && tierConfigOf(broker) === undefined);
   const deliveryDelayMs = delayOf(overrides);
+  const maxDecompressedBatchBytes = broker.int('batch.decompressed.max.bytes');
   const needsRecords =
     unreadableKeys.length > 0 ||
     values.cleanupPolicy.includes('compact') ||
-    values.maxDecompressedMessageBytes < broker.int('batch.decompressed.max.bytes') ||
+    values.maxDecompressedMessageBytes < maxDecompressedBatchBytes ||
     (demandOf(overrides, 'key') ?? demandOf(overrides, 'value')) !== undefined;
   const derived = {
     deliveryDelayMs,
@@ -271,6 +272,7 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
     cleanupPolicy: new Set(unreadableKeys.includes('cleanup.policy') ? [] : values.cleanupPolicy),
     durability: broker.string('log.durability'),
     compressedBatchValidation: needsRecords ? 'full' : broker.string('log.compressed.batch.validation'),
+    maxDecompressedBatchBytes,
     unreadableKeys,
   } satisfies Partial<Record<keyof LogConfig, unknown>>;
   return Object.assign(values, derived) as LogConfig;

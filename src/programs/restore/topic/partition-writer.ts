@@ -3,6 +3,7 @@ import { delayOf } from '../../../common/config/topic/topic-config.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { RetryTimer } from '../../../common/client/cluster/retry-timer.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { UnreadableBatchError } from '../../../common/record/unreadable-batch.ts';
 import type { PartitionPlan } from '../source/partition-plan.ts';
 import { backedUpBatches } from './backed-up-batches.ts';
 import { batchRuns } from './batch-runs.ts';
@@ -139,12 +140,20 @@ export class PartitionWriter {
     if (endOffset <= from) return;
     for (const batch of run) {
       if (batch.isControlBatch || batch.lastOffset < from || batch.lastOffset >= endOffset) continue;
-      this.records +=
-        batch.baseOffset >= from
-          ? batch.count
-          : [...batch.records()].filter(({ offset }) => offset >= from).length;
+      this.records += recordsFrom(batch, from);
     }
     this.countedTo = endOffset;
     this.onOffsets(diff64(endOffset, from));
+  }
+}
+
+/** The number of records of `batch` at or above `from`. An unreadable batch counts with its offsets. */
+function recordsFrom(batch: RecordBatch, from: Offset): number {
+  if (batch.baseOffset >= from) return batch.count;
+  try {
+    return [...batch.records()].filter(({ offset }) => offset >= from).length;
+  } catch (error) {
+    if (!(error instanceof UnreadableBatchError)) throw error;
+    return diff64(batch.nextOffset, from);
   }
 }

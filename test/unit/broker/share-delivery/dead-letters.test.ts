@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
 import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { AcknowledgeType } from '../../../../src/broker/share-delivery/record-state.ts';
+import { FLAWS, unreadableBatch } from '../../../support/unreadable-batches.ts';
 import { GROUP, PARTITION, ShareWorld, type TestMember, TOPIC_ID } from './share-harness.ts';
 
 const { ACCEPT, REJECT } = AcknowledgeType;
@@ -73,6 +74,24 @@ describe('dead letters', () => {
 
 describe('copies in dead letters', () => {
   beforeEach(() => world.config.set(COPIES, 'true'));
+
+  it.each(FLAWS)('of a batch that %s are empty, and key order drops none of its offsets', async flaw => {
+    world.config.set('share.key.order.enable', 'true');
+    world.log.add(unreadableBatch(flaw, 1_700_000_000_000));
+    world.log.append(['k0=a']);
+    const fetch = ann.begin();
+    await world.runtime.settle();
+    expect(fetch.result![0]!.acquired).toMatchObject([{ firstOffset: 0, lastOffset: 3 }]);
+    expect(world.log.unreadable.splice(0)).toMatchObject([{ firstOffset: 0, lastOffset: 2 }]);
+    await ann.acknowledge(REJECT, 0, 3);
+    await world.runtime.settle();
+    expect([offsets(), values()]).toEqual([
+      [0, 1, 2, 3],
+      [null, null, null, 'a'],
+    ]);
+    expect(world.log.unreadable).toMatchObject([{ firstOffset: 0, lastOffset: 2 }]);
+    expect([lost().length, stored()?.startOffset]).toEqual([1, 4]);
+  });
 
   it('have key and value behind the first MiB', async () => {
     world.deadLetters.topics.set('dlq.t', { ...TOPIC, maxMessageBytes: 10_000_000 });

@@ -11,6 +11,7 @@ import {
   RecordBatchBuilder,
 } from '../../../../src/common/record/record-batch-builder.ts';
 import { batchesOf, RecordBatch } from '../../../../src/common/record/record-batch.ts';
+import type { UnreadableBatch } from '../../../../src/common/record/unreadable-batch.ts';
 import {
   DeadLetterQueue,
   type DeadLetterTopic,
@@ -60,6 +61,8 @@ export class TestLog implements ShareLogs {
   lastStableOffset: number | undefined;
   readonly batches: RecordBatch[] = [];
   readonly aborted: (AbortedTransaction & { readonly lastOffset: number })[] = [];
+  /** The batches that were reported as unreadable. */
+  readonly unreadable: UnreadableBatch[] = [];
   readCount = 0;
   /** What all reads have given, bytes. */
   readBytes = 0;
@@ -110,7 +113,7 @@ export class TestLog implements ShareLogs {
     this.tell('role');
   }
 
-  private add(bytes: Buffer): void {
+  add(bytes: Buffer): void {
     const batch = new RecordBatch(bytes);
     this.batches.push(batch);
     this.endOffset = Number(batch.nextOffset);
@@ -136,6 +139,7 @@ export class TestLog implements ShareLogs {
         return log.epochs;
       },
       lossEpochs: log.lossEpochs,
+      unreadable: { maxBytes: 2 ** 27, report: batch => void log.unreadable.push(batch) },
       endOffset: isolation =>
         isolation === 'txnCommitted' ? (log.lastStableOffset ?? log.endOffset) : log.endOffset,
       read(offset, maxBytes, isolation) {

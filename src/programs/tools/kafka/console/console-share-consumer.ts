@@ -104,7 +104,9 @@ export const consoleShareConsumerTool = kafkaTool({
     };
     try {
       await withClient(context, connection, async client => {
-        const consumer = new ShareConsumer(client, group, options.value('topic')!);
+        const consumer = new ShareConsumer(client, group, options.value('topic')!, error =>
+          context.complain(`WARN ${error.message}`),
+        );
         while (!isOver && taken < limit) {
           const records = (await consumer.poll(WAIT_MS)).slice(0, limit - taken);
           if (records.length > 0) await take(consumer, records);

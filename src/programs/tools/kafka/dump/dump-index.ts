@@ -9,6 +9,7 @@ import { decrementSequence } from '../../../../common/record/record.ts';
 import { RecordBatch } from '../../../../common/record/record-batch.ts';
 import type { DiskFile } from '../../../../common/runtime/runtime.ts';
 import { batchesInFile } from '../common/log-file-reader.ts';
+import { UnreadableBatchError } from '../../../../common/record/unreadable-batch.ts';
 
 /** An index file and the log file of its segment. */
 export interface IndexInput {
@@ -94,7 +95,13 @@ export function* timeEntries(input: IndexInput, offsets: Buffer): Generator<Time
 
 function latestOf(batch: RecordBatch): Int64 {
   let latest: Int64 = -1;
-  for (const { timestamp } of batch.records()) if (timestamp > latest) latest = timestamp;
+  try {
+    for (const { timestamp } of batch.records()) if (timestamp > latest) latest = timestamp;
+  } catch (error) {
+    if (!(error instanceof UnreadableBatchError)) throw error;
+    // The index was built from the header.
+    return batch.maxTimestamp;
+  }
   return latest;
 }
 

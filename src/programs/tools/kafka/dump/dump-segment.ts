@@ -19,6 +19,7 @@ import type { KafkaRecord, TimestampType } from '../../../../common/record/recor
 import { RecordBatch } from '../../../../common/record/record-batch.ts';
 import type { DiskFile } from '../../../../common/runtime/runtime.ts';
 import { batchesInFile } from '../common/log-file-reader.ts';
+import { UnreadableBatchError } from '../../../../common/record/unreadable-batch.ts';
 import { messageJson } from '../../../decoding/message-json.ts';
 import type { RecordReader } from './record-texts.ts';
 
@@ -49,10 +50,17 @@ export function dumpLog(
     options.print(batchLine(batch, position));
     end = position + batch.sizeInBytes;
     if (!options.withRecords) continue;
-    for (const record of batch instanceof RecordBatch ? batch.records() : legacyRecords(batch)) {
-      if (last !== undefined && Number(record.offset) !== Number(last) + 1) gaps.push([last, record.offset]);
-      last = record.offset;
-      options.print(recordLine(batch, record, options));
+    try {
+      for (const record of batch instanceof RecordBatch ? batch.records() : legacyRecords(batch)) {
+        if (last !== undefined && Number(record.offset) !== Number(last) + 1)
+          gaps.push([last, record.offset]);
+        last = record.offset;
+        options.print(recordLine(batch, record, options));
+      }
+    } catch (error) {
+      if (!(error instanceof UnreadableBatchError)) throw error;
+      options.print(`| ${error.message}`);
+      last = error.batch.lastOffset;
     }
   }
   const isWhole = options.maxBytes >= file.sizeSync();

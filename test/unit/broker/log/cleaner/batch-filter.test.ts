@@ -54,6 +54,8 @@ function filterOf(setup: Setup = {}): BatchFilter {
     lastBatches,
     nowMs: setup.nowMs ?? NOW_MS,
     removalLimit: setup.removalLimit,
+    logStartOffset: 0,
+    maxBatchBytes: 2 ** 27,
     deleteRetentionMs: setup.deleteRetentionMs ?? DELETE_RETENTION_MS,
   });
 }

@@ -56,6 +56,7 @@ describe('the configuration of a log', () => {
       followerReplicationThrottledReplicas: [],
       durability: 'page-cache',
       compressedBatchValidation: 'full',
+      maxDecompressedBatchBytes: 134217728,
       unreadableKeys: [],
     });
   });
