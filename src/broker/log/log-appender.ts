@@ -18,8 +18,12 @@ import type { BatchMetadata } from './producers/producer-state-entry.ts';
 import { startOfBatchAround, runsOf, validateReplicated } from './append/replicated-records.ts';
 import type { VerificationGuard } from './producers/verification-guard.ts';
 
-/** Has the last word on a batch that is valid, in sequence and no duplicate, and refuses it by throwing `KafkaError`. */
-export type Admission = (batch: RecordBatch) => void;
+/** The log's verdict on records that it does not refuse. Call `append` at once, or never to refuse them. */
+export interface AppendVerdict {
+  /** The first batch, unless it is a duplicate or there is none. */
+  readonly newBatch?: RecordBatch;
+  append(): LogAppendInfo;
+}
 
 export interface AppendOptions {
   /** Where the records come from. Default `client`. */
@@ -28,7 +32,6 @@ export interface AppendOptions {
   readonly transactionVersion?: number;
   /** The guard that `UnifiedLog.maybeStartTransactionVerification` returned for these records. */
   readonly verificationGuard?: VerificationGuard | undefined;
-  readonly admit?: Admission | undefined;
 }
 
 /**
@@ -46,8 +49,8 @@ export class LogAppender {
     this.roller = roller;
   }
 
-  /** See `UnifiedLog.appendAsLeader`. */
-  appendAsLeader(records: Buffer, leaderEpoch: LeaderEpoch, options: AppendOptions = {}): LogAppendInfo {
+  /** See `UnifiedLog.checkAppend`. */
+  check(records: Buffer, leaderEpoch: LeaderEpoch, options: AppendOptions = {}): AppendVerdict {
     const { local } = this;
     local.checkOnline();
     local.dir.space?.checkNotFull();
@@ -62,7 +65,7 @@ export class LogAppender {
       config: local.config,
     });
     if (valid.recordCount === 0)
-      return PendingAppend.empty(leaderEpoch, this.local.logStartOffset, local.stagedEndOffset);
+      return { append: () => PendingAppend.empty(leaderEpoch, local.logStartOffset, local.stagedEndOffset) };
     const { segmentBytes } = local.config;
     if (valid.records.length > segmentBytes) {
       throw new KafkaError(
@@ -74,12 +77,12 @@ export class LogAppender {
     if (first.producerId !== NO_PRODUCER_ID) {
       if (origin === 'client') {
         const duplicate = local.producerState.findDuplicate(first);
-        if (duplicate !== undefined) return this.duplicateOf(duplicate, leaderEpoch, valid.recordCount);
+        if (duplicate !== undefined)
+          return { append: () => this.duplicateOf(duplicate, leaderEpoch, valid.recordCount) };
       }
       this.validateProducers(valid.records, origin, options);
     }
-    options.admit?.(first);
-    return this.stage(valid, leaderEpoch, nowMs, valid.firstOffset);
+    return { newBatch: first, append: () => this.stage(valid, leaderEpoch, nowMs, valid.firstOffset) };
   }
 
   /** See `UnifiedLog.appendAsFollower`. */

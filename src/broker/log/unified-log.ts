@@ -8,7 +8,7 @@ import type { FetchDataInfo } from './read/fetch-data-info.ts';
 import type { EpochEntry, LeaderEpochFileCache, OffsetAndEpoch } from './state/leader-epoch-file-cache.ts';
 import { LocalLog } from './local-log.ts';
 import type { LogAppendInfo } from './append/log-append-info.ts';
-import { type AppendOptions, LogAppender } from './log-appender.ts';
+import { type AppendOptions, type AppendVerdict, LogAppender } from './log-appender.ts';
 import { LogCutter, type StartCause } from './log-cutter.ts';
 import type { LogEnvironment } from './state/log-environment.ts';
 import type { LoadedLog } from './recovery/log-loader.ts';
@@ -258,7 +258,12 @@ export class UnifiedLog {
    * begin a transaction without the required guard; RECORD_LIST_TOO_LARGE if they do not fit into a segment.
    */
   appendAsLeader(records: Buffer, leaderEpoch: LeaderEpoch, options?: AppendOptions): LogAppendInfo {
-    return this.appender.appendAsLeader(records, leaderEpoch, options);
+    return this.checkAppend(records, leaderEpoch, options).append();
+  }
+
+  /** Like {@link appendAsLeader}, but the caller has the last word. */
+  checkAppend(records: Buffer, leaderEpoch: LeaderEpoch, options?: AppendOptions): AppendVerdict {
+    return this.appender.check(records, leaderEpoch, options);
   }
 
   /**

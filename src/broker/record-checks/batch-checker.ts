@@ -1,6 +1,6 @@
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { SchemaStore } from '../../common/schemas/topic/schema-store.ts';
-import type { Admission } from '../log/log-appender.ts';
+import type { Admission } from '../replication/partition/write-gate.ts';
 import { invalidRecord, RECORD_ERRORS_MAX, RecordValidationError } from '../log/append/record-errors.ts';
 import type { Requester } from '../access/requester.ts';
 import { reportRefusal } from './refusal-report.ts';

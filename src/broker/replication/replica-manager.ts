@@ -20,7 +20,7 @@ import {
 } from './partition/delayed-delete-records.ts';
 import { DelayedFetch, type FetchSteps } from './fetch/delayed-fetch.ts';
 import { AcknowledgementGuard } from './append/acknowledgement-guard.ts';
-import { type AppendCallback, DelayedProduce } from './append/delayed-produce.ts';
+import { type AppendCallback, DelayedProduce, type ProduceCallbacks } from './append/delayed-produce.ts';
 import { CONSUMER, type FetchParams } from './fetch/fetch-params.ts';
 import { DamagePatience } from './fetch/damage-patience.ts';
 import { FetchReader } from './fetch/fetch-reader.ts';
@@ -366,7 +366,7 @@ export class ReplicaManager {
   /**
    * Appends to several partitions. `onComplete` gets a result for each entry, in their order, when all are written and,
    * under acks=all, replicated, or when `timeoutMs` is over. The synchronous half is done when this returns.
-   * `onWritten` is called when all are written here.
+   * `onWritten` is called when all are written here, and `onFailed` as soon as one has failed.
    */
   appendRecords(
     entries: readonly AppendEntry[],
@@ -375,8 +375,8 @@ export class ReplicaManager {
     options: WriteOptions,
     onComplete: AppendCallback,
     onWritten?: () => void,
+    onFailed?: ProduceCallbacks['onFailed'],
   ): void {
-    const onFailed = noteIn(options, entries);
     const produce = new DelayedProduce(this.runtime.timers, this.guard, acks, timeoutMs, {
       onComplete,
       onWritten,
@@ -426,8 +426,8 @@ export class ReplicaManager {
     request: TransactionalRequest & Pick<WriteOptions, 'refusedBatches'>,
     onComplete: AppendCallback,
     onWritten?: () => void,
+    onFailed?: ProduceCallbacks['onFailed'],
   ): void {
-    const onFailed = noteIn(request, entries);
     const produce = new DelayedProduce(this.runtime.timers, this.guard, acks, timeoutMs, {
       onComplete,
       onWritten,
@@ -784,14 +784,6 @@ export class ReplicaManager {
     this.fetchers.remove(partition);
     partition.markOffline(new KafkaError(Errors.KAFKA_STORAGE_ERROR, reason));
   }
-}
-
-/** Returns the callback that tells the client's connection of each failed entry. */
-function noteIn({ refusedBatches }: Pick<WriteOptions, 'refusedBatches'>, entries: readonly AppendEntry[]) {
-  return (index: number, errorCode: number): void => {
-    const { topicPartition, records } = entries[index]!;
-    refusedBatches?.onFailure(topicPartition, records, errorCode);
-  };
 }
 
 /** The metadata does not say in which directory the replica is. */

@@ -55,7 +55,7 @@ export interface ProduceCallbacks {
   /** Called when all records are in the log of this broker; again if others are added after that. */
   readonly onWritten: (() => void) | undefined;
   /** Called as soon as one append has failed, for any reason. The others may still be waiting. */
-  readonly onFailed: (index: number, errorCode: number) => void;
+  readonly onFailed: ((index: number, errorCode: number) => void) | undefined;
 }
 
 /**
@@ -115,7 +115,7 @@ export class DelayedProduce {
 
   fail(index: number, error: unknown, logStartOffset?: Offset): void {
     this.results[index] = failedAppend(error, logStartOffset);
-    this.callbacks.onFailed(index, errorCodeOf(error));
+    this.callbacks.onFailed?.(index, errorCodeOf(error));
     this.seal();
   }
 

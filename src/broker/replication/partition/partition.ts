@@ -18,7 +18,7 @@ import { type HighWatermarkCallback, PartitionWaits, type PartitionWatcher } fro
 import { type LowWatermarkCallback, LowWatermarkWaits } from './low-watermark-waits.ts';
 import { type FollowerFetch, Replica } from './replica.ts';
 import { TopicTraffic } from '../topic-traffic.ts';
-import { noteRefusal, passGate, type WriteOptions } from './write-gate.ts';
+import { appendThroughGate, type WriteOptions } from './write-gate.ts';
 
 /**
  * A replica of a partition on this broker: its role as the controller decided it, its log, what a leader knows of its
@@ -374,7 +374,7 @@ export class Partition implements LogOffsetsListener {
 
   /**
    * The synchronous half of an append. With `acks` = -1 the ISR must have `min.insync.replicas` members.
-   * Throws the codes of `UnifiedLog.appendAsLeader` and {@link passGate}, NOT_LEADER_OR_FOLLOWER and NOT_ENOUGH_REPLICAS.
+   * Throws the codes of {@link appendThroughGate}, NOT_LEADER_OR_FOLLOWER and NOT_ENOUGH_REPLICAS.
    */
   appendAsLeader(records: Buffer, acks: number, options: WriteOptions): LogAppendInfo {
     const log = this.leaderLog();
@@ -386,11 +386,9 @@ export class Partition implements LogOffsetsListener {
           `min.insync.replicas asks for ${this.effectiveMinIsr}`,
       );
     }
-    const gated = passGate(log, options);
     try {
-      return log.appendAsLeader(records, this.current.leaderEpoch, gated);
+      return appendThroughGate(log, records, this.current.leaderEpoch, options);
     } catch (error) {
-      noteRefusal(log, records, options, error);
       throw log.stopIfBroken(error) ? this.offlineError : error;
     }
   }

@@ -16,6 +16,7 @@ import type { TransactionalEntry } from '../../replication/replica-manager.ts';
 import type { TransactionalBatch } from '../../replication/append/transactional-appends.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
+import { CLOSING, RefusedBatches } from '../../replication/partition/refused-batches.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
 import { isChecked, producedBatches } from './produce-checks.ts';
@@ -75,26 +76,33 @@ export const produceHandler = defineHandler({
       const onWritten = (): void => context.onHandled?.();
       const { replicaManager } = broker;
       const { timeoutMs, transactionalId } = request;
-      const { refusedBatches } = context;
+      const refusedBatches = refusedBatchesOf(context);
+      const onFailed = (index: number, errorCode: number): void => {
+        const { topicPartition, records } = entries[index]!;
+        if (refusedBatches?.onFailure(topicPartition, records, errorCode) !== true) return;
+        const producerId = String(new RecordBatch(records!).producerId);
+        context.connection?.drop?.(CLOSING, { ...topicPartition, producerId });
+      };
+      const callbacks = [onComplete, onWritten, onFailed] as const;
       if (transactionalId === null) {
         const options = { origin: 'client', refusedBatches } as const;
-        replicaManager.appendRecords(entries, acks, timeoutMs, options, onComplete, onWritten);
+        replicaManager.appendRecords(entries, acks, timeoutMs, options, ...callbacks);
       } else {
         checkProducer(entries);
         const operation = transactionOperationOf('Produce', context.apiVersion);
         const transaction = { transactionalId, operation, refusedBatches };
-        replicaManager.appendTransactional(entries, acks, timeoutMs, transaction, onComplete, onWritten);
+        replicaManager.appendTransactional(entries, acks, timeoutMs, transaction, ...callbacks);
       }
     });
   },
-  failure(request, errorCode, message, { apiVersion, refusedBatches }) {
+  failure(request, errorCode, message, context) {
     for (const { name: topic, partitionData } of request.topicData) {
       for (const { index, records } of partitionData)
-        refusedBatches?.onFailure({ topic, partition: index }, records, errorCode);
+        refusedBatchesOf(context)?.onFailure({ topic, partition: index }, records, errorCode);
     }
     // With acks=0 there is no answer. The connection is closed, so that the client refreshes its metadata.
     if (request.acks === 0) return undefined;
-    const code = knownErrorCode(errorCode, apiVersion, FIRST_VERSION_OF_STORAGE_ERROR);
+    const code = knownErrorCode(errorCode, context.apiVersion, FIRST_VERSION_OF_STORAGE_ERROR);
     const result = failedAppend(new KafkaError(code, message ?? undefined));
     return {
       responses: request.topicData.map(topic => ({
@@ -105,6 +113,15 @@ export const produceHandler = defineHandler({
     };
   },
 });
+
+const refusedByConnection = new WeakMap<object, RefusedBatches>();
+
+function refusedBatchesOf({ connection }: RequestContext): RefusedBatches | undefined {
+  if (connection === undefined) return undefined;
+  let refused = refusedByConnection.get(connection);
+  if (refused === undefined) refusedByConnection.set(connection, (refused = new RefusedBatches()));
+  return refused;
+}
 
 /**
  * The one transactional producer of all records, NO_PRODUCER_ID outside transactions, or `undefined` for a mixture.

@@ -9,7 +9,6 @@ import type { Outcome, Peer, RequestRouter, RoutedContext, RoutedRequest } from 
 import { UnanswerableRequestError } from './request-codec.ts';
 import { SaslAuthenticator } from './sasl-authenticator.ts';
 import type { SaslListener } from './sasl-listener.ts';
-import { RefusedBatches } from '../../replication/partition/refused-batches.ts';
 import { ResponseSender } from './response-sender.ts';
 
 /** The settings and services that all connections of one endpoint share. */
@@ -145,7 +144,6 @@ export class Connection implements Peer {
   /** Undefined without a budget, and for nodes: the requests of clients wait for theirs. */
   private account: RequestAccount | undefined;
   private hasLoggedIn = false;
-  private refused: RefusedBatches | undefined;
   private readonly exchanges: Exchange[] = [];
   private inFlightBytes = 0;
   /** The number of exchanges without an outcome. */
@@ -279,11 +277,6 @@ export class Connection implements Peer {
   destroy(): void {
     this.sender.close();
     this.socket.destroy();
-  }
-
-  get refusedBatches(): RefusedBatches {
-    this.refused ??= new RefusedBatches(this.runtime.clock, (reason, fields) => this.drop(reason, fields));
-    return this.refused;
   }
 
   /** Closes the connection if one of its deadlines has passed. Called every second or so. */
@@ -724,7 +717,7 @@ export class Connection implements Peer {
     this.lastActiveMs = this.runtime.clock.monotonicMs();
   }
 
-  private drop(message: string, fields: Record<string, unknown>): void {
+  drop(message: string, fields: Record<string, unknown>): void {
     this.owner.logger.warn(message, message, {
       connectionId: this.connectionId,
       listener: this.listenerName,

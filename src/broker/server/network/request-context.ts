@@ -1,6 +1,5 @@
 import type { Requester } from '../../access/requester.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
-import type { RefusedBatches } from '../../replication/partition/refused-batches.ts';
 
 /** The kind of an endpoint: `broker` for clients and brokers, `controller` for the metadata quorum. */
 export type ListenerKind = 'broker' | 'controller';
@@ -28,8 +27,8 @@ export interface RequestContext extends Requester {
   readonly localAddress: HostAndPort;
   /** A name of the connection that is unique in this process. */
   readonly connectionId: string;
-  /** Undefined if the client has no connection of its own. */
-  readonly refusedBatches?: RefusedBatches | undefined;
+  /** The same object for all requests of a connection. Undefined if the client has no connection of its own. */
+  readonly connection?: { drop?(warning: string, fields: Record<string, unknown>): void } | undefined;
   /** Whether the records of the answer may be ranges of files. */
   readonly sendsFiles?: boolean | undefined;
   /** The time at which the frame was complete, monotonic, ms. */

@@ -21,7 +21,6 @@ import {
   isServedVersion,
   UnanswerableRequestError,
 } from './request-codec.ts';
-import type { RefusedBatches } from '../../replication/partition/refused-batches.ts';
 import { JoinedAnswer, partsOf } from './request-parts.ts';
 
 /** The properties of a connection that handlers and authorization need. */
@@ -37,7 +36,8 @@ export interface Peer {
   /** See `RequestContext.onDisconnect`. Left out if the peer has no connection of its own. */
   onDisconnect?(callback: () => void): () => void;
   readonly clientPort?: number | undefined;
-  readonly refusedBatches?: RefusedBatches;
+  /** Logs a warning, and closes the connection without further answers. */
+  drop?(warning: string, fields: Record<string, unknown>): void;
   /** See `RequestContext.sendsFiles`. */
   readonly sendsFiles?: boolean | undefined;
   software?: ClientSoftware | undefined;
@@ -463,8 +463,8 @@ export class RoutedContext implements RequestContext, RequestTimes {
     return this.peer.clientPort;
   }
 
-  get refusedBatches(): RefusedBatches | undefined {
-    return this.peer.refusedBatches;
+  get connection(): Peer {
+    return this.peer;
   }
 
   get sendsFiles(): boolean | undefined {

@@ -14,7 +14,7 @@ function breakIn(log: UnifiedLog, method: keyof UnifiedLog): void {
 }
 
 test.each([
-  ['appendAsLeader', 1],
+  ['checkAppend', 1],
   ['maybeIncrementHighWatermark', 1],
   ['appendAsFollower', 2],
   ['deleteOldSegments', 2],
@@ -50,7 +50,7 @@ test('a single replica is reported, and the advised restart recovers it', async 
   await odradek('topic create orders');
   replica().appendAsLeader(batch(3), 1, {});
   await replica().log!.settled();
-  breakIn(replica().log!, 'appendAsLeader');
+  breakIn(replica().log!, 'checkAppend');
   expect(() => replica().appendAsLeader(batch(), 1, {})).toThrow(/is stopped/);
   await expect.poll(leader, { timeout: 20_000 }).toBe(-1);
   expect(await odradek('why healing')).toMatch(/Blocked, topic orders.*broken in[\s\S]*Restart/);

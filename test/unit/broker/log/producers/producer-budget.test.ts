@@ -6,7 +6,7 @@ import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
 import { type BatchOptions, batchOf, closeManager, openLog } from '../log-fixture.ts';
-import { passGate } from '../../../../../src/broker/replication/partition/write-gate.ts';
+import { appendThroughGate } from '../../../../../src/broker/replication/partition/write-gate.ts';
 
 const ENTRY_BYTES = new ProducerStateEntry(0).heapBytes;
 const WEEK_AGO_MS = NOW_MS - 7 * 86_400_000;
@@ -73,19 +73,20 @@ describe('the budget of producer state', () => {
   it('lets new producers wait in order, and known ones go on', async () => {
     const logger = new MemoryLogger();
     const { log, runtime } = await openLog({}, runtimeFor(2), { producerIdExpirationCheckMs: 1000 }, logger);
-    const refusedBatches = new RefusedBatches(runtime.clock, expect.unreachable);
+    const refusedBatches = new RefusedBatches();
     const send = (id: number, baseSequence: number) =>
-      log.appendAsLeader(
+      appendThroughGate(
+        log,
         batchFrom(id, { baseSequence, ...(id === 1 && { timestamp: WEEK_AGO_MS }) }),
         0,
-        passGate(log, { refusedBatches }),
+        { refusedBatches },
       );
     send(1, 0);
     send(2, 0);
     expect(() => send(3, 0)).toThrow(expect.objectContaining({ code: Errors.NOT_ENOUGH_REPLICAS }));
     expect(logger.entries.at(-1)!.message).toContain('producer.id.expiration.ms');
     expect(send(2, 1).firstOffset).toBe(2);
-    expect(log.appendAsLeader(batchOf(), 0, passGate(log, {})).firstOffset).toBe(3);
+    expect(appendThroughGate(log, batchOf(), 0, {}).firstOffset).toBe(3);
     await runtime.pass(1000);
     expect(() => send(3, 1)).toThrow(expect.objectContaining({ code: Errors.OUT_OF_ORDER_SEQUENCE_NUMBER }));
     expect([send(3, 0).firstOffset, send(3, 1).firstOffset]).toEqual([4, 5]);
@@ -93,18 +94,16 @@ describe('the budget of producer state', () => {
 
   it('lets no batch overtake a refused one, however many were refused', async () => {
     const { log, runtime } = await openLog({}, runtimeFor(0));
-    let closes = 0;
-    const refusedBatches = new RefusedBatches(runtime.clock, () => closes++);
+    const refusedBatches = new RefusedBatches();
     const send = (id: number, baseSequence: number) => () =>
-      log.appendAsLeader(batchFrom(id, { baseSequence }), 0, passGate(log, { refusedBatches }));
+      appendThroughGate(log, batchFrom(id, { baseSequence }), 0, { refusedBatches });
     for (let id = 0; id < 300; id++) expect(send(id, 0)).toThrow('no memory');
     Object.assign(runtime.memory.producers, { limitBytes: Infinity });
     expect(send(0, 1)).toThrow('may not come before 0');
-    expect(closes).toBe(0);
     expect(send(299, 1)).toThrow('a connection is closed');
     await runtime.pass(3_600_000);
     expect(send(0, 1)).toThrow('a connection is closed');
-    expect([closes, log.stagedEndOffset]).toEqual([2, 0]);
+    expect(log.stagedEndOffset).toBe(0);
   });
 
   it('counts the entries through a stop, a snapshot of several reads, and truncations', async () => {

@@ -9,7 +9,7 @@ import { batch, TestCluster, TOPIC } from '../replication-fixture.ts';
 /** A producer's connection to broker 1. `events` has the error code of each response, and the closing. */
 function connect(cluster: TestCluster, isTransactional = false) {
   const events: (number | 'closed')[] = [];
-  const refusedBatches = new RefusedBatches(cluster.clock.clock, () => events.push('closed'));
+  const refusedBatches = new RefusedBatches();
   const send = (baseSequence: number, partitions = [0], records?: Buffer) => {
     const header = { producerId: 5, producerEpoch: 0, baseSequence };
     const entries = partitions.map(partition => ({
@@ -19,9 +19,21 @@ function connect(cluster: TestCluster, isTransactional = false) {
     }));
     const options = { transactionalId: 'pay', operation: 'defaultError', refusedBatches } as const;
     const append = isTransactional ? 'appendTransactional' : 'appendRecords';
+    const onFailed = (index: number, errorCode: number) => {
+      const { topicPartition, records } = entries[index]!;
+      if (refusedBatches.onFailure(topicPartition, records, errorCode)) events.push('closed');
+    };
     cluster
       .broker(1)
-      .replicaManager[append](entries, -1, 5_000, options, ([result]) => events.push(result!.errorCode));
+      .replicaManager[append](
+        entries,
+        -1,
+        5_000,
+        options,
+        ([result]) => events.push(result!.errorCode),
+        undefined,
+        onFailed,
+      );
     return cluster.run(200);
   };
   return { events, send };
