@@ -74,7 +74,18 @@ export class LogCutter {
       log.producerState.clearVerifications();
       log.rewindProducerState(offset, replayed);
     });
+    this.checkTruncated();
     return true;
+  }
+
+  /** No state of the log may reach beyond its new end. */
+  private checkTruncated(): void {
+    const { logEndOffset: end, highWatermark, recoveryPoint, producerState, leaderEpochCache } = this.log;
+    invariant(highWatermark <= end, 'S6', 'a truncation leaves the high watermark above the log end');
+    invariant(recoveryPoint <= end, 'S6', 'a truncation leaves the recovery point above the log end');
+    invariant(producerState.mapEndOffset <= end, 'S7', 'a truncation leaves later producer state');
+    const { latest } = leaderEpochCache;
+    invariant(latest === undefined || latest.startOffset < end, 'S11', 'a truncation leaves a later epoch');
   }
 
   /**
@@ -266,6 +277,7 @@ export class LogCutter {
   deleteLocalSegments(upTo: Offset, cause: DeletionCause): number {
     const { log } = this;
     const copied = log.segments.all.filter(segment => segment.baseOffset < upTo);
+    this.checkDeletable(copied);
     this.report(copied, cause);
     log.dir.onDisk(() => {
       log.deleteCopied(copied);
@@ -273,6 +285,16 @@ export class LogCutter {
     });
     if (copied.length > 0) void log.manifest.write();
     return copied.length;
+  }
+
+  /** Retention deletes only the oldest segments, never the active one, and only committed records. */
+  private checkDeletable(deletable: readonly LogSegment[]): void {
+    const { segments, highWatermark } = this.log;
+    const isOldest = deletable.every((segment, slot) => segment === segments.all[slot]);
+    const firstKept = segments.all[deletable.length];
+    invariant(isOldest && firstKept !== undefined, 'S9', 'retention deletes other than the oldest segments');
+    const isCommitted = deletable.length === 0 || firstKept.baseOffset <= highWatermark;
+    invariant(isCommitted, 'S9', 'retention deletes records above the high watermark');
   }
 
   private report(segments: readonly LogSegment[], cause: DeletionCause): void {
@@ -284,6 +306,7 @@ export class LogCutter {
     if (deletable.length === 0) return;
     const { log } = this;
     const { segments } = log;
+    this.checkDeletable(deletable);
     for (const segment of deletable) segments.remove(segment);
     this.maybeIncrementLogStartOffset(segments.first!.baseOffset, 'segment deletion');
     log.deleteSegmentFiles(deletable);

@@ -106,7 +106,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'epochs-survive-truncation',
     description: 'The leader epochs of records that were cut off stay in the cache.',
-    caughtBy: ['R1', 'R11', 'R4', 'R8'],
+    caughtBy: ['S11', 'R1', 'R11', 'R4', 'R8'],
     apply: () => patch(LeaderEpochFileCache, 'truncateFromEnd', () => () => {}),
   },
   {

@@ -86,7 +86,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'joins-without-catching-up',
     description: 'A follower joins the ISR with its first fetch.',
-    caughtBy: ['R3', 'R4'],
+    caughtBy: ['R6', 'R3', 'R4'],
     apply: () =>
       patch(
         PartitionIsr,
@@ -104,7 +104,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'joins-at-high-watermark',
     description: 'A follower joins the ISR without the records that the leader had when its epoch began.',
-    caughtBy: ['R4', 'R3'],
+    caughtBy: ['R6', 'R4', 'R3'],
     apply: () =>
       patch(
         PartitionIsr,

@@ -1,3 +1,4 @@
+import { invariant } from '../../../common/base/assert.ts';
 import { sameList } from '../../../common/base/collections/lists.ts';
 import type { LeaderEpoch } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
@@ -186,6 +187,7 @@ export class PartitionChangeBuilder {
     this.completeReassignment();
     this.populateElr();
     const { leader, unclean } = this.elect();
+    invariant(leader === NO_LEADER || this.targetIsr.includes(leader), 'R4', 'a leader is outside its ISR');
     const change = emptyPartitionChange(this.topicId, this.partitionId);
     let changed = false;
     const set = (fields: Partial<MetadataRecordData<'PartitionChangeRecord'>>): void => {

@@ -1,3 +1,4 @@
+import { InvariantError } from '../../../common/base/assert.ts';
 import { min64 } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
@@ -148,8 +149,8 @@ function progressReporter({ logger, runtime: { clock } }: UnifiedLogEnvironment)
 }
 
 /**
- * Loads a log. Returns `undefined` if it needs a tier that this broker lacks, so that the other logs can still be
- * served.
+ * Loads a log. Returns `undefined` if it needs a tier or disk space that this broker lacks, or if its recovery fails an
+ * assertion. The other logs are still served.
  */
 async function loadIfSupported(
   environment: UnifiedLogEnvironment,
@@ -167,6 +168,13 @@ async function loadIfSupported(
   try {
     return await loadLogInTurns(environment, options);
   } catch (error) {
+    if (error instanceof InvariantError) {
+      const message =
+        'a log stays unopened after an internal error, and its files are kept: please report it';
+      environment.logger.error(message, { directory: options.directory, error });
+      found.onRefused(options.topicPartition, new KafkaError(Errors.KAFKA_STORAGE_ERROR, message));
+      return undefined;
+    }
     if (!(error instanceof KafkaError && error.code === Errors.KAFKA_STORAGE_ERROR)) throw error;
     found.onRefused(options.topicPartition, error);
     return undefined;

@@ -1,3 +1,4 @@
+import { invariant } from '../../../common/base/assert.ts';
 import { type LoadedFacts, parseFacts } from '../state/log-manifest.ts';
 import type { LoadOptions } from './load-options.ts';
 import { LogRecovery } from './log-recovery.ts';
@@ -156,6 +157,8 @@ class LogLoader {
     yield* replaySteps(producers, this.segments, nextOffset);
     producers.finishLoading();
     yield* recovery.noteUndecided(producers, logStartOffset);
+    invariant(producers.mapEndOffset >= nextOffset, 'S7', 'the producer state ends before the loaded log');
+    invariant(epochs.isOrdered, 'S11', 'the leader epochs of a loaded log are out of order');
     const topicId = options.topicId ?? this.readTopicId();
     const stored = new Set(this.storedEpochs.map(each => each.startOffset));
     const learnedUpTo = this.epochsAreSuspect

@@ -1,3 +1,4 @@
+import { invariant } from '../../../common/base/assert.ts';
 import type { LoadOptions } from './load-options.ts';
 import type { HealingLevel } from '../../../common/base/healing.ts';
 import { INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
@@ -505,6 +506,7 @@ export class LogRecovery {
   /** The later segments go first: after a crash in between, nothing would show the hole before them. */
   private *setAsideTail(segment: LogSegment, cut: DamagedRange): ReadSteps<void> {
     const { environment, options, segments } = this;
+    invariant(this.isMetadata || cut.endOffset > this.syncedOffset, 'S4', 'a recovery cuts a synced range');
     this.hasTruncated = true;
     const later = segments.all.filter(each => each.baseOffset > segment.baseOffset);
     const hasBatches =
@@ -517,6 +519,7 @@ export class LogRecovery {
     const renameLater = () => this.setAside(later, isLost);
     if (this.isMetadata) renameLater();
     else yield* setAsideFrom(environment, { ...options, segments }, { ...cut, segment }, isLost, renameLater);
+    invariant(segments.active === segment, 'S4', 'a recovery leaves segments behind its cut');
     environment.logger.warn('a segment was truncated after its last valid batch', {
       path: segment.log.path,
       bytesCut: segment.writtenBytes - cut.position,

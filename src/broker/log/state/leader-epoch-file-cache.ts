@@ -68,6 +68,11 @@ export class LeaderEpochFileCache {
     return this.epochs;
   }
 
+  /** Whether epochs and start offsets both strictly increase (S11). */
+  get isOrdered(): boolean {
+    return areOrdered(this.epochs);
+  }
+
   get isDirty(): boolean {
     return this.changed;
   }
@@ -177,15 +182,15 @@ export class LeaderEpochFileCache {
     const older = entries.filter(
       ({ startOffset }) => earliest === undefined || startOffset < earliest.startOffset,
     );
-    const isOrdered = entries.every((entry, slot) => {
-      const before = entries[slot - 1];
-      return before === undefined || (entry.epoch > before.epoch && entry.startOffset > before.startOffset);
-    });
     const agrees = entries
       .slice(older.length)
       .every(each => this.epochForOffset(each.startOffset) === each.epoch);
     const last = older.at(-1);
-    if (!isOrdered || !agrees || (last?.epoch ?? -1) > (earliest?.epoch ?? Number.POSITIVE_INFINITY))
+    if (
+      !areOrdered(entries) ||
+      !agrees ||
+      (last?.epoch ?? -1) > (earliest?.epoch ?? Number.POSITIVE_INFINITY)
+    )
       return false;
     if (last === undefined) return true;
     this.epochs = [...older, ...this.epochs.slice(last.epoch === earliest?.epoch ? 1 : 0)];
@@ -250,6 +255,13 @@ export class LeaderEpochFileCache {
   private get stored(): readonly EpochEntry[] {
     return this.epochs.length > 0 ? this.epochs : this.announced;
   }
+}
+
+function areOrdered(entries: readonly EpochEntry[]): boolean {
+  return entries.every((entry, slot) => {
+    const before = entries[slot - 1];
+    return before === undefined || (entry.epoch > before.epoch && entry.startOffset > before.startOffset);
+  });
 }
 
 /** The epochs that have records in [`from`, `to`). None of them starts below `from`. */

@@ -1,4 +1,4 @@
-import type { InvariantError } from '../../../common/base/assert.ts';
+import { type InvariantError, invariant } from '../../../common/base/assert.ts';
 import { type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
@@ -237,7 +237,14 @@ export class LogState {
         `offset ${offset} is not within ${start} to ${endOffset}`,
       );
     const bound = this.upperBound(isolation);
-    return isReadCommitted(isolation) ? this.damage.decidedEnd(offset, bound) : bound;
+    const end = isReadCommitted(isolation) ? this.damage.decidedEnd(offset, bound) : bound;
+    invariant(isolation === 'logEnd' || end <= this.committed, 'R5', 'a read passes the high watermark');
+    invariant(
+      !isReadCommitted(isolation) || end <= this.lastStableOffset,
+      'R5',
+      'a read passes the last stable offset',
+    );
+    return end;
   }
 
   updateHighWatermark(offset: Offset): void {
@@ -253,6 +260,8 @@ export class LogState {
 
   /** Raises the log start offset to `offset`, which must not be above the high watermark. */
   incrementLogStartOffset(offset: Offset): void {
+    invariant(offset >= this.start, 'S6', 'the log start offset falls');
+    invariant(offset <= this.committed, 'S9', 'the log start offset passes the high watermark');
     this.start = offset;
     this.producerState.onLogStartOffsetIncremented(offset);
     this.updateFirstUnstableOffset();

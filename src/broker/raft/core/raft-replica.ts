@@ -197,6 +197,10 @@ export class RaftReplica {
 
   private enter(epoch: LeaderEpoch, state: EpochState): void {
     const previous = this.epochState;
+    // A leader needs no record of its vote: it knows the leader of its epoch, and so votes for no other.
+    const vote =
+      epoch === this.currentEpoch && state.name !== 'leader' ? votedKeyOf(previous, this.self) : undefined;
+    invariant(vote === undefined || vote === votedKeyOf(state, this.self), 'M2', 'a vote is forgotten');
     if (previous.name === 'leader') {
       for (const { request } of previous.leader.parked.values()) {
         const response = this.fetchResponse(Errors.NOT_LEADER_OR_FOLLOWER);
@@ -260,6 +264,8 @@ export class RaftReplica {
 
   /** Leads the current epoch, which begins in the log with a LeaderChange record. */
   becomeLeader(votes: VoteTally): void {
+    const isElected = this.epochState.name === 'candidate' && votes.isWon(this.voters);
+    invariant(isElected, 'M1', 'a replica leads without the votes of a majority');
     const leader = new LeaderState(this.currentEpoch, this.log.endOffset, this.step.nowMs);
     this.enter(this.currentEpoch, { name: 'leader', leader });
     const { offset, voters, kraftVersion } = this.log.voters;

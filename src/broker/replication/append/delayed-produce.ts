@@ -1,3 +1,4 @@
+import { invariant } from '../../../common/base/assert.ts';
 import type { Int64, Offset, Timestamp } from '../../../common/base/int64.ts';
 import type { LogAppendInfo } from '../../log/append/log-append-info.ts';
 import { RecordValidationError } from '../../log/append/log-validator.ts';
@@ -128,7 +129,15 @@ export class DelayedProduce {
 
   private awaitReplicas(index: number, partition: Partition, info: LogAppendInfo): void {
     const offset = requiredOffset(info);
-    partition.awaitHighWatermark(offset, info.lastLeaderEpoch, error => this.complete(index, error));
+    partition.awaitHighWatermark(offset, info.lastLeaderEpoch, error => {
+      const isCommitted = (partition.log?.highWatermark ?? offset) >= offset;
+      invariant(
+        error !== undefined || isCommitted,
+        'R4',
+        'records are acknowledged before they are committed',
+      );
+      this.complete(index, error);
+    });
     if (this.waiting[index] && this.timer === undefined) {
       this.timer = this.timers.after(this.timeoutMs, () => this.expire());
     }

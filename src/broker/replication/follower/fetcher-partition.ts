@@ -1,3 +1,4 @@
+import { invariant } from '../../../common/base/assert.ts';
 import { diff64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { ReadSteps } from '../../log/segment/read-steps.ts';
@@ -100,6 +101,7 @@ export class FetcherPartition {
    * emptied (R1). Returns `false` then, and the answer must not be used.
    */
   confirm(leaderStart: Offset): boolean {
+    this.checkFollows();
     const { log } = this;
     const isInDoubt =
       !this.isConfirmed &&
@@ -113,6 +115,12 @@ export class FetcherPartition {
     }
     this.isConfirmed = true;
     return !isInDoubt;
+  }
+
+  /** A change of role or of leader epoch removes this state from its fetcher, so nothing changes the log through it. */
+  private checkFollows(): void {
+    const { isLeader, leaderEpoch } = this.partition;
+    invariant(!isLeader && leaderEpoch === this.leaderEpoch, 'R2', 'a replica follows an earlier leader');
   }
 
   /** Applies the leader's high watermark and log start offset. Returns whether the local log start offset moved. */
@@ -144,6 +152,8 @@ export class FetcherPartition {
   /** Empties a log that ends below the leader's log start offset. */
   restartAt(leaderStart: Offset, logger: Logger): void {
     const { log } = this;
+    this.checkFollows();
+    invariant(log.logEndOffset < leaderStart, 'R8', "a log that reaches the leader's start is emptied");
     if (log.disk.hasNoRoom) {
       // Restarting the log creates files. Deleting the old records first may free space for them.
       this.followLogStart(leaderStart);
@@ -184,6 +194,7 @@ export class FetcherPartition {
   /** Removes the records at and after `offset` (R8). */
   *truncate(offset: Offset, logger: Logger): ReadSteps<void> {
     const { log } = this;
+    this.checkFollows();
     const fields = {
       partition: this.partition.name,
       to: offset,

@@ -1,3 +1,4 @@
+import { invariant } from '../../../common/base/assert.ts';
 import { type HealingRecorder, logHealing, type OpenHealing } from '../../../common/base/healing.ts';
 import { max64, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
@@ -170,6 +171,8 @@ export class ReplicaResyncs {
 
   private refill(resync: Resync, startOffset: Offset): void {
     const { partition, current, neededBytes } = resync;
+    const isNeeded = partition.isLeader || partition.isInSync(this.options.brokerId);
+    invariant(!isNeeded, 'R4', 'the log of a member of the ISR is emptied');
     const message = 'the disk has no room for a new copy of a replica, so its old log is deleted first';
     this.logger.warn(message, { ...evidenceOf(resync), logDir: current.logDirectory, neededBytes });
     this.options.replacements.emptyForCopy(current, startOffset, neededBytes);

@@ -1,3 +1,4 @@
+import { invariant } from '../../../common/base/assert.ts';
 import { diff64, type LeaderEpoch, type Offset } from '../../../common/base/int64.ts';
 import { logCause, type LogFields } from '../../../common/base/logger.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
@@ -196,6 +197,7 @@ export class PartitionIsr {
 
   private propose(pending: PartitionState, isr: readonly number[], reason: LogFields = {}): void {
     const { topicPartition, topicId, leaderEpoch, log, name } = this.partition;
+    this.checkProposal(pending, isr);
     const isAccepted = this.context.alterPartitions.submit(
       {
         topicPartition,
@@ -222,6 +224,21 @@ export class PartitionIsr {
       logEndOffset: log?.logEndOffset,
       partitionEpoch: pending.partitionEpoch,
     });
+  }
+
+  private checkProposal({ maximalIsr }: PartitionState, proposed: readonly number[]): void {
+    const { kind, isr } = this.current;
+    const { log, leaderEpochStartOffset } = this.partition;
+    const isLeader = log !== undefined && leaderEpochStartOffset !== undefined;
+    invariant(isLeader && kind === 'committed', 'R6', 'an ISR is proposed by a follower, or beside another');
+    const isCounted = [...isr, ...proposed].every(brokerId => maximalIsr.includes(brokerId));
+    invariant(isCounted, 'R3', 'the high watermark would not wait for a joining or leaving replica');
+    for (const brokerId of proposed) {
+      if (isr.includes(brokerId)) continue;
+      const end = this.partition.replica(brokerId)?.logEndOffset ?? -1;
+      const hasCaughtUp = end >= log.highWatermark && end >= leaderEpochStartOffset;
+      invariant(hasCaughtUp, 'R6', 'a replica joins the ISR before it has caught up');
+    }
   }
 
   private brokerState(brokerId: number): BrokerState {

@@ -29,6 +29,11 @@ export class PartitionWaits {
   private readonly watchers = new Set<PartitionWatcher>();
   private readonly highWatermarkListeners = new Set<(offset: Offset) => void>();
 
+  /** Whether any append waits for the high watermark. */
+  get hasWrites(): boolean {
+    return this.highWatermarkWaits.length > 0;
+  }
+
   /** Calls `callback` once: when the high watermark has come to `offset`, or when it never will. */
   awaitHighWatermark(offset: Offset, callback: HighWatermarkCallback): void {
     // A duplicate batch waits for its original offset, which may be below the offsets of other waits.

@@ -197,6 +197,7 @@ export class Partition implements LogOffsetsListener {
   makeLeader(registration: PartitionRegistration, log: UnifiedLog): void {
     const { leaderEpoch, partitionEpoch } = registration;
     this.checkEpoch(leaderEpoch);
+    invariant(registration.leader === this.context.localId, 'R2', 'a replica leads the epoch of another one');
     const isNewLeader = !this.isLeader;
     const isNewEpoch = isNewLeader || leaderEpoch !== this.current.leaderEpoch;
     if (!isNewEpoch && partitionEpoch < this.isr.state.partitionEpoch) return;
@@ -520,6 +521,7 @@ export class Partition implements LogOffsetsListener {
 
   onHighWatermarkUpdated(): void {
     const log = this.localLog!;
+    invariant(this.isLeader || !this.waits.hasWrites, 'R7', 'a deposed leader still has waiting writes');
     this.noteExactHighWatermark(log);
     this.waits.onHighWatermark(log.highWatermark, () => this.tooFewReplicas());
   }
@@ -570,7 +572,12 @@ export class Partition implements LogOffsetsListener {
         offset = replica.logEndOffset;
       }
     }
-    if (offset > log.highWatermark) log.maybeIncrementHighWatermark(offset);
+    if (offset <= log.highWatermark) return;
+    for (const brokerId of this.isr.state.maximalIsr) {
+      const memberEnd = this.replicas.get(brokerId)?.logEndOffset ?? end;
+      invariant(offset <= memberEnd, 'R3', 'the high watermark passes a member of the ISR');
+    }
+    log.maybeIncrementHighWatermark(offset);
   }
 
   /**
