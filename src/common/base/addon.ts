@@ -4,12 +4,6 @@ import { optionalFile } from './optional-module.ts';
 export interface Addon {
   /** Continues the checksum `before`. Absent if the processor has no instructions for it. */
   readonly crc32c?: (bytes: Uint8Array, start: number, end: number, before: number) => number;
-  /**
-   * Reads and checks stored batches in the thread pool: see `native-batch-check.ts`. An empty `target` gets no bytes.
-   * Absent without `crc32c`, on Windows, and in an addon that was built from older sources. For the sake of such
-   * addons, a change of the numbers or the rules needs a new name.
-   */
-  readonly checkBatches?: (search: readonly number[], target: Buffer) => Promise<number[]>;
   xxhash32(bytes: Uint8Array): number;
   /** Returns the size of the block, or 0 if it does not fit. Level 0 selects the fast compressor. */
   lz4Compress(input: Buffer, output: Buffer, level: number): number;

@@ -1,4 +1,5 @@
-import type { LeaderEpoch, Offset } from '../base/int64.ts';
+/** A number if it is a safe integer. */
+type Offset = number | bigint;
 
 /** A range of a .log, and the batches that a reader wants from it. Positions are those of the file. */
 export interface BatchSearch {
@@ -15,7 +16,7 @@ export interface BatchSearch {
   /** The first batch may exceed `maxBytes`. */
   readonly minOneBatch: boolean;
   /** The leader epochs that the batches must have, by offset. Without entries any epoch is right. */
-  readonly epochs: readonly { readonly startOffset: Offset; readonly epoch: LeaderEpoch }[];
+  readonly epochs: readonly { readonly startOffset: Offset; readonly epoch: number }[];
 }
 
 /**

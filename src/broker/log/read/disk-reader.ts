@@ -168,7 +168,7 @@ export class DiskReader {
     return mayStay && length >= IN_FILE_BYTES_MIN ? 'socket' : 'memory';
   }
 
-  /** Has the segment checked if `run` ends at a whole batch with a fault. Returns the error for a reader of that batch. */
+  /** Has the segment checked if `run` ends at a faulty batch. Returns the error for a reader of that batch. */
   private report(segment: LogSegment, { stop, to, successor }: CheckedRun): KafkaError | undefined {
     const { log } = this;
     if (stop === 'checksum')
@@ -216,8 +216,8 @@ export class DiskReader {
 
   /**
    * The number of bytes to read behind a run without batches; `undefined` at the end of the segment. A closed segment
-   * may end in a partial batch or in stray bytes. The read then continues with the next segment, if no record is missing
-   * in between. Throws CORRUPT_MESSAGE otherwise.
+   * may end in a partial batch or in stray bytes. The read then continues with the next segment, if no record is
+   * missing in between. Throws CORRUPT_MESSAGE otherwise.
    */
   private bytesToGoOn(
     segment: LogSegment,

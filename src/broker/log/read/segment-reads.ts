@@ -51,7 +51,7 @@ export interface CheckedBytes {
   readonly memory: MemoryReference | undefined;
 }
 
-/** Reads and checks the range of `search`: in one call of the runtime if it has that, and otherwise on the event loop. */
+/** Reads and checks the range of `search`: in one call of the runtime if it can, or else on the event loop. */
 export function checkSegment(
   log: LogState,
   segment: LogSegment,

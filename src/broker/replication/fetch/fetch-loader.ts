@@ -245,7 +245,7 @@ async function loadFrom(read: TargetRead, data: FetchDataInfo, sendsFiles: boole
   }
 }
 
-/** Returns `data` with one range of a file, or with new slices that have their own references to the memory of `records`. */
+/** Returns `data` with one range of a file, or with new slices that have their own references to `records`. */
 function withRecords(data: FetchDataInfo, records: readonly (Buffer | FileRange)[]): FetchDataInfo {
   const [inFile] = records;
   if (inFile !== undefined && !Buffer.isBuffer(inFile))

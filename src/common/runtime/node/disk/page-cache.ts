@@ -3,8 +3,8 @@ import { loadKoffi } from '../koffi.ts';
 
 /*
  * Calls of Linux that Node lacks: `sendfile` gives the pages of a file to a socket without a copy, and `mincore` says
- * whether a page is still in memory. They are reached through the optional package `koffi`, which is loaded at the first
- * use. Without it callers read and write the bytes.
+ * whether a page is still in memory. They are reached through the optional package `koffi`, which is loaded at the
+ * first use. Without it callers read and write the bytes.
  */
 
 const PROT_READ = 1;

@@ -7,7 +7,10 @@ import { addon } from '../../../../../src/common/base/addon.ts';
 import { INT64_MAX } from '../../../../../src/common/base/int64.ts';
 import { batchesOf, RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { type BatchSearch, RUN_STOPS } from '../../../../../src/common/runtime/checked-run.ts';
-import { hasNativeBatchCheck } from '../../../../../src/common/runtime/node/disk/native-batch-check.ts';
+import {
+  hasNativeBatchCheck,
+  type NativeCheck,
+} from '../../../../../src/common/runtime/node/disk/native-batch-check.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { checkByReading } from '../../../../support/check-by-reading.ts';
 import { batchOf } from '../log-fixture.ts';
@@ -83,7 +86,7 @@ function segmentOf({ batches, flips, tornBytes, zeros }: ValueOf<typeof SEGMENT>
   return { content, searchOf };
 }
 
-test('a run has only valid, ordered and wanted batches, and the addon finds the same as the portable check', async () => {
+test('a run has only valid, ordered and wanted batches, and is the same with the addon', async () => {
   const stops = new Set<string>();
   await fc.assert(
     fc.asyncProperty(SEGMENT, fc.array(READ, { minLength: 6 }), async (segment, reads) => {
@@ -123,6 +126,12 @@ test('a run has only valid, ordered and wanted batches, and the addon finds the 
   expect([...stops].sort()).toEqual([...RUN_STOPS].sort());
 });
 
+const { checkBatches } = (addon ?? {}) as { checkBatches?: NativeCheck };
+
+test('the runtime finds the addon that the codecs use', () => {
+  expect(hasNativeBatchCheck).toBe(checkBatches !== undefined);
+});
+
 describe.runIf(hasNativeBatchCheck)('the addon', () => {
   const batch = batchOf();
   const search: BatchSearch = {
@@ -160,6 +169,6 @@ describe.runIf(hasNativeBatchCheck)('the addon', () => {
   test('refuses a target that is too small, and other wrong arguments', async () => {
     await expect(check(folder, Buffer.alloc(batch.length - 1))).rejects.toThrow(/wrong search or target/);
     for (const numbers of [[], 'text', [0, -1, 0, 0, 0, 0, 0, 0], [0, 0, 0, 0, 0, 0, 0, 0, 'a', 0]])
-      expect(() => addon!.checkBatches!(numbers as number[], Buffer.alloc(0))).toThrow();
+      expect(() => checkBatches!(numbers as number[], Buffer.alloc(0))).toThrow();
   });
 });
