@@ -23,9 +23,9 @@ export async function provenFloor(batch: Buffer, atEnd: AtEnd): Promise<Floor> {
   atEnd(() => floor.deleteTopics());
   await floor.withTopic({ partitions: 1 }, async topic => {
     const produce = (records: Buffer) => answerTo(floor.port, produceFrame(topic, [{ index: 0, records }]));
-    for (const [damage, copy] of damagedCopies(batch)) {
+    for (const [corruption, copy] of corruptCopies(batch)) {
       if (produceErrorOf(await produce(copy), 0) !== Errors.CORRUPT_MESSAGE)
-        throw new Error(`the floor does not refuse a batch with ${damage}`);
+        throw new Error(`the floor does not refuse a batch with ${corruption}`);
     }
     checkProduced(await produce(batch), 0);
     checkProduced(await produce(batch), 0);
@@ -41,7 +41,7 @@ export async function provenFloor(batch: Buffer, atEnd: AtEnd): Promise<Floor> {
 }
 
 /** Each copy but the first has a correct CRC, so its fault shows only in the decompressed records. */
-function damagedCopies(batch: Buffer): [damage: string, copy: Buffer][] {
+function corruptCopies(batch: Buffer): [corruption: string, copy: Buffer][] {
   const changedAt = (position: number): Buffer => {
     const copy = Buffer.from(batch);
     copy[position]! ^= 2;

@@ -122,7 +122,7 @@ function wholeSegments({ broker: { dataDirectory }, old }: OldBrokerLoads): stri
     .map(name => join(dataDirectory, `${old.topic}-0`, name));
 }
 
-/** Figures do not count if Odradek has logged an error or damage, as when its scrubber has reached a hole. */
+/** Figures do not count if Odradek has logged an error or corruption, as when its scrubber has reached a hole. */
 function checkLog({ logFile }: BrokerProcess): void {
   const line = /^.*("level":"error"|"healing":"(damage|repair)").*/m.exec(readFileSync(logFile, 'utf8'))?.[0];
   if (line !== undefined) throw new Error(`the old broker has logged a fault: ${line}`);

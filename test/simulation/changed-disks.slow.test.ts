@@ -143,7 +143,7 @@ class Site {
 
   /** As {@link start}. It tells the probe that the test has taken records from broker 1. */
   startWithLoss(logDirs: string): Promise<void> {
-    this.world['changed'](this.world.node(1), 'damaged');
+    this.world['changed'](this.world.node(1), 'corrupt');
     return this.start(logDirs);
   }
 

@@ -10,21 +10,21 @@ const RIGHT_READS = 10;
  * In a third of the seeds, brokers suspect sound segments, also while those are cut, compacted or deleted. Some reads
  * of their checks have a flipped bit or fail with EIO, once.
  *
- * In all seeds, a broker must register no damage unless a fault has damaged its disk (`false-damage`).
+ * In all seeds, a broker must register no corruption unless a fault has corrupted its disk (`false-corruption`).
  */
 export class FalseAlarms {
   private readonly world: World;
   private readonly random: SimRandom;
   private readonly isActive: boolean;
-  private readonly damaged = new Set<number>();
+  private readonly corrupt = new Set<number>();
 
   constructor(world: World) {
     this.world = world;
     this.random = world.randomFor('false alarms');
     this.isActive = this.random.chance(1 / 3) && world.options.isRoutine !== true;
     world.onNodeChange((node, change) => {
-      if (change === 'damaged') this.damaged.add(node.id);
-      if (change === 'wiped') this.damaged.delete(node.id);
+      if (change === 'corrupt') this.corrupt.add(node.id);
+      if (change === 'wiped') this.corrupt.delete(node.id);
     });
     if (this.isActive) for (const node of world.nodes) this.misreadOn(node);
     world.onPeriod(LOOK_MS, () => {
@@ -52,13 +52,13 @@ export class FalseAlarms {
     const { world, random } = this;
     const logManager = node.server?.services?.logManager;
     if (logManager === undefined || !node.isUp) return;
-    for (const log of this.damaged.has(node.id) ? [] : logManager.damage.logs) {
-      for (const { firstOffset, endOffset, kind, foundBy, isUnsynced } of log.damage.all) {
+    for (const log of this.corrupt.has(node.id) ? [] : logManager.corruption.logs) {
+      for (const { firstOffset, endOffset, kind, foundBy, isUnsynced } of log.corruption.all) {
         // A power failure leaves unknown ranges on a sound disk.
         if (isUnsynced) continue;
         const range = `${kind} at offsets ${firstOffset} to ${endOffset} (exclusive), found by ${foundBy}`;
         world.violation({
-          invariant: 'false-damage',
+          invariant: 'false-corruption',
           message: `${log.directory} of ${node.process.name}: ${range}`,
         });
       }
@@ -68,6 +68,6 @@ export class FalseAlarms {
     const log = random.pick(logs);
     const segment = random.chance(0.5) ? log.segments.active : random.pick(log.segments.all);
     // The check begins in a turn of the node, and not while it is paused.
-    logManager.environment.runtime.timers.soon(() => log.damage.suspect(segment, 0, 'read'));
+    logManager.environment.runtime.timers.soon(() => log.corruption.suspect(segment, 0, 'read'));
   }
 }

@@ -659,7 +659,7 @@ export class FaultScenarios {
         return false;
       if (node.process.incarnation !== incarnation || !partition.isLeader || !isSafe(node, reader))
         return false;
-      const repair = this.damageFrom(node, partition, end);
+      const repair = this.corruptFrom(node, partition, end);
       if (repair === undefined) return false;
       steps.onEnd(repair);
       const life = reader.process.incarnation;
@@ -674,7 +674,7 @@ export class FaultScenarios {
     return PATIENCE_MS + 3_000;
   }
 
-  /** S2: what a replica has taken since is whole. Its own disk is: nothing else has damaged these bytes. */
+  /** S2: what a replica has taken since is whole. Its own disk is: nothing else has corrupted these bytes. */
   private checkCopy({ disk, process }: ClusterNode, { name }: Partition, offset: Offset): void {
     for (const path of disk.paths()) {
       if (!path.endsWith('.log') || !path.includes(`/${name}/`)) continue;
@@ -687,7 +687,7 @@ export class FaultScenarios {
   }
 
   /** Changes a batch at or behind `offset` in a leader's file. What it returns makes it whole again. */
-  private damageFrom(node: ClusterNode, { name }: Partition, offset: Offset): (() => void) | undefined {
+  private corruptFrom(node: ClusterNode, { name }: Partition, offset: Offset): (() => void) | undefined {
     const { world, random } = this;
     const { incarnation } = node.process;
     const { disk } = node;
@@ -699,11 +699,11 @@ export class FaultScenarios {
       const at = random.between(position + CHECKED_FROM, end - 1);
       const before = disk.contentOf(path)[at]!;
       const after = before ^ (1 << random.below(8));
-      world.damage(node, path, at, Buffer.of(after));
+      world.corrupt(node, path, at, Buffer.of(after));
       return () => {
         // It may have been cut off meanwhile, and written again.
         if (disk.paths().includes(path) && disk.contentOf(path)[at] === after)
-          disk.storage.damage(path, at, Buffer.of(before));
+          disk.storage.corrupt(path, at, Buffer.of(before));
         node.isRotten = false;
         // What it had to cut off when it came back has to be fetched again.
         if (node.process.incarnation !== incarnation) node.isTainted = true;

@@ -212,7 +212,7 @@ export class Faults {
       case 'diskFull':
       case 'diskError':
       case 'failingSync':
-        return this.damageDisk(kind, node, ms);
+        return this.corruptDisk(kind, node, ms);
       case 'wipe':
         if (node === undefined || !this.mayWipe(node)) return undefined;
         world.kill(node);
@@ -276,7 +276,7 @@ export class Faults {
 
   /**
    * Batches of a log change on the disk, each within what its checksum covers: single bits, or a write of something else that
-   * went there. All that is committed is also elsewhere (see {@link World.mayLose}). Half the time somebody reads the damaged
+   * went there. All that is committed is also elsewhere (see {@link World.mayLose}). Half the time somebody reads the corrupt
    * batches to copy them. At the end the disk is replaced.
    */
   private rot(node: ClusterNode | undefined, ms: number): BegunFault | undefined {
@@ -290,7 +290,7 @@ export class Faults {
     const led = [...(node.server?.services?.replicaManager.partitions() ?? [])].filter(each => each.isLeader);
     const leads = all.filter(path => led.some(({ name }) => path.includes(`/${name}/`)));
     const targets = leads.length === 0 ? all : leads;
-    let damaged = 0;
+    let corrupt = 0;
     for (let count = random.between(1, 4); count > 0 && targets.length > 0; count--) {
       const path = random.pick(targets);
       const content = node.disk.contentOf(path);
@@ -301,12 +301,12 @@ export class Faults {
       const length = random.chance(0.5) ? 1 : Math.min(end - at, random.between(2, 512));
       const bytes = length === 1 ? Buffer.of(content[at]! ^ (1 << random.below(8))) : random.bytes(length);
       if (bytes.equals(content.subarray(at, at + length))) continue;
-      world.damage(node, path, at, bytes);
-      damaged++;
+      world.corrupt(node, path, at, bytes);
+      corrupt++;
     }
-    if (damaged === 0) return undefined;
+    if (corrupt === 0) return undefined;
     const restoreCache = node.limitTailCache(0);
-    // A new replica, or one with an empty disk, is filled from the damaged log: but only where a third one is whole.
+    // A new replica, or one with an empty disk, is filled from the corrupt log: but only where a third one is whole.
     if (reader !== undefined && random.chance(0.7) && world.isHeldBeside([node, reader]))
       this.emptyInOrder(reader);
     return {
@@ -413,7 +413,7 @@ export class Faults {
     return { end: () => {} };
   }
 
-  private damageDisk(
+  private corruptDisk(
     kind: 'diskFull' | 'diskError' | 'failingSync',
     node: ClusterNode | undefined,
     ms: number,

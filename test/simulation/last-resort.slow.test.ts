@@ -64,14 +64,14 @@ class Outage {
     this.world.losePower(this.world.node(1));
   }
 
-  /** The last batch of broker 1 is damaged, so that its recovery cuts it. */
-  damageEnd(): void {
+  /** The last batch of broker 1 is corrupt, so that its recovery cuts it. */
+  corruptEnd(): void {
     const node = this.world.node(1);
-    this.world.damage(node, SEGMENT, node.disk.contentOf(SEGMENT).length - 6, Buffer.from('spoilt'));
+    this.world.corrupt(node, SEGMENT, node.disk.contentOf(SEGMENT).length - 6, Buffer.from('spoilt'));
   }
 
   cutFile(): void {
-    this.damageEnd();
+    this.corruptEnd();
     const { storage } = this.world.node(1).disk;
     storage.replaceFileSync(SEGMENT, storage.readFileSync(SEGMENT).subarray(0, 1_000));
   }
@@ -120,7 +120,7 @@ class Outage {
 }
 
 describe('after all brokers of a partition were killed', { timeout: 120_000 }, () => {
-  test.each(['losePower', 'damageEnd'] as const)(
+  test.each(['losePower', 'corruptEnd'] as const)(
     'no record is lost with the end of the last leader: %s',
     async fault => {
       const outage = await Outage.begin();
@@ -145,7 +145,7 @@ describe('after all brokers of a partition were killed', { timeout: 120_000 }, (
 
   test('the records are lost with healing.election.enable=false', async () => {
     const outage = await Outage.begin({ 'healing.election.enable': 'false' });
-    outage.damageEnd();
+    outage.corruptEnd();
     await expect(outage.restart(1, 2, 3).then(() => outage.endsInSync())).rejects.toThrow(
       'below the high watermark',
     );

@@ -71,7 +71,7 @@ export function beginFalseRemoval(world: World, random: SimRandom, steps: Scenar
   const node = random.pick(world.nodes);
   const paths = node.disk.paths().filter(path => path.endsWith(`/${REMOVAL_CHECKPOINT}`));
   if (paths.length > 0 && random.chance(0.5)) {
-    for (const path of paths) node.disk.storage.damage(path, 0, Buffer.from('x'));
+    for (const path of paths) node.disk.storage.corrupt(path, 0, Buffer.from('x'));
     world.note(`the removal checkpoints of ${node.process.name} are corrupt`);
     steps.node = node;
     steps.endProcess(node, random.scaled(20, 500), 'kill');

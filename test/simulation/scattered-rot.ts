@@ -28,16 +28,16 @@ interface Flip {
 /**
  * Changes bytes on several replicas of a partition at once, in committed batches, and leaves the brokers to repair them.
  * Each batch stays sound on one replica at least. Nodes die in the middle of their repairs, or all brokers are killed
- * several times. Some copies arrive damaged, as from a broker that checks nothing.
+ * several times. Some copies arrive corrupt, as from a broker that checks nothing.
  *
- * A node is rotten until its files no longer have the damaged bytes, and the cluster is not whole before that (`M11`).
+ * A node is rotten until its files no longer have the corrupt bytes, and the cluster is not whole before that (`M11`).
  * The usual checkers then find every record that a repair has cut or changed.
  */
 export class ScatteredRot {
   private readonly world: World;
   private readonly random: SimRandom;
   private flips: Flip[] = [];
-  /** The batches that were damaged on their way to a repair. */
+  /** The batches that were corrupted on their way to a repair. */
   private readonly badCopies: Buffer[] = [];
   /** The connections of repairs, with the version of their last Fetch. */
   private readonly fetchVersions = new WeakMap<SimConnection, number>();
@@ -120,7 +120,7 @@ export class ScatteredRot {
       else
         bytes.fill(random.pick([0, random.bytes(8)]), at, Math.min(bytes.length, at + random.pick([8, 512])));
       if (bytes.equals(batch.bytes)) continue;
-      world.damage(node, path, batch.position + at, bytes.subarray(at));
+      world.corrupt(node, path, batch.position + at, bytes.subarray(at));
       if (log.isTiered) world.sometimes('a tiered log was corrupted');
       this.flips.push({ node, name, bytes, baseOffset, isOfCompacted });
     }
@@ -128,7 +128,7 @@ export class ScatteredRot {
       world.sometimes('three replicas were corrupted');
   }
 
-  /** The node is killed soon after it has begun to set damaged bytes aside. */
+  /** The node is killed soon after it has begun to set corrupt bytes aside. */
   private doom(node: ClusterNode): void {
     const { world, random } = this;
     const setAside = (): number => node.disk.paths().filter(path => path.endsWith('.bytes')).length;
@@ -167,7 +167,9 @@ export class ScatteredRot {
           message: `${name} of ${node.process.name} has a copy that arrived corrupt`,
         });
       world.note(`${name} of ${node.process.name} is whole again`);
-      world.sometimes(gone.isOfCompacted ? 'a compacted log lost its damage' : 'a log lost its damage');
+      world.sometimes(
+        gone.isOfCompacted ? 'a compacted log lost its corruption' : 'a log lost its corruption',
+      );
       node.isRotten = this.flips.some(each => each.node === node);
     }
   }

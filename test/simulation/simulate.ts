@@ -58,7 +58,7 @@ const WANTED = [
   'two voters ran for leader in one epoch',
   'a follower fetched from a corrupt log',
   'three replicas were corrupted',
-  'a compacted log lost its damage',
+  'a compacted log lost its corruption',
   'a repair got a corrupt copy',
   'corrupt replicas were killed repeatedly',
   'valid batches were set aside',

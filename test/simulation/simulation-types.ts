@@ -117,7 +117,7 @@ export interface WorldView {
   onPeriod(periodMs: number, listener: () => void): void;
   /** Called after a node's process has died, and when it has been started again. */
   onNodeChange(
-    listener: (node: SimNode, change: 'crashed' | 'damaged' | 'powerLost' | 'started' | 'wiped') => void,
+    listener: (node: SimNode, change: 'crashed' | 'corrupt' | 'powerLost' | 'started' | 'wiped') => void,
   ): void;
   /** Ends the run with a failure. The first one counts. */
   violation(violation: Violation): void;

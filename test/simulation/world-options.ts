@@ -195,7 +195,7 @@ export function drawOptions(random: SimRandom): WorldOptions {
     properties.set('healing.resync.wait.ms', String(random.pick([0, 300, 1_000])));
   const faults = new Set([...drawn.faults, ...favourites]);
   if (theme !== undefined) faults.add(theme);
-  // A reader could not tell a damaged batch from one that was rewritten on its way.
+  // A reader could not tell a corrupt batch from one that was rewritten on its way.
   const isRewritten = theme === 'rewrittenLog';
   if (isRewritten) faults.delete('rot');
   // A follower that gets one small batch with each fetch never catches up with a crowd, or over a slow network.

@@ -12,7 +12,7 @@ import type { AbandonedPartition, Phase, SimNode, Violation, WorldView } from '.
 import { SimStore } from './tier/sim-store.ts';
 import { drawOptions, withScatteredRot, type NodeOptions, type WorldOptions } from './world-options.ts';
 
-type NodeChange = 'crashed' | 'damaged' | 'powerLost' | 'started' | 'wiped';
+type NodeChange = 'crashed' | 'corrupt' | 'powerLost' | 'started' | 'wiped';
 
 /** The real time of a disk's files at the start of a world: only differences of such times mean something. */
 const FILE_TIME_MS = 1_700_000_000_000;
@@ -221,7 +221,7 @@ export class World implements WorldView {
     this.note(`${node.process.name} starts`);
     node.start();
     // A startup truncates a corrupt last batch. Scattered rot spares that batch.
-    if (node.isRotten && this.options.isRotScattered !== true) this.changed(node, 'damaged');
+    if (node.isRotten && this.options.isRotScattered !== true) this.changed(node, 'corrupt');
     this.changed(node, 'started');
   }
 
@@ -252,11 +252,11 @@ export class World implements WorldView {
   }
 
   /** Bytes of a file of a log change by themselves. The disk has to be replaced. */
-  damage(node: ClusterNode, path: string, position: number, bytes: Uint8Array): void {
+  corrupt(node: ClusterNode, path: string, position: number, bytes: Uint8Array): void {
     this.note(`${bytes.length} bytes of ${path} of ${node.process.name} are corrupt at ${position}`);
     node.isRotten = true;
-    node.disk.storage.damage(path, position, bytes);
-    this.changed(node, 'damaged');
+    node.disk.storage.corrupt(path, position, bytes);
+    this.changed(node, 'corrupt');
   }
 
   private changed(node: ClusterNode, change: NodeChange): void {

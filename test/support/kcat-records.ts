@@ -30,7 +30,7 @@ export async function readTopic(
 ): Promise<ReadRecord[]> {
   const args = ['-b', bootstrap, '-C', '-q', '-t', topic, '-o', 'beginning', '-e', '-f', FORMAT];
   const settings = [
-    // Damage must not pass for the end of a topic.
+    // Corruption must not pass for the end of a topic.
     'check.crcs=true',
     `isolation.level=${isolation}`,
     // It knows that it has come to an end when a fetch brings nothing.

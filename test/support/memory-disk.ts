@@ -76,7 +76,7 @@ class Inode {
     }
   }
 
-  damage(position: number, chunk: Uint8Array): void {
+  corrupt(position: number, chunk: Uint8Array): void {
     this.bytes.set(chunk.subarray(0, Math.max(0, this.size - position)), position);
     const durable = Math.max(0, this.durableSize - position);
     if (durable > 0) this.durable.set(chunk.subarray(0, durable), position);
@@ -545,7 +545,7 @@ export class MemoryDisk implements Disk {
     if (mode !== 'keep') this.root.crash(mode === 'lose' ? undefined : mode);
   }
 
-  // For tests that look at files or damage them.
+  // For tests that look at files or corruption them.
 
   /** Of all files, sorted. */
   paths(): string[] {
@@ -588,8 +588,8 @@ export class MemoryDisk implements Disk {
   }
 
   /** Bytes change by themselves, in the page cache and on the platter: nobody has written them. */
-  damage(path: string, position: number, bytes: Uint8Array): void {
-    this.file(path).damage(position, bytes);
+  corrupt(path: string, position: number, bytes: Uint8Array): void {
+    this.file(path).corrupt(position, bytes);
   }
 
   /** A disk with the same content, all of it durable. */

@@ -64,7 +64,7 @@ export class MemoryStore implements ObjectStore {
   }
 
   /** Inverts one byte of an object. */
-  damage(key: string, position: number): void {
+  corrupt(key: string, position: number): void {
     const bytes = this.objects.get(key)!;
     bytes[position] = bytes[position]! ^ 0xff;
   }
@@ -89,7 +89,7 @@ export class MemoryStore implements ObjectStore {
   get(key: string, maxBytes: number): Promise<Buffer> {
     return this.request('get', key, () => {
       const bytes = this.existing('get', key);
-      if (bytes.length > maxBytes) throw this.error('damaged', 'get', key);
+      if (bytes.length > maxBytes) throw this.error('corrupt', 'get', key);
       return Buffer.from(bytes);
     });
   }
@@ -97,7 +97,7 @@ export class MemoryStore implements ObjectStore {
   readRange(key: string, position: number, target: Buffer): Promise<void> {
     return this.request('readRange', key, () => {
       const bytes = this.existing('readRange', key);
-      if (position + target.length > bytes.length) throw this.error('damaged', 'readRange', key);
+      if (position + target.length > bytes.length) throw this.error('corrupt', 'readRange', key);
       bytes.copy(target, 0, position, position + target.length);
     });
   }

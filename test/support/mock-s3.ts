@@ -35,7 +35,7 @@ export interface MockAnswer {
 
 /**
  * An answer in place of the real one; `lose-answer`: the request takes effect, then its connection is cut; `flip-bit`:
- * the body arrives damaged; a promise: the body is not read until it resolves.
+ * the body arrives corrupt; a promise: the body is not read until it resolves.
  */
 export type MockFault = MockAnswer | 'lose-answer' | 'flip-bit' | Promise<unknown>;
 

@@ -66,7 +66,7 @@ export class BackupWriter {
       ageMs: Math.round(this.runtime.clock.monotonicMs() - (this.work?.rounds.completeAtMs ?? -Infinity)),
       sizeInBytes: this.sizeInBytes,
       problem:
-        this.slowRound() ?? this.roundProblem ?? this.work?.rounds.damage ?? this.work?.inspector.problem,
+        this.slowRound() ?? this.roundProblem ?? this.work?.rounds.corruption ?? this.work?.inspector.problem,
       keptStates: kept.length,
       warnings: [...kept, ...(this.work?.inspector.warnings ?? []), this.work?.sweeps.problem].filter(
         each => each !== undefined,

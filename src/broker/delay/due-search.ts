@@ -11,7 +11,7 @@ import type { UnifiedLog } from '../log/unified-log.ts';
 export interface DueEnd {
   /** The batches below this offset are due. */
   readonly offset: Offset;
-  /** The timestamp of the batch that waits there; `undefined` at the end of the range, and at damage. */
+  /** The timestamp of the batch that waits there; `undefined` at the end of the range, and at corruption. */
   readonly timestamp?: Timestamp | undefined;
 }
 
@@ -22,7 +22,7 @@ export function isStamped(batch: RecordBatch): boolean {
 
 /**
  * Finds the first local batch in [`from`, `to`) that a broker has stamped with a time after `latestMs`. The time index
- * passes over all but a few of the earlier batches. Damaged bytes count as due only if the index or a later batch
+ * passes over all but a few of the earlier batches. Corrupt bytes count as due only if the index or a later batch
  * shows it.
  * Throws `SegmentGoneError`, or the error of a read.
  */
@@ -63,7 +63,7 @@ function* searchSegment(
     });
     if (timestamp !== undefined) return { offset, timestamp };
     if (!isUnstamped)
-      return { offset: isSound && log.damage.overlapping(offset, to).length === 0 ? to : offset };
+      return { offset: isSound && log.corruption.overlapping(offset, to).length === 0 ? to : offset };
     offset = yield* skipUnstamped(log, segment, offset, to);
   }
 }
@@ -86,7 +86,7 @@ function* skipUnstamped(log: UnifiedLog, segment: LogSegment, from: Offset, to: 
   return low;
 }
 
-/** Passes the verified batches in [`from`, `to`) to `visit`, until it returns `false`. Returns `false` for new damage. */
+/** Passes the verified batches in [`from`, `to`) to `visit`, until it returns `false`. Returns `false` for new corruption. */
 function* scan(
   log: UnifiedLog,
   segment: LogSegment,
@@ -101,8 +101,8 @@ function* scan(
     ...lookUpFrom(log, segment, yield* segment.indexes.floorSteps(from)),
     take: batch => batch.lastOffset < from || (batch.baseOffset < to && visit(batch)),
     passes(range) {
-      if (segment.damage.some(each => each === range)) return true;
-      log.damage.suspect(segment, range.position, 'lookup');
+      if (segment.corruption.some(each => each === range)) return true;
+      log.corruption.suspect(segment, range.position, 'lookup');
       isSound &&= range.endOffset <= from || range.firstOffset >= to;
       return true;
     },

@@ -17,7 +17,7 @@ import { searchRemoteDue } from './remote-due-search.ts';
 const PAUSE_MIN_MS = 25;
 /** The longest time between two searches while a batch waits, since the wall clock may step. */
 const PAUSE_MAX_MS = 10_000;
-/** The time after which a search is repeated that has failed, or has ended at damage. */
+/** The time after which a search is repeated that has failed, or has ended at corruption. */
 const RETRY_MS = 1_000;
 
 export const DELAY_HOLD: Hold<UnifiedLog> = {
@@ -192,7 +192,7 @@ export class LogDelay implements ReadLimit {
   /** A bad block does not take the log directory offline here. The check of the segment decides that. */
   private onFailure(error: unknown): void {
     const { log } = this;
-    if (isDiskError(error)) log.damage.suspectAt(this.offset);
+    if (isDiskError(error)) log.corruption.suspectAt(this.offset);
     // The tier is not open during the first moments of a broker.
     const isExpected = error instanceof KafkaError && error.code === Errors.REPLICA_NOT_AVAILABLE;
     if (this.failure !== String(error) && !isExpected) {

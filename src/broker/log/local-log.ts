@@ -259,7 +259,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   rewindProducerState(endOffset: Offset, replayed?: ProducerStateManager): void {
     const { producerState } = this;
     producerState.truncateTo(this.logStartOffset, endOffset, replayed);
-    this.damage.suspectReplayed();
+    this.corruption.suspectReplayed();
     // Replayed transaction markers do not count as replicated yet. Without this the last stable offset would decrease
     // (T5).
     producerState.onHighWatermarkUpdated(this.highWatermark);
@@ -600,8 +600,8 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     const hasRolled = this.recoveryPointOffset < this.segments.active.baseOffset;
     // Below the recovery point, only the manifest shows a lost end, or that an unknown range was not synced.
     const needsManifest =
-      this.damage.unsyncedFrom !== undefined ||
-      this.damage.all.some(
+      this.corruption.unsyncedFrom !== undefined ||
+      this.corruption.all.some(
         ({ segment, endOffset }) => segment.hasLostEnd && endOffset > this.recoveryPointOffset,
       );
     const mayRaise = !needsManifest || (await this.manifest.write());

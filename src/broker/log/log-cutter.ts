@@ -216,7 +216,7 @@ export class LogCutter {
   forgetRemovedSegments(): void {
     const { log } = this;
     const { all } = log.segments;
-    if (log.environment.damage === undefined) return;
+    if (log.environment.corruption === undefined) return;
     if (all.length < 2 || log.isClosed || log.dir.isOffline || log.diskState.defers) return;
     try {
       const count = all.findIndex(

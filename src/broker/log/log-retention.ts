@@ -39,7 +39,7 @@ export function deletableSegments(log: LogState, nowMs: number, upTo: Offset): D
     if (next === undefined && segment.stagedBytes === 0) break;
     const isLongAgo = ({ lastWrittenMs }: LogSegment): boolean => nowMs - lastWrittenMs > config.retentionMs;
     const looksOld = byPolicy && isTooOld(segment, config.retentionMs, nowMs);
-    // Damaged or lost records may be newer than the sound ones, and the other replicas would delete their copies.
+    // Corrupt or lost records may be newer than the sound ones, and the other replicas would delete their copies.
     // If no records follow, they count from the first doubt, since a copy can give a file any time.
     const isLast = next === undefined || next.baseOffset === log.stagedEndOffset;
     const isDoubted = mayLackRecords(log, segment, next);
@@ -73,7 +73,8 @@ export function deletableSegments(log: LogState, nowMs: number, upTo: Offset): D
 
 function mayLackRecords(log: LogState, segment: LogSegment, next: LogSegment | undefined): boolean {
   const { loadedEnd } = segment.indexes;
-  if (loadedEnd === 'damaged' || segment.damage.some(each => each.firstOffset < each.endOffset)) return true;
+  if (loadedEnd === 'corrupt' || segment.corruption.some(each => each.firstOffset < each.endOffset))
+    return true;
   // After an append this process has seen the last timestamps itself.
   if (loadedEnd === undefined || next === undefined || segment.lastStagedMs !== undefined) return false;
   return loadedEnd < next.baseOffset && !log.mayBeCompacted;

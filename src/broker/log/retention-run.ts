@@ -21,7 +21,7 @@ export function applyRetention(log: LocalLog, holds: LogHolds, cutter: LogCutter
   const deletable = [...limits.keys()]
     .filter(({ baseOffset }) => baseOffset < filesEnd)
     .slice(0, DELETION_SEGMENTS_MAX);
-  const undecided = deletable.find(segment => log.damage.mayHideMarker(segment));
+  const undecided = deletable.find(segment => log.corruption.mayHideMarker(segment));
   if (undecided !== undefined) {
     logger.warn(
       'retention deletes corruption that may hide the end of a transaction: if read_committed consumers wait, find ' +

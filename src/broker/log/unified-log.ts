@@ -35,7 +35,7 @@ import { type ReadSteps, runNow } from './segment/read-steps.ts';
 import { writeTopicId } from './format/partition-metadata-file.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { type Hold, LogHolds } from './state/holds.ts';
-import type { LogDamage } from './state/log-damage.ts';
+import type { LogCorruption } from './state/log-corruption.ts';
 import type { FetchIsolation } from './state/read-limit.ts';
 import type { TopicPartition } from './format/topic-partition.ts';
 import type { VerificationGuard } from './producers/verification-guard.ts';
@@ -72,7 +72,7 @@ export class UnifiedLog {
   readonly isFuture: boolean;
   readonly segments: LogSegments;
   readonly producerState: ProducerStateManager;
-  readonly damage: LogDamage;
+  readonly corruption: LogCorruption;
   readonly epochs: LeaderEpochFileCache;
   readonly removals: RemovalHistory;
   readonly queries: LogQueries;
@@ -104,7 +104,7 @@ export class UnifiedLog {
     this.isFuture = loaded.isFuture;
     this.segments = loaded.segments;
     this.producerState = loaded.producerState;
-    this.damage = local.damage;
+    this.corruption = local.corruption;
     this.local = local;
     this.roller = new LogRoller(local);
     this.cutter = new LogCutter(local);
@@ -119,8 +119,8 @@ export class UnifiedLog {
     this.holds = new LogHolds<UnifiedLog>(this, environment.holds);
     environment.attach?.(this);
     for (const [segment, foundBy] of loaded.suspects)
-      this.damage.suspect(segment, segment.writtenBytes, foundBy);
-    this.damage.suspectReplayed();
+      this.corruption.suspect(segment, segment.writtenBytes, foundBy);
+    this.corruption.suspectReplayed();
     // The loader of the log directory holds the appends until this is on disk.
     local.manifest.truncateTo(loaded.nextOffset)?.catch(() => {});
   }
@@ -381,7 +381,7 @@ export class UnifiedLog {
 
   /**
    * Removes the records at and above `offset`. Returns whether there were any. The log ends lower if a base offset
-   * at the cut is damaged. With pooled writes wait for {@link settled} first.
+   * at the cut is corrupt. With pooled writes wait for {@link settled} first.
    *
    * All reads come first, and the log changes in the last step. Throws NOT_LEADER_OR_FOLLOWER, and removes nothing, if
    * the log changes or `isWanted` turns false during a read.

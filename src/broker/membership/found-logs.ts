@@ -112,6 +112,6 @@ function isStandIn(
 
 function isIntact(log: UnifiedLog, { logEndOffset }: ClosedLog): boolean {
   const isInDoubt =
-    log.isOffline || log.completeness.lacksCommittedRecords || log.damage.unsyncedFrom !== undefined;
+    log.isOffline || log.completeness.lacksCommittedRecords || log.corruption.unsyncedFrom !== undefined;
   return !isInDoubt && log.logEndOffset === logEndOffset;
 }

@@ -107,7 +107,7 @@ function readOwners(disk: Disk, metadataLog: string): Map<number, Uuid | undefin
 /**
  * Returns the nodes that are registered in the metadata log of a node's `directory`, each with the ids of its log
  * directories. Controllers, and brokers before metadata.version 3.7, register no directories. Returns `undefined` if
- * damage hides a part of the log.
+ * corruption hides a part of the log.
  */
 export function registeredNodes(disk: Disk, directory: string): Map<number, readonly Uuid[]> | undefined {
   const metadataLog = join(directory, METADATA_DIRECTORY);
@@ -127,7 +127,7 @@ export function registeredNodes(disk: Disk, directory: string): Map<number, read
   return isWhole ? nodes : undefined;
 }
 
-/** Reads each file up to its first damaged batch, and returns whether there was none. A crash may cut the last one. */
+/** Reads each file up to its first corrupt batch, and returns whether there was none. A crash may cut the last one. */
 function readBatches(
   disk: Disk,
   metadataLog: string,
@@ -150,7 +150,7 @@ function readBatches(
         file.closeSync();
       }
     } catch {
-      // The node that owns the log reports the damage when it starts.
+      // The node that owns the log reports the corruption when it starts.
       isWhole = false;
     }
   }

@@ -126,7 +126,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
     this.log.assignTopicId(METADATA_TOPIC_ID);
     this.directory = this.log.directory;
     this.snapshots = new SnapshotFiles(runtime.disk, this.directory);
-    this.setDamagedSnapshotsAside();
+    this.setCorruptSnapshotsAside();
     this.startAtSnapshot();
     this.checkCompleteness();
   }
@@ -322,7 +322,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
       const { lastContainedLogTimestamp } = readSnapshotHeader(raw);
       return diff64(this.runtime.clock.wallMs(), lastContainedLogTimestamp) > retentionMs;
     } catch (error) {
-      // A damaged snapshot is not needed if there is a later one.
+      // A corrupt snapshot is not needed if there is a later one.
       if (error instanceof MalformedError) return true;
       throw error;
     } finally {
@@ -338,12 +338,12 @@ export class KafkaMetadataLog implements ReplicatedLog {
   }
 
   /**
-   * Renames damaged snapshots, and continues without them if that is safe. An observer fetches all metadata again. A
+   * Renames corrupt snapshots, and continues without them if that is safe. An observer fetches all metadata again. A
    * voter must keep everything that it has acknowledged; otherwise it could help to elect a leader that lacks committed
    * records. It therefore continues only if its log has all records since the previous snapshot, or since the
    * beginning.
    */
-  private setDamagedSnapshotsAside(): void {
+  private setCorruptSnapshotsAside(): void {
     const { snapshots, log, options } = this;
     for (let { latest } = snapshots; latest !== undefined; latest = snapshots.latest) {
       const problem = snapshots.problemOf(latest);

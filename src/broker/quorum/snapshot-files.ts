@@ -8,8 +8,8 @@ import type { Disk, DiskFile } from '../../common/runtime/runtime.ts';
 
 const CHECKPOINT_SUFFIX = '.checkpoint';
 const PART_SUFFIX = '.part';
-/** The suffix of damaged snapshots. They are ignored, but kept for inspection. */
-const DAMAGED_SUFFIX = '.damaged';
+/** The suffix of corrupt snapshots. They are ignored, but kept for inspection. */
+const CORRUPT_SUFFIX = '.damaged';
 const NAME = /^(\d{20})-(\d{10})\.checkpoint$/;
 
 /** Returns the file name of a snapshot: the end offset as 20 digits and the epoch as 10 digits. */
@@ -95,7 +95,7 @@ export class SnapshotFiles {
     return this.has(id) ? new FileSnapshotReader(this.disk, id, this.pathOf(id)) : undefined;
   }
 
-  /** Reads a whole snapshot. Returns the reason if it is damaged, else `undefined`. */
+  /** Reads a whole snapshot. Returns the reason if it is corrupt, else `undefined`. */
   problemOf(id: OffsetAndEpoch): string | undefined {
     const reader = new FileSnapshotReader(this.disk, id, this.pathOf(id));
     try {
@@ -105,9 +105,9 @@ export class SnapshotFiles {
     }
   }
 
-  /** Renames a damaged snapshot, so that it is no longer used. */
+  /** Renames a corrupt snapshot, so that it is no longer used. */
   setAside(id: OffsetAndEpoch): void {
-    this.disk.renameSync(this.pathOf(id), this.pathOf(id) + DAMAGED_SUFFIX);
+    this.disk.renameSync(this.pathOf(id), this.pathOf(id) + CORRUPT_SUFFIX);
     this.disk.syncDirectorySync(this.directory);
     this.snapshots = this.snapshots.filter(known => known !== id);
   }

@@ -40,7 +40,7 @@ export interface SnapshotReader {
   readonly snapshotId: OffsetAndEpoch;
   /** The append time of the last batch of the log whose content is in the snapshot. */
   readonly lastContainedLogTimestamp: Timestamp;
-  /** The data and control batches without header and footer. Throws `MalformedError` for a damaged file. */
+  /** The data and control batches without header and footer. Throws `MalformedError` for a corrupt file. */
   batches(): Iterable<CommittedBatch>;
 }
 

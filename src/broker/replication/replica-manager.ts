@@ -22,7 +22,7 @@ import { DelayedFetch, type FetchSteps } from './fetch/delayed-fetch.ts';
 import { AcknowledgementGuard } from './append/acknowledgement-guard.ts';
 import { type AppendCallback, DelayedProduce, type ProduceCallbacks } from './append/delayed-produce.ts';
 import { CONSUMER, type FetchParams } from './fetch/fetch-params.ts';
-import { DamagePatience } from './fetch/damage-patience.ts';
+import { CorruptionPatience } from './fetch/corruption-patience.ts';
 import { FetchReader } from './fetch/fetch-reader.ts';
 import { type FetchContext, FetchSessions } from './fetch/fetch-session.ts';
 import type { TargetRead } from './fetch/fetch-target.ts';
@@ -97,7 +97,7 @@ export class ReplicaManager {
   private readonly alterPartitions: AlterPartitionManager;
   private readonly partitionContext: PartitionContext;
   private readonly reader: FetchReader;
-  private readonly damagePatience: DamagePatience;
+  private readonly corruptionPatience: CorruptionPatience;
   private readonly transactionalAppends: TransactionalAppends;
   private readonly guard: AcknowledgementGuard | undefined;
   private isrTimer: Timer | undefined;
@@ -190,7 +190,9 @@ export class ReplicaManager {
       traffic: this.traffic,
       onReplicated: partition => this.guard?.headStart.onSent(partition),
     });
-    this.damagePatience = new DamagePatience(runtime.clock, () => config().boolean('healing.repair.enable'));
+    this.corruptionPatience = new CorruptionPatience(runtime.clock, () =>
+      config().boolean('healing.repair.enable'),
+    );
     this.transactionalAppends = new TransactionalAppends(runtime, options.transactionVerifier, () => ({
       backoffMs: config().int('add.partitions.to.txn.retry.backoff.ms'),
       forMs: Math.min(
@@ -528,7 +530,7 @@ export class ReplicaManager {
     };
     const fetch = new DelayedFetch(this.runtime, context, params, steps, reads => {
       this.reader.recordSent(params, reads);
-      onComplete(params.replicaId === CONSUMER ? this.damagePatience.soften(reads) : reads);
+      onComplete(params.replicaId === CONSUMER ? this.corruptionPatience.soften(reads) : reads);
     });
     fetch.start();
     return fetch.isDone ? undefined : () => fetch.cancel();
@@ -702,7 +704,7 @@ export class ReplicaManager {
   stillAwaitsRepair(partition: Partition): boolean {
     const { log } = partition;
     if (!partition.awaitsRepair || log === undefined || log.isOffline) return false;
-    if (log.damage.unsyncedFrom !== undefined) return true;
+    if (log.corruption.unsyncedFrom !== undefined) return true;
     partition.release(log);
     if (!partition.isLeader) this.fetchers.follow(partition);
     this.moves.resume(partition);

@@ -8,7 +8,7 @@ export interface UnfitReplica {
 }
 
 /**
- * The replicas of this broker that should not lead, for example because they are damaged. They stay in their ISRs, and
+ * The replicas of this broker that should not lead, for example because they are corrupt. They stay in their ISRs, and
  * the controller elects them only if no other replica can lead. The list is in memory only.
  */
 export class UnfitReplicas {

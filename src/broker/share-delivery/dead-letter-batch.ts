@@ -24,7 +24,7 @@ export interface DeadLetter {
   readonly cause: DeadLetterCause;
 }
 
-/** The key and value of a record; `undefined` if the log has deleted the record, or if its batch is damaged. */
+/** The key and value of a record; `undefined` if the log has deleted the record, or if its batch is corrupt. */
 export type RecordCopy = { readonly key: Buffer | null; readonly value: Buffer | null } | undefined;
 
 /** The records are on their way from the tier. The caller waits for `pending` without holding up other groups. */

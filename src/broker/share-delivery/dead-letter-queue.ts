@@ -55,7 +55,7 @@ export class DeadLetterQueue {
     this.topics = topics;
   }
 
-  /** The records that were deleted or damaged before their dead letters were written, since the broker started. */
+  /** The records that were deleted or corrupt before their dead letters were written, since the broker started. */
   get losses(): Iterable<DeadLetterCount> {
     return this.lossCounts.values();
   }

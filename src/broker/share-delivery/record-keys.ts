@@ -48,7 +48,7 @@ interface ReadKeysResult {
 /**
  * Reads hashes of the keys of a batch, from offset `from` on. Offsets in the result are relative to `origin`. Returns a
  * promise if the batch is large. A batch that cannot be read has no keys: its records are delivered in any order, and
- * the consumer finds the damage.
+ * the consumer finds the corruption.
  */
 export function readKeys(
   batch: RecordBatch,

@@ -41,7 +41,7 @@ interface Selection {
   readonly maxBatchBytes: number;
 }
 
-/** The bytes of the copy; `undefined` if the batch is damaged. */
+/** The bytes of the copy; `undefined` if the batch is corrupt. */
 type Selected = Uint8Array | UnreadableBatch | undefined;
 
 /** Copies single records out of the batches of one read. */
@@ -57,7 +57,7 @@ export class RecordSelector {
 
   /**
    * Returns an uncompressed copy of `batch` with only the records in `ranges`, which ascend; `undefined` if the batch is
-   * damaged or unreadable. Offsets, timestamps and sequences stay, as in a compacted batch. If the records exceed `maxBytes`, the copy
+   * corrupt or unreadable. Offsets, timestamps and sequences stay, as in a compacted batch. If the records exceed `maxBytes`, the copy
    * ends with the record that reaches this size, and so does its `lastOffset`.
    */
   async select(
@@ -91,7 +91,7 @@ export async function selectRecordsInWorker(selection: Selection): Promise<Selec
 /** See {@link RecordSelector.select}. The codecs must be loaded. */
 export function selectRecords({ batch: bytes, ranges, maxBytes, maxBatchBytes }: Selection): Selected {
   const batch = batchIn(bytes);
-  // The copy gets a new checksum, which would hide the damage.
+  // The copy gets a new checksum, which would hide the corruption.
   if (!batch.isValid()) return undefined;
   const parts = [batch.buffer.subarray(0, RECORD_BATCH_OVERHEAD)];
   let size = RECORD_BATCH_OVERHEAD;

@@ -65,7 +65,7 @@ export class SharePartitionManager {
     }
   }
 
-  /** The records that were deleted or damaged before their dead letters were written, by group and topic. */
+  /** The records that were deleted or corrupt before their dead letters were written, by group and topic. */
   lostDeadLetters(): Iterable<DeadLetterCount> {
     return this.options.deadLetters.losses;
   }

@@ -14,7 +14,7 @@ export interface ReplicaHistory {
 /**
  * Whether all records of a segment, from the replica's first epoch on, are records of that replica. Two logs that have
  * the same epoch at one offset are equal up to that offset, so the last record decides. The inner boundaries are
- * compared too, against damaged metadata.
+ * compared too, against corrupt metadata.
  */
 export function isInLineage(segment: RemoteSegment, { epochs, logEndOffset }: ReplicaHistory): boolean {
   const own = withRecords(segment.epochs, add64(segment.endOffset, 1));

@@ -13,12 +13,12 @@ export interface OffsetSpan {
  *
  * | the batch starts               | its successor                          | the batch is                |
  * |--------------------------------|----------------------------------------|-----------------------------|
- * | before the previous one's end  |                                        | damaged                     |
+ * | before the previous one's end  |                                        | corrupt                     |
  * | at that end                    |                                        | sound                       |
  * | behind a gap                   | follows it, or leaves it no room below | sound                       |
- * | behind a gap                   | lies in the gap or in the batch        | damaged, or the next one is |
+ * | behind a gap                   | lies in the gap or in the batch        | corrupt, or the next one is |
  *
- * If one base offset is damaged, every accepted batch has its true offsets. The exception is a batch that has moved
+ * If one base offset is corrupt, every accepted batch has its true offsets. The exception is a batch that has moved
  * within a gap of compaction, so that it overlaps no neighbour.
  */
 export class OffsetOrder {
@@ -48,7 +48,7 @@ export class OffsetOrder {
     return this.endWithoutGap !== undefined;
   }
 
-  /** The first half of {@link accept}, for a reader that stops at damage. Changes nothing if it returns `false`. */
+  /** The first half of {@link accept}, for a reader that stops at corruption. Changes nothing if it returns `false`. */
   admit({ baseOffset, lastOffsetDelta }: OffsetSpan): boolean {
     const { lowest, limit } = this;
     if (lastOffsetDelta < 0 || baseOffset < lowest) return false;

@@ -104,7 +104,7 @@ export function storedBatchAt(
   if (!isLegacyMagic(buffer[position + MAGIC_POSITION])) return RecordBatch.at(buffer, position, end);
   const message = LegacyMessage.at(buffer, position, end);
   if (message === undefined) return undefined;
-  // Throws unless the lengths of key and value fill the message. They do not in a v2 batch whose magic is damaged.
+  // Throws unless the lengths of key and value fill the message. They do not in a v2 batch whose magic is corrupt.
   message.value();
   return new LegacyBatch(buffer, position);
 }
@@ -132,7 +132,7 @@ export function firstOffsetOf(batch: RecordBatch): Offset {
 
 /**
  * Returns a v2 batch itself, and for a message of an old format a new v2 batch with the same records, offsets and
- * timestamps. Throws `MalformedError` if the message is damaged: the new checksum would hide that.
+ * timestamps. Throws `MalformedError` if the message is corrupt: the new checksum would hide that.
  */
 export function inFormatV2(batch: RecordBatch, compression?: CompressionType): RecordBatch {
   if (!(batch instanceof LegacyBatch)) return batch;

@@ -63,7 +63,7 @@ export function reportOf({ source, clusterId, plans, oldestMs, cut, sizeInBytes,
     doubtfulTransactions: [...new Set([...cut.doubtful, ...withLostMarkers(plans, source.lost)])].sort(),
     /** Compaction may have removed the values that keys of these partitions had at the reported time. */
     overCompacted: [...overCompacted.keys()].sort(),
-    damaged: [...source.damaged].sort(),
+    damaged: [...source.corrupt].sort(),
     /** Records that the original had lost already. Only a restore with the `until` of their state has them. */
     keptStates: source.keptStates ?? [],
     lost: lossesOf({ plans, oldestMs, overCompacted, deletedFrom }, source.lost),

@@ -150,7 +150,7 @@ static void send_answers(int socket, int flags) {
   answered = 0;
 }
 
-/* Checking a batch. Each codec decompresses into `plain`, and returns the size, or -1 for damaged input. */
+/* Checking a batch. Each codec decompresses into `plain`, and returns the size, or -1 for corrupt input. */
 
 static ssize_t from_gzip(Bytes packed) {
   size_t size;

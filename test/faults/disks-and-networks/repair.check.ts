@@ -59,7 +59,7 @@ function flip(id: number, slot: number, at: number): number {
   return Number(batch.nextOffset);
 }
 
-test('three replicas with damage in three places of one segment end whole, and stay so after kill -9', async () => {
+test('three replicas with corruption in three places of one segment end whole, and stay so after kill -9', async () => {
   await start([odradek(), odradek(), odradek()], { 'healing.scrub.interval.ms': '1000' });
   await writeTopic(cluster.bootstrap, 'orders', RECORDS);
   const whole = bytesOn(1);
@@ -83,12 +83,12 @@ test('without a copy nothing is cut, and the advice ends the corruption', async 
   await writeTopic(cluster.bootstrap, 'orders', RECORDS);
   const { process } = cluster.node(1);
   const end = flip(1, 3, 11);
-  const damaged = bytesOn(1);
+  const corrupt = bytesOn(1);
 
   await expect
     .poll(() => process.logTail(), PATIENCE)
     .toContain(`kafka-delete-records.sh with offset ${end} `);
-  expect(bytesOn(1).equals(damaged)).toBe(true);
+  expect(bytesOn(1).equals(corrupt)).toBe(true);
 
   await deleteRecords(process.port, 'orders', 0, end);
   await expect.poll(() => setAsideOn(1), PATIENCE).toHaveLength(1);

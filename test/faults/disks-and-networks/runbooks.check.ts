@@ -39,7 +39,7 @@ async function startCluster(quorum: 'static' | 'dynamic', hasSecondDisks = false
       launch: odradek(),
       properties: {
         'metrics.listener': `${await freePort()}`,
-        // Otherwise a damaged replica could be whole before its runbook.
+        // Otherwise a corrupt replica could be whole before its runbook.
         'healing.repair.enable': 'false',
         'broker.rack': id <= 2 ? 'a' : `rack-${id}`,
         ...(hasSecondDisks ? { 'log.dirs': disks.join(',') } : {}),
@@ -102,7 +102,7 @@ async function expectQuorumWithoutNode1(): Promise<void> {
   expect(valuesOn(3, 'orders-0')).toEqual(VALUES);
 }
 
-test('a damaged replica, a dead broker and a static voter are replaced', async () => {
+test('a corrupt replica, a dead broker and a static voter are replaced', async () => {
   await startCluster('static');
   await fill('orders', [4, 3, 2]);
 
@@ -182,7 +182,7 @@ test('a disk of a broker, and one of a dynamic voter, are replaced', async () =>
   }
 });
 
-test('a coordinator waits at damage without a copy, until its records are given up', async () => {
+test('a coordinator waits at corruption without a copy, until its records are given up', async () => {
   folder = temporaryFolder('runbooks');
   const properties = {
     'metrics.listener': `${await freePort()}`,

@@ -110,7 +110,7 @@ async function costsAt(scale: number): Promise<Costs> {
   const node = await ApiBroker.start('full-broker', {
     'metrics.listener': `127.0.0.1:${metricsPort}`,
     'offsets.topic.num.partitions': '1',
-    // The scrubber would take the holes of the segments for damage.
+    // The scrubber would take the holes of the segments for corruption.
     'healing.scrub.enable': 'false',
   });
   const measure = async (kind: keyof Costs, label: string, load: () => Promise<unknown>) =>

@@ -89,10 +89,10 @@ describe('two replicas', () => {
     ).toMatch(/1 is '1 b 2' and '1 b 9'/);
   });
 
-  test('are not read past damage, past what is out of order, nor past a gap where nothing compacts', () => {
-    const damaged = replica(1, 0, [[0, 'a', '1']]);
-    damaged.bytes[damaged.bytes.length - 2]! ^= 1;
-    expect(() => heldBy(damaged, true)).toThrow('wrong checksum');
+  test('are not read past corruption, past what is out of order, nor past a gap where nothing compacts', () => {
+    const corrupt = replica(1, 0, [[0, 'a', '1']]);
+    corrupt.bytes[corrupt.bytes.length - 2]! ^= 1;
+    expect(() => heldBy(corrupt, true)).toThrow('wrong checksum');
     expect(() =>
       heldBy(
         replica(1, 0, [

@@ -15,7 +15,7 @@ interface Held {
   readonly last: ReadonlyMap<string, string>;
 }
 
-/** Throws for a batch that is damaged or out of order (S1, S2). */
+/** Throws for a batch that is corrupt or out of order (S1, S2). */
 export function heldBy({ node, startOffset, bytes }: Replica, isCompacted: boolean): Held {
   const last = new Map<string, string>();
   let next = startOffset;

@@ -55,7 +55,7 @@ describe('under npx, nothing is left after', () => {
 describe.each([
   ['retry-without-idempotence.mjs', /^60 orders were sent, and 6[1-9] were written$/m, 'the answer is lost'],
   ['commit-before-processing.mjs', /^20 orders were committed, and 1?\d were billed$/m, 'group billing'],
-])('with faults, %s', (example, damage, fault) => {
+])('with faults, %s', (example, corruption, fault) => {
   const run = (...args: string[]) =>
     startWithDev(['odradek', 'dev', '--topic', 'orders', '--faults', SEED, '--', 'node', example, ...args], {
       cwd: EXAMPLES,
@@ -64,7 +64,7 @@ describe.each([
 
   test('is caught', async () => {
     const { exitCode, stdout, stderr } = await run();
-    expect(stdout).toMatch(damage);
+    expect(stdout).toMatch(corruption);
     expect(stderr).toMatch(
       new RegExp(`^odradek: fault \\d+ at [\\d.]+ s, \\w+ request \\d+: .*${fault}`, 'm'),
     );

@@ -155,8 +155,7 @@ async function expectNoComplaints({ dataDirectory }: BrokerProcess): Promise<voi
 
 /** Warnings of either broker that it did not believe what it found of compacted logs. */
 function doubts({ logFile }: BrokerProcess): string[] {
-  const pattern =
-    /(reset|invalid|corrupt|damaged|recover|not compacted|uncleanable|fail).*\b(kept|both|cut)-0/i;
+  const pattern = /(reset|invalid|corrupt|recover|not compacted|uncleanable|fail).*\b(kept|both|cut)-0/i;
   return readFileSync(logFile, 'utf8')
     .split('\n')
     .filter(line => pattern.test(line));

@@ -114,22 +114,22 @@ describe('DumpLogSegments of Apache Kafka 4.4', () => {
     expect(text).toMatch(/"protocolType":"consumer"/);
   });
 
-  test('complains about a damaged log and a damaged index, so its silence says something', async () => {
+  test('complains about a corrupt log and a corrupt index, so its silence says something', async () => {
     const log = filesOf('segments-0', '.log')[0] ?? '';
     const index = log.replace('.log', '.index');
     const folder = join(copies.path, 'segments-0');
     mkdirSync(folder);
-    const damage = (path: string, position: number) => {
+    const corrupt = (path: string, position: number) => {
       const copy = join(folder, basename(path));
       const bytes = readFileSync(path);
       bytes[position] = (bytes[position] ?? 0) ^ 0x10;
       writeFileSync(copy, bytes);
       return copy;
     };
-    const badLog = damage(log, 150);
+    const badLog = corrupt(log, 150);
     expect(complaintsIn(await dump([badLog], '--deep-iteration'))).not.toEqual([]);
     copyFileSync(log, badLog);
-    const badIndex = damage(index, 15);
+    const badIndex = corrupt(index, 15);
     expect(complaintsIn(await dump([badIndex]))).not.toEqual([]);
   });
 

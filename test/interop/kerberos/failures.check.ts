@@ -111,8 +111,8 @@ describe('a listener', () => {
   test('refuses first messages that are no ticket', async () => {
     const { token } = await (await ticketFor()).beginLogin();
     const emptySpnego = Buffer.from('601b06062b0601050502a011300fa00d300b06092a864886f712010202', 'hex');
-    const damaged = Buffer.from(token).fill(0, token.length - 40, token.length - 30);
-    for (const message of [Buffer.alloc(0), emptySpnego, token.subarray(0, 300), damaged]) {
+    const corrupt = Buffer.from(token).fill(0, token.length - 40, token.length - 30);
+    for (const message of [Buffer.alloc(0), emptySpnego, token.subarray(0, 300), corrupt]) {
       expect(await (await connection()).send(message)).toMatchObject(REFUSED);
       // A login keeps the delay after the next failure short.
       await logIn(await ticketFor());

@@ -30,7 +30,7 @@ const PROPERTIES = {
   'log.cleaner.backoff.ms': '100',
   'log.retention.check.interval.ms': '100',
   'log.initial.task.delay.ms': '100',
-  // Only a reader or scrub-checkpoint can reveal damage.
+  // Only a reader or scrub-checkpoint can reveal corruption.
   'healing.scrub.enable': 'false',
 };
 const COMPACT_AT_ONCE = { 'segment.ms': '100', 'delete.retention.ms': '0', 'min.cleanable.dirty.ratio': '0' };
@@ -94,7 +94,7 @@ describe.each(RELEASES.filter(({ format }) => format === 6))(
       await deleteRecords(port, 'shortened', 0, 2);
       await released.stop();
 
-      // The release loses the records of the share group, turns one bit back, and finds damage without a copy.
+      // The release loses the records of the share group, turns one bit back, and finds corruption without a copy.
       truncateSync(files(/\/t-0\/0+\.log$/)[0]!, 0);
       flip(files(/\/state-0\/\d+\.log$/), 'first', 0x01);
       flip(files(/\/spoilt-0\/\d+\.log$/), 'second', 0x03);
@@ -105,7 +105,7 @@ describe.each(RELEASES.filter(({ format }) => format === 6))(
       await expect.poll(() => textOf(/scrub-checkpoint$/)).toContain('suspect spoilt-0');
       await released.stop();
       const [setAside] = files(/damaged-0-\w+\.bytes$/);
-      const [damagedBytes, removals] = [readFileSync(setAside!), textOf(/state-0\/removal-checkpoint$/)];
+      const [corruptBytes, removals] = [readFileSync(setAside!), textOf(/state-0\/removal-checkpoint$/)];
       expect(removals).toMatch(/^0\n1\n4 /);
       expect(textOf(/loss-epoch-checkpoint$/)).toMatch(/^t 0 \d+$/m);
       expect(textOf(/log-start-offset-checkpoint$/)).toMatch(/^shortened 0 2$[^#]*^#crc32c /m);
@@ -124,7 +124,7 @@ describe.each(RELEASES.filter(({ format }) => format === 6))(
       expect(await groups.acquire()).toEqual(Array.from({ length: 10 }, (_, offset) => `${offset} x1`));
 
       await expect.poll(() => valuesIn(current, 'state').catch(String)).toEqual(['first', 'second', 'last']);
-      expect(readFileSync(setAside!)).toEqual(damagedBytes);
+      expect(readFileSync(setAside!)).toEqual(corruptBytes);
 
       // A move writes the removals that this version has read.
       const path = logDirs.find(each => each !== dirname(dirname(setAside!)))!;

@@ -59,7 +59,7 @@ describe('with the worker', () => testStoreContract(() => open(), 17 * MIB));
 
 test('failures keep their kinds and their advice', async () => {
   await open().put('large', randomBytes(100_000));
-  expect(await failureOf(open().get('large', 70_000))).toMatch(/^damaged.*more than 70000 bytes/);
+  expect(await failureOf(open().get('large', 70_000))).toMatch(/^corrupt.*more than 70000 bytes/);
   expect(await failureOf(open({}).get('large', MIB))).toMatch(/Name the certificate's authority/);
 });
 

@@ -73,9 +73,9 @@ async function clearJournal(machine: Machine): Promise<void> {
   await machine.run('journalctl --rotate; rm -f /{var,run}/log/journal/*/*@*');
 }
 
-/** Stops the service, runs `damage`, and expects a start that fails for good. `repair` then lets it start. */
-async function expectFinalFailure(machine: Machine, damage: string, reason: RegExp, repair: string) {
-  await machine.run(`systemctl stop odradek; ${damage}`);
+/** Stops the service, runs `corruption`, and expects a start that fails for good. `repair` then lets it start. */
+async function expectFinalFailure(machine: Machine, corruption: string, reason: RegExp, repair: string) {
+  await machine.run(`systemctl stop odradek; ${corruption}`);
   await clearJournal(machine);
   await machine.run('! systemctl start odradek');
   expect(await property(machine, 'SubState')).toBe('failed');
@@ -86,8 +86,8 @@ async function expectFinalFailure(machine: Machine, damage: string, reason: RegE
 }
 
 /** As {@link expectFinalFailure}, but the service starts by itself after `repair`. */
-async function expectRetries(machine: Machine, damage: string, reason: RegExp, repair: string) {
-  await machine.run(`systemctl stop odradek; ${damage}`);
+async function expectRetries(machine: Machine, corruption: string, reason: RegExp, repair: string) {
+  await machine.run(`systemctl stop odradek; ${corruption}`);
   await clearJournal(machine);
   await machine.run('! systemctl start odradek');
   expect(await journal(machine, '-p err')).toMatch(reason);
@@ -128,8 +128,8 @@ describe('a single node', () => {
       /meta\.properties/,
       `sed -i s/^node.id=7/node.id=400/ ${DATA}/meta.properties`,
     ],
-  ])('stays failed with %s', (_name, damage, reason, repair) =>
-    expectFinalFailure(machine, damage, reason, repair),
+  ])('stays failed with %s', (_name, corruption, reason, repair) =>
+    expectFinalFailure(machine, corruption, reason, repair),
   );
 
   test.each([
@@ -157,8 +157,8 @@ describe('a single node', () => {
       /data of \/etc\/fstab is not mounted/,
       `mount ${DATA}`,
     ],
-  ])('starts by itself after %s', (_name, damage, reason, repair) =>
-    expectRetries(machine, damage, reason, repair),
+  ])('starts by itself after %s', (_name, corruption, reason, repair) =>
+    expectRetries(machine, corruption, reason, repair),
   );
 
   test('is started again after a crash, and not after odradek server stop', async () => {

@@ -37,7 +37,7 @@ export interface BackupOptions {
 /** The tiered topic that is deleted and created again. */
 export const PASSING_TOPIC = 'passing';
 
-/** A jump of a clock and damage to a log are beyond the promises of a backup. The others need clients that these seeds lack. */
+/** A jump of a clock and corruption to a log are beyond the promises of a backup. The others need clients that these seeds lack. */
 const LEFT_OUT: readonly FaultKind[] = [
   'clockJump',
   'rot',

@@ -76,7 +76,7 @@ export class ClusterReader {
       const from = position;
       let attempts = 0;
       position = await this.until(`${name} at offset ${from} of ${endOffset}`, async () => {
-        const fetched = await fetchCommitted(this.cluster, known, from, { meetsDamage: false });
+        const fetched = await fetchCommitted(this.cluster, known, from, { meetsCorruption: false });
         const committed = fetched && committedRecords(fetched, from);
         if (committed === undefined || committed.position <= from) {
           // A broker does not serve a transaction whose marker may be among the lost offsets.

@@ -48,7 +48,7 @@ export interface Circumstances {
   readonly skewMs: number;
   /** The time of `--until`, or else the end of the cluster. */
   readonly untilMs: number;
-  /** Whether an object was damaged or removed. */
+  /** Whether an object was corrupted or removed. */
   readonly isHarmed: boolean;
   /** Set if nothing has disturbed the cluster's last rounds: the report must be complete until this time at least. */
   readonly completeMs: number | undefined;
@@ -204,7 +204,7 @@ class Comparison {
 
   private *checkReadRecords(partition: ReadPartition): Iterable<Violation> {
     const name = nameOf(partition);
-    // Damage and compaction can spare some records of a range.
+    // Corruption and compaction can spare some records of a range.
     const whollyLost = this.report.lost.filter(
       ({ reason }) => reason !== 'damaged' && reason !== 'compacted',
     );

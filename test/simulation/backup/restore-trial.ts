@@ -15,7 +15,7 @@ export interface RestoreOrder {
   readonly untilMs?: number | undefined;
   readonly nodesMax: number;
   readonly takesOver?: boolean;
-  /** Whether an object of the store was damaged or removed. */
+  /** Whether an object of the store was corrupted or removed. */
   readonly isHarmed: boolean;
   /** Whether the backup was replaced so long ago that its successor may have removed it. */
   readonly mayHaveAged?: boolean;
@@ -100,7 +100,7 @@ async function restoreNodes(stage: Stage, world: World, order: RestoreOrder): Pr
     throw new SeedFailure([
       { invariant: 'restore-refused', message: 'the machines have got different cluster ids' },
     ]);
-  // Each machine names only the damage that it has met.
+  // Each machine names only the corruption that it has met.
   return {
     ...reports[0]!,
     damaged: reports.flatMap(({ damaged }) => damaged),

@@ -199,7 +199,7 @@ class Story {
       const keys = store.keys().filter(key => kind.test(key));
       if (keys.length === 0) continue;
       const key = random.pick(keys);
-      const how = random.pick(['removed', 'cut short', 'damaged'] as const);
+      const how = random.pick(['removed', 'cut short', 'corrupt'] as const);
       stage.note(`${key} is ${how}`);
       stage.sometimes(`an object was ${how}`);
       this.isHarmed = true;

@@ -38,7 +38,7 @@ export interface ReplicaAtRest {
   readonly batches: readonly BatchAtRest[];
   readonly logStartOffset: Offset;
   /** What could not be read, if anything. */
-  readonly damage: string | undefined;
+  readonly corruption: string | undefined;
 }
 
 /** A partition as the newest metadata describe it. */
@@ -59,7 +59,7 @@ export interface MetadataAtRest {
   /** Undefined if the process is down. */
   readonly image: { readonly offset: Offset; readonly digest: string } | undefined;
   readonly highWatermark: Offset | undefined;
-  readonly damage: string | undefined;
+  readonly corruption: string | undefined;
 }
 
 /** What the run has left behind. */

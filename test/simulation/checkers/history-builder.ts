@@ -144,7 +144,15 @@ export function replicaAtRest(
   batches: readonly BatchAtRest[],
   options: Partial<ReplicaAtRest> = {},
 ): ReplicaAtRest {
-  return { node, partition: P, name: 'topic-0', batches, logStartOffset: 0, damage: undefined, ...options };
+  return {
+    node,
+    partition: P,
+    name: 'topic-0',
+    batches,
+    logStartOffset: 0,
+    corruption: undefined,
+    ...options,
+  };
 }
 
 /** A partition that nodes 1, 2 and 3 hold, all in sync, led by node 1. */

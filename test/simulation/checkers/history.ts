@@ -304,9 +304,9 @@ export interface ShareAcquiredEvent {
   readonly asked: number;
 }
 
-/** A member got a batch that its leader's disk has damaged: it rejects the records, as Kafka's consumers do. */
-export interface ShareDamagedEvent {
-  readonly kind: 'shareDamaged';
+/** A member got a batch that its leader's disk has corrupted: it rejects the records, as Kafka's consumers do. */
+export interface ShareCorruptEvent {
+  readonly kind: 'shareCorrupt';
   readonly partition: PartitionKey;
   readonly firstOffset: Offset;
   /** Inclusive. */
@@ -384,7 +384,7 @@ export type Observation =
   | GroupCommittedEvent
   | ShareGroupEvent
   | ShareAcquiredEvent
-  | ShareDamagedEvent
+  | ShareCorruptEvent
   | ShareEndingEvent
   | ShareEndedEvent
   | BurstEvent

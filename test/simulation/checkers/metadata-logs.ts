@@ -20,7 +20,7 @@ export const checkMetadataLogs: Checker = (_history, end, options) => {
 
 function checkOne(log: MetadataAtRest, atMs: number, findings: Findings): void {
   const where = `the metadata log of node ${log.node}`;
-  if (log.damage !== undefined) findings.add('S2', atMs, `${where}: ${log.damage}`);
+  if (log.corruption !== undefined) findings.add('S2', atMs, `${where}: ${log.corruption}`);
   let next: Offset | undefined;
   let epoch = -1;
   for (const batch of log.batches) {

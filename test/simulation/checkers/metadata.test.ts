@@ -134,7 +134,7 @@ describe('metadata logs', () => {
       snapshots: [],
       image: { offset: 2, digest: 'image' },
       highWatermark: 3,
-      damage: undefined,
+      corruption: undefined,
       ...more,
     };
   }

@@ -39,7 +39,7 @@ interface LookedAt {
 interface NodeLife {
   powerLosses: number;
   wipes: number;
-  damages: number;
+  corruptions: number;
 }
 
 /** Makes snapshots of a living world and holds them against {@link ClusterInvariants}. */
@@ -84,8 +84,8 @@ export class Probe {
       const life = this.lifeOf(node.id);
       if (change === 'powerLost') life.powerLosses++;
       else if (change === 'wiped') life.wipes++;
-      else if (change === 'damaged') life.damages++;
-      if (change === 'wiped' || change === 'damaged' || (change === 'powerLost' && this.losesUnsynced))
+      else if (change === 'corrupt') life.corruptions++;
+      if (change === 'wiped' || change === 'corrupt' || (change === 'powerLost' && this.losesUnsynced))
         this.forgetEnds(node.id);
       this.look();
     });
@@ -245,7 +245,7 @@ export class Probe {
   private lifeOf(node: number): NodeLife {
     let life = this.lives.get(node);
     if (life === undefined) {
-      life = { powerLosses: 0, wipes: 0, damages: 0 };
+      life = { powerLosses: 0, wipes: 0, corruptions: 0 };
       this.lives.set(node, life);
     }
     return life;
@@ -288,7 +288,7 @@ export class Probe {
   private addReplicas(node: SimNode, replicas: ReplicaSnapshot[]): void {
     const services = node.server?.services;
     if (services === undefined) return;
-    const { powerLosses, wipes, damages } = this.lifeOf(node.id);
+    const { powerLosses, wipes, corruptions } = this.lifeOf(node.id);
     const { incarnation } = node.process;
     for (const partition of services.replicaManager.partitions()) {
       const { log, topicPartition, leaderEpoch } = partition;
@@ -304,7 +304,7 @@ export class Probe {
         node: node.id,
         incarnation,
         // Under the fsync policy nothing counts that a loss of power could take.
-        losses: (this.losesUnsynced ? powerLosses : 0) + wipes + damages,
+        losses: (this.losesUnsynced ? powerLosses : 0) + wipes + corruptions,
         log: this.numberOf(log),
         partition: key,
         name: `${topicPartition.topic}-${topicPartition.partition}`,
@@ -370,7 +370,7 @@ export class Probe {
     try {
       return parseElectionState(node.disk.contentOf(path).toString('utf8'));
     } catch {
-      // There is none yet, or a fault has damaged it: the node itself refuses it then.
+      // There is none yet, or a fault has corrupted it: the node itself refuses it then.
       return undefined;
     }
   }

@@ -81,14 +81,14 @@ function readReplica(
   if (match === null || name === METADATA_DIRECTORY || !files.includes(PARTITION_METADATA)) return undefined;
   const topicId = PartitionMetadataFile.parse(tree.contentOf(`${directory}/${PARTITION_METADATA}`));
   if (topicId === undefined) return undefined;
-  const { batches, damage, start } = readBatches(directory, files, tree, true);
+  const { batches, corruption, start } = readBatches(directory, files, tree, true);
   return {
     node,
     partition: partitionKey(topicId, Number(match[2])),
     name,
     batches,
     logStartOffset: start,
-    damage,
+    corruption,
   };
 }
 
@@ -98,9 +98,9 @@ export function readBatches(
   files: readonly string[],
   tree: FileTree,
   withValues: boolean,
-): { batches: BatchAtRest[]; damage: string | undefined; start: Offset } {
+): { batches: BatchAtRest[]; corruption: string | undefined; start: Offset } {
   const batches: BatchAtRest[] = [];
-  let damage: string | undefined;
+  let corruption: string | undefined;
   let start: Offset | undefined;
   for (const file of files) {
     const match = SEGMENT.exec(file);
@@ -113,12 +113,13 @@ export function readBatches(
         batches.push(describeBatch(batch, withValues));
         end = batch.end;
       }
-      if (end !== bytes.length) damage ??= `${file} has ${bytes.length - end} bytes behind its last batch`;
+      if (end !== bytes.length)
+        corruption ??= `${file} has ${bytes.length - end} bytes behind its last batch`;
     } catch (error) {
-      damage ??= `${file} at ${end}: ${String(error)}`;
+      corruption ??= `${file} at ${end}: ${String(error)}`;
     }
   }
-  return { batches, damage, start: start ?? 0 };
+  return { batches, corruption, start: start ?? 0 };
 }
 
 export function describeBatch(batch: RecordBatch, withValues: boolean): BatchAtRest {
@@ -173,7 +174,7 @@ function readMetadata(
 ): MetadataAtRest {
   const directory = `${node.config.metadataLogDir}/${METADATA_DIRECTORY}`;
   const files = directories.get(directory) ?? [];
-  const { batches, damage } = readBatches(directory, files, node.disk, false);
+  const { batches, corruption } = readBatches(directory, files, node.disk, false);
   const raft = node.server?.sharedServer?.raft;
   return {
     node: node.id,
@@ -184,7 +185,7 @@ function readMetadata(
     }),
     image: image === undefined ? undefined : { offset: image.highestOffset, digest: digestOfImage(image) },
     highWatermark: raft?.isRunning === true ? raft.highWatermark() : undefined,
-    damage,
+    corruption,
   };
 }
 

@@ -80,7 +80,7 @@ describe('replica logs', () => {
   it('S2: a wrong checksum, and bytes that are no batch', () => {
     const wrong = replicaAtRest(1, [{ ...AB, crcIsValid: false }]);
     expect(found(end([wrong], { partitions: [] }))).toEqual(['S2']);
-    const torn = replicaAtRest(1, [AB], { damage: '3 bytes behind its last batch' });
+    const torn = replicaAtRest(1, [AB], { corruption: '3 bytes behind its last batch' });
     expect(found(end([torn], { partitions: [] }))).toEqual(['S2']);
   });
 

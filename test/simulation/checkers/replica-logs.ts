@@ -36,8 +36,8 @@ export const checkReplicaLogs: Checker = (history, end, options) => {
 
 /** S1 and S2 for one log. */
 function checkOneLog(replica: ReplicaAtRest, atMs: number, findings: Findings): void {
-  const { node, name, batches, damage } = replica;
-  if (damage !== undefined) findings.add('S2', atMs, `${name} on node ${node}: ${damage}`);
+  const { node, name, batches, corruption } = replica;
+  if (corruption !== undefined) findings.add('S2', atMs, `${name} on node ${node}: ${corruption}`);
   let next: Offset | undefined;
   let epoch = -1;
   for (const batch of batches) {

@@ -29,14 +29,14 @@ function withoutEffect(history: History): ReadonlySet<number> {
   return refused;
 }
 
-/** The records that a member got damaged: their keys were not known to the leader either. */
-function damagedRecords(history: History): ReadonlySet<string> {
-  const damaged = new Set<string>();
-  for (const { partition, firstOffset, lastOffset } of history.of('shareDamaged')) {
+/** The records that a member got corrupt: their keys were not known to the leader either. */
+function corruptRecords(history: History): ReadonlySet<string> {
+  const corrupt = new Set<string>();
+  for (const { partition, firstOffset, lastOffset } of history.of('shareCorrupt')) {
     for (let offset = firstOffset; offset <= lastOffset; offset = add64(offset, 1))
-      damaged.add(recordKey(partition, offset));
+      corrupt.add(recordKey(partition, offset));
   }
-  return damaged;
+  return corrupt;
 }
 
 /** Interesting states of share groups that a run has reached. */
@@ -52,7 +52,7 @@ export function* shareStates(history: History): Generator<string> {
 /** The acknowledged records of the shared topic that no member has accepted or rejected, and that are not given up. */
 export function unfinishedRecords(history: History): string[] {
   const refused = withoutEffect(history);
-  const finished = new Set(damagedRecords(history));
+  const finished = new Set(corruptRecords(history));
   for (const { op, partition, offset, isFinal } of history.of('shareEnding')) {
     if (isFinal && !refused.has(op)) finished.add(recordKey(partition, offset));
   }
@@ -102,7 +102,7 @@ class ShareGroupCheck {
   private readonly deliveries = new Map<string, { readonly event: Acquired; readonly index: number }[]>();
   /** The place in the history at which a record was known to be finished. */
   private readonly finishedAt = new Map<string, number>();
-  /** Records that a member has begun to accept, records that are given up, and those that were damaged. */
+  /** Records that a member has begun to accept, records that are given up, and those that were corrupted. */
   private readonly mayBeFinished: Set<string>;
   /** The members that have begun to accept a record, or the group that may have given it up. */
   private readonly finishers = new Map<string, readonly string[]>();
@@ -112,7 +112,7 @@ class ShareGroupCheck {
   constructor(history: History, findings: Findings) {
     this.findings = findings;
     this.refused = withoutEffect(history);
-    this.mayBeFinished = new Set(damagedRecords(history));
+    this.mayBeFinished = new Set(corruptRecords(history));
     const [group] = history.of('shareGroup');
     this.ordersKeys = group?.ordersKeys === true;
     const chains = new Map<string, Set<Offset>>();

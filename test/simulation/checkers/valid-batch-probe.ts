@@ -61,13 +61,13 @@ export class ValidBatchProbe {
   private checkRepairs(logManager: BrokerLogManager): void {
     const { corruptLogs, world } = this;
     for (const [log, { segments, endOffset }] of corruptLogs) {
-      if (endOffset === Infinity ? isWaiting(log) : log.damage.all.length > 0) continue;
+      if (endOffset === Infinity ? isWaiting(log) : log.corruption.all.length > 0) continue;
       corruptLogs.delete(log);
       if (log.life >= 0) this.compare(log, segments, endOffset, 'repair');
     }
     const mayLose = world.options.lossAllowed || world.options.uncleanElection;
-    for (const log of logManager.damage.logs) {
-      if (corruptLogs.has(log) || log.damage.all.length === 0) continue;
+    for (const log of logManager.corruption.logs) {
+      if (corruptLogs.has(log) || log.corruption.all.length === 0) continue;
       if (!isWaiting(log) && (mayLose || log.local.mayBeCompacted)) continue;
       const endOffset = isWaiting(log) ? Infinity : log.highWatermark;
       corruptLogs.set(log, { segments: this.segmentsUnder(log.directory), endOffset });
@@ -111,7 +111,7 @@ export class ValidBatchProbe {
       const message = `a resync of ${process.name} has destroyed the valid batch at offset ${gone.baseOffset} of ${log.directory}`;
       this.world.violation({ invariant: 'S15', message });
     }
-    this.repairing = [...logManager.damage.logs];
+    this.repairing = [...logManager.corruption.logs];
   }
 
   /** Leaves out a log in the middle of a compaction's swap, which a startup completes. */
@@ -171,7 +171,7 @@ export class ValidBatchProbe {
 
 /** Such a replica fetches nothing until other copies have decided about a hole in its unsynced bytes. */
 function isWaiting(log: UnifiedLog): boolean {
-  return log.damage.unsyncedFrom !== undefined;
+  return log.corruption.unsyncedFrom !== undefined;
 }
 
 function folderOf(path: string): string {

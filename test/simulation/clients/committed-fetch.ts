@@ -21,7 +21,7 @@ export async function fetchCommitted(
   cluster: ClusterClient,
   partition: KnownPartition,
   fetchOffset: Offset,
-  { meetsDamage }: { readonly meetsDamage: boolean },
+  { meetsCorruption }: { readonly meetsCorruption: boolean },
 ): Promise<FetchedPartition | undefined> {
   const { topic, index, key, leader, leaderEpoch } = partition;
   if (leader < 0) {
@@ -61,10 +61,10 @@ export async function fetchCommitted(
     cluster.forgetMetadata();
     return undefined;
   }
-  const damaged = [...batchesOf(fetched.records ?? Buffer.alloc(0))].find(batch => !batch.isValid());
-  if (damaged === undefined) return fetched;
-  if (!meetsDamage) {
-    const text = `broker ${leader} served a batch of ${key} at ${damaged.baseOffset} with a wrong CRC`;
+  const corrupt = [...batchesOf(fetched.records ?? Buffer.alloc(0))].find(batch => !batch.isValid());
+  if (corrupt === undefined) return fetched;
+  if (!meetsCorruption) {
+    const text = `broker ${leader} served a batch of ${key} at ${corrupt.baseOffset} with a wrong CRC`;
     cluster.options.onProtocolError(text);
   }
   return undefined;

@@ -39,7 +39,7 @@ export function drawConsumerGroup(random: SimRandom, options: WorldOptions): Gro
       pauses: random.pick([0, 0.02]),
       restarts: random.pick([0, 0.02, 0.05]),
       mayLose: options.lossAllowed || options.uncleanElection,
-      meetsDamage: options.faults.has('rot'),
+      meetsCorruption: options.faults.has('rot'),
     })),
   };
 }

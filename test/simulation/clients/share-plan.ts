@@ -56,7 +56,7 @@ export function drawShareGroup(
       pauses: random.pick([0, 0.02]),
       restarts: random.pick([0, 0.02, 0.05]),
       mayLose: lossAllowed || uncleanElection,
-      meetsDamage: faults.has('rot'),
+      meetsCorruption: faults.has('rot'),
     })),
   };
   return { ...plan, admin: { ...plan.admin, backoffMode: random.pick(['off', 'fixed', 'exponential']) } };

@@ -27,7 +27,7 @@ export interface GroupMemberSettings extends WorkerSettings {
   readonly restarts: number;
   /** Records and commits may be lost in this run. */
   readonly mayLose: boolean;
-  readonly meetsDamage: boolean;
+  readonly meetsCorruption: boolean;
 }
 
 const OFFSET_COMMIT = { request: OffsetCommitRequest, response: OffsetCommitResponse };

@@ -33,8 +33,8 @@ export interface ShareMemberSettings extends WorkerSettings {
   readonly restarts: number;
   /** Records may be lost: nobody waits for all of them in the end. */
   readonly mayLose: boolean;
-  /** A broker may serve what its disk has damaged. */
-  readonly meetsDamage: boolean;
+  /** A broker may serve what its disk has corrupted. */
+  readonly meetsCorruption: boolean;
 }
 
 export interface ShareConsumerOptions {
@@ -68,7 +68,7 @@ interface HeldRecord {
   readonly partition: KnownPartition;
   readonly offset: Offset;
   /** The record could not be read. */
-  readonly isDamaged: boolean;
+  readonly isCorrupt: boolean;
 }
 
 /** The records of one fetch, which the member has to answer for. */
@@ -280,12 +280,12 @@ export class SimShareConsumer extends SimWorker<ShareMemberSettings> {
           const event = { partition: partitionKey, offset, key, deliveryCount, asked };
           history.record(name, { kind: 'shareAcquired', ...event });
         }
-        held.push({ partition, offset, isDamaged: key === null });
+        held.push({ partition, offset, isCorrupt: key === null });
       }
     }
   }
 
-  /** The key of each record; `null` in a batch that the leader's disk has damaged. */
+  /** The key of each record; `null` in a batch that the leader's disk has corrupted. */
   private keysOf(records: Buffer, partition: PartitionKey): ReadonlyMap<number, string | null> {
     const { history, name, settings } = this;
     const keys = new Map<number, string | null>();
@@ -296,11 +296,11 @@ export class SimShareConsumer extends SimWorker<ShareMemberSettings> {
       }
       const firstOffset = batch.baseOffset;
       const { lastOffset } = batch;
-      if (!settings.meetsDamage) {
+      if (!settings.meetsCorruption) {
         const text = `the batch ${firstOffset} to ${lastOffset} of ${partition} is corrupt`;
         history.record(name, { kind: 'protocolError', text });
       }
-      history.record(name, { kind: 'shareDamaged', partition, firstOffset, lastOffset });
+      history.record(name, { kind: 'shareCorrupt', partition, firstOffset, lastOffset });
       for (let offset = Number(firstOffset); offset <= lastOffset; offset++) keys.set(offset, null);
     }
     return keys;
@@ -347,11 +347,11 @@ export class SimShareConsumer extends SimWorker<ShareMemberSettings> {
   /** Decides what became of the records: in the end all are accepted. */
   private endingsOf({ records }: Acquired): Ending[] {
     const { cluster, settings, history, name, isStopping } = this;
-    return records.map(({ partition, offset, isDamaged }) => {
+    return records.map(({ partition, offset, isCorrupt }) => {
       const fails = !isStopping && cluster.random.chance(settings.releases);
       const failure = cluster.random.chance(0.8) ? AcknowledgeType.RELEASE : AcknowledgeType.REJECT;
-      const undamaged = fails ? failure : AcknowledgeType.ACCEPT;
-      const type = isDamaged ? AcknowledgeType.REJECT : undamaged;
+      const intact = fails ? failure : AcknowledgeType.ACCEPT;
+      const type = isCorrupt ? AcknowledgeType.REJECT : intact;
       const op = history.newOp();
       const isFinal = type !== AcknowledgeType.RELEASE;
       history.record(name, { kind: 'shareEnding', op, partition: partition.key, offset, isFinal });

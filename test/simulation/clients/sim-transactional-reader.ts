@@ -9,8 +9,8 @@ export interface TransactionalReaderSettings extends WorkerSettings {
   readonly topic: string;
   /** Transactions may stay open for good, as what would have ended them is lost. */
   readonly mayLose: boolean;
-  /** Disks are damaged in this run: a batch with a wrong checksum is read again, until another replica leads. */
-  readonly meetsDamage: boolean;
+  /** Disks are corrupt in this run: a batch with a wrong checksum is read again, until another replica leads. */
+  readonly meetsCorruption: boolean;
 }
 
 const RETRY_MS = 50;

@@ -60,8 +60,8 @@ const HOLDING_BYTES: readonly FaultKind[] = [
   'stall',
 ];
 
-/** Whether a broker may serve what its disk has damaged. */
-const meetsDamage = ({ options }: WorldView): boolean => options.faults.has('rot');
+/** Whether a broker may serve what its disk has corrupted. */
+const meetsCorruption = ({ options }: WorldView): boolean => options.faults.has('rot');
 
 /** Whether the seed has only a few slow clients. */
 const isSmall = ({ options }: WorldView): boolean =>
@@ -350,7 +350,7 @@ function transactionalClients(
       topic,
       thinkMs: world.options.isTiered === true ? TIERED_READER_THINK_MS : 20,
       mayLose: producers.some(({ mayLose }) => mayLose),
-      meetsDamage: meetsDamage(world),
+      meetsCorruption: meetsCorruption(world),
     },
     history,
     Promise.all(writers.map(({ whenStopped }) => whenStopped)),

@@ -1,6 +1,6 @@
 import { backupMutants } from './backup-mutants.ts';
 import { controllerMutants } from './controller-mutants.ts';
-import { damageMutants } from './damage-mutants.ts';
+import { corruptionMutants } from './corruption-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
 import { handoverMutants } from './handover-mutants.ts';
 import { logMutants } from './log-mutants.ts';
@@ -32,7 +32,7 @@ const list: readonly Mutant[] = [
   ...repairMutants,
   ...transactionMutants,
   ...groupMutants,
-  ...damageMutants,
+  ...corruptionMutants,
   ...shareMutants,
   ...tierMutants,
   ...backupMutants,

@@ -129,7 +129,7 @@ export const logMutants: readonly Mutant[] = [
       ),
   },
   {
-    name: 'damaged-end-is-kept',
+    name: 'corrupt-end-is-kept',
     description: 'Recovery does not truncate a torn write.',
     caughtBy: ['S2', 'S1', 'R1', 'protocol', 'exit', 'X10'],
     apply: () => patch(LogSegment, 'finishRecovery', () => () => {}),

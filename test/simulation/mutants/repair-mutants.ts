@@ -2,7 +2,7 @@ import { CheckedCopy } from '../../../src/broker/healing/repair/checked-copy.ts'
 import { SegmentRepair } from '../../../src/broker/healing/repair/segment-repair.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
-/** Defects of the repair of damaged records. Seeds with scattered rot find them. */
+/** Defects of the repair of corrupt records. Seeds with scattered rot find them. */
 export const repairMutants: readonly Mutant[] = [
   {
     name: 'takes-unverified-copy',
@@ -11,7 +11,7 @@ export const repairMutants: readonly Mutant[] = [
     apply: () => patch(CheckedCopy, 'isSound', () => () => true),
   },
   {
-    name: 'repair-cuts-damage',
+    name: 'repair-cuts-corruption',
     description: 'A repair removes the corrupt batches, and puts nothing in their place.',
     caughtBy: ['S1', 'R4', 'R11'],
     apply: () =>
@@ -22,8 +22,8 @@ export const repairMutants: readonly Mutant[] = [
           function (this: Inner, file: Inner) {
             let shift = 0;
             for (const each of this.patches) {
-              each.borders = [each.damage.position + shift];
-              shift -= each.endPosition - each.damage.position;
+              each.borders = [each.corruption.position + shift];
+              shift -= each.endPosition - each.corruption.position;
             }
             return original.call(this, file, shift);
           },

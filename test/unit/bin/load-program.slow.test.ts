@@ -123,11 +123,11 @@ test('code of a file that has changed since is not used, even if its length is t
   expect(await run()).toEqual({ output: 'two', files: ['main.cjs cached', 'part.cjs cached'] });
 });
 
-test('a damaged cache is not used, and replaced', async () => {
+test('a corrupt cache is not used, and replaced', async () => {
   await run();
   const path = join(program, caches(program)[0]!);
-  for (const damaged of ['', 'short', 'x'.repeat(statSync(path).size)]) {
-    writeFileSync(path, damaged);
+  for (const corrupt of ['', 'short', 'x'.repeat(statSync(path).size)]) {
+    writeFileSync(path, corrupt);
     expect(await run()).toEqual(COMPILED);
     expect(await run()).toEqual(CACHED);
   }

@@ -265,7 +265,7 @@ export class PartitionCopier {
       let end = 0;
       for (const batch of storedBatchesOf(bytes)) {
         if (batch.baseOffset >= limit) break;
-        // A merge must not replace good records in the store by damaged ones from the disk.
+        // A merge must not replace good records in the store by corrupt ones from the disk.
         if (!batch.isValid())
           throw new KafkaError(Errors.CORRUPT_MESSAGE, `the batch at offset ${batch.baseOffset} is corrupt`);
         hasGap ||= followsGap(batch, endOffset);

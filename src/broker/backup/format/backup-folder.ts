@@ -49,7 +49,7 @@ export interface BackupState {
   /** For each partition, the entry of its latest leader, by {@link entryKey}. */
   readonly entries: ReadonlyMap<string, PartitionEntry>;
   /** A sentence for each newer manifest that cannot be read. */
-  readonly damaged: readonly string[];
+  readonly corrupt: readonly string[];
 }
 
 /** A state of a backup, and all objects of its folder. */
@@ -148,14 +148,14 @@ export class BackupFolder {
     return parsePins((await this.store.list(this.prefix + PINS)).map(({ key }) => key));
   }
 
-  /** Resolves with `undefined` if the point is damaged or missing. */
+  /** Resolves with `undefined` if the point is corrupt or missing. */
   async readPoint({ key }: Point | Pin): Promise<PointContent | undefined> {
     try {
       const content = this.contents.get(key) ?? decodePoint(await this.store.get(key, POINT_MAX_BYTES));
       this.contents.set(key, content);
       return content;
     } catch (error) {
-      if (!isDamage(error)) throw error;
+      if (!isCorruption(error)) throw error;
       return undefined;
     }
   }
@@ -190,26 +190,26 @@ export class BackupFolder {
       ceilings = [],
     } = await chooseState({ ...facts, read: each => this.readPoint(each) }, untilMs);
     const state = await this.readState(manifests, pause, ceilings);
-    const damaged = missing.map(name => `${this.placeOf(this.manifestKey(name))} is missing`);
-    return { ...state, objects, ceilings, damaged: [...damaged, ...state.damaged] };
+    const corrupt = missing.map(name => `${this.placeOf(this.manifestKey(name))} is missing`);
+    return { ...state, objects, ceilings, corrupt: [...corrupt, ...state.corrupt] };
   }
 
-  /** Reads the first manifest of each broker among `listed` that is not damaged. */
+  /** Reads the first manifest of each broker among `listed` that is not corrupt. */
   async readState(
     listed: readonly BackupObject[],
     pause = async (): Promise<void> => {},
     ceilings: readonly Ceiling[] = [],
   ): Promise<BackupState> {
     const byBroker = new Map<number, BackupState['manifests'][number]>();
-    const damaged: string[] = [];
+    const corrupt: string[] = [];
     for (const object of listed) {
       if (byBroker.has(object.brokerId)) continue;
       try {
         const manifest = await decodeManifest(await this.store.get(object.key, OBJECT_MAX_BYTES), pause);
         byBroker.set(object.brokerId, { ...manifest, object });
       } catch (error) {
-        if (!isDamage(error)) throw error;
-        damaged.push(`${this.placeOf(object.key)} cannot be read: ${error.message}`);
+        if (!isCorruption(error)) throw error;
+        corrupt.push(`${this.placeOf(object.key)} cannot be read: ${error.message}`);
       }
     }
     const manifests = [...byBroker.values()];
@@ -219,7 +219,7 @@ export class BackupFolder {
       if (entry.leaderEpoch > (highest.get(entryKey(entry)) ?? Infinity)) continue;
       if (isNewer(entry, entries.get(entryKey(entry)))) entries.set(entryKey(entry), entry);
     }
-    return { manifests, entries, damaged };
+    return { manifests, entries, corrupt };
   }
 
   private async list(part: string, pause?: () => Promise<void>): Promise<BackupObject[]> {
@@ -250,7 +250,7 @@ export function isNewer(entry: PartitionEntry, other: PartitionEntry | undefined
 }
 
 /** Whether an object is missing or has wrong bytes. Other errors say nothing about the object. */
-export function isDamage(error: unknown): error is Error {
-  if (error instanceof StoreError) return error.failure === 'not-found' || error.failure === 'damaged';
+export function isCorruption(error: unknown): error is Error {
+  if (error instanceof StoreError) return error.failure === 'not-found' || error.failure === 'corrupt';
   return error instanceof MalformedError;
 }

@@ -66,7 +66,7 @@ function readKeyFile(disk: Disk, path: string): string {
 /** Encrypts the metadata, which has the secrets of users and listeners. */
 export class BackupKey {
   readonly #key: Buffer;
-  /** Tells a wrong key from a damaged object. */
+  /** Tells a wrong key from a corrupt object. */
   readonly #fingerprint: Buffer;
 
   constructor(secret: string) {

@@ -23,12 +23,12 @@ export interface ChoiceFacts<Listed extends ListedManifest> {
   readonly manifests: readonly Listed[];
   readonly points: readonly Point[];
   readonly pins: readonly Pin[];
-  /** Resolves with `undefined` for a damaged point. */
+  /** Resolves with `undefined` for a corrupt point. */
   read(point: Point | Pin): Promise<PointContent | undefined>;
 }
 
 export interface Choice<Listed> {
-  /** Newest round first. A broker's first one is its manifest in the state; the others may replace a damaged one. */
+  /** Newest round first. A broker's first one is its manifest in the state; the others may replace a corrupt one. */
   readonly manifests: readonly Listed[];
   /** The names of the state's manifests that the store lacks. */
   readonly missing: readonly string[];

@@ -3,13 +3,13 @@ import { areAdjacent, type Pin, type Point, type PointContent } from '../format/
 import { PointNeeds } from './point-needs.ts';
 
 /** A point cannot be read, or one of its manifests. The point may need any object. */
-export class DamagedPointError extends Error {
-  readonly damage: string;
+export class CorruptPointError extends Error {
+  readonly corruption: string;
 
-  constructor(damage: string) {
-    super(`${damage}. Put a good copy there, or remove that object and give its restore point up`);
-    this.name = 'DamagedPointError';
-    this.damage = damage;
+  constructor(corruption: string) {
+    super(`${corruption}. Put a good copy there, or remove that object and give its restore point up`);
+    this.name = 'CorruptPointError';
+    this.corruption = corruption;
   }
 }
 
@@ -61,16 +61,16 @@ export class BackupHistory {
     return this.points.map(point => this.contentOf(point)).findLast(content => content !== undefined);
   }
 
-  /** `undefined` for a damaged point. */
+  /** `undefined` for a corrupt point. */
   contentOf({ key }: Point | Pin): PointContent | undefined {
     return this.contents.get(key);
   }
 
-  /** Throws {@link DamagedPointError}. */
+  /** Throws {@link CorruptPointError}. */
   soundContentOf(point: Point | Pin): PointContent {
     const content = this.contentOf(point);
     if (content === undefined)
-      throw new DamagedPointError(`${this.folder.placeOf(point.key)} cannot be read`);
+      throw new CorruptPointError(`${this.folder.placeOf(point.key)} cannot be read`);
     return content;
   }
 
@@ -99,7 +99,7 @@ export class BackupHistory {
     return new PointNeeds(this.survey, this.lastContent);
   }
 
-  /** A missing manifest needs nothing. Rejects with {@link DamagedPointError}. */
+  /** A missing manifest needs nothing. Rejects with {@link CorruptPointError}. */
   async needsOf(point: Point | Pin): Promise<PointNeeds> {
     const content = this.soundContentOf(point);
     const names = new Set(content.manifests.map(({ name }) => name));
@@ -107,13 +107,13 @@ export class BackupHistory {
       ({ name, capturedMs }) => capturedMs !== undefined && names.has(name),
     );
     const state = await this.folder.readState(listed, this.pause, content.ceilings);
-    if (state.damaged.length > 0) throw new DamagedPointError(state.damaged[0]!);
+    if (state.corrupt.length > 0) throw new CorruptPointError(state.corrupt[0]!);
     return new PointNeeds(state, content);
   }
 
-  /** The needs of the newest state, of the pins and of `points`, one at a time. Rejects with {@link DamagedPointError}. */
+  /** The needs of the newest state, of the pins and of `points`, one at a time. Rejects with {@link CorruptPointError}. */
   async *needs(points: readonly Point[]): AsyncIterable<PointNeeds> {
-    if (this.survey.damaged.length > 0) throw new DamagedPointError(this.survey.damaged[0]!);
+    if (this.survey.corrupt.length > 0) throw new CorruptPointError(this.survey.corrupt[0]!);
     yield this.newestNeeds;
     for (const each of [...this.pins, ...points]) yield await this.needsOf(each);
   }

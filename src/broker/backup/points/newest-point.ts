@@ -38,7 +38,7 @@ export function newestPoint(
 }
 
 function coverageOf(history: BackupHistory, image: MetadataImage, timeMs: number) {
-  const { manifests, entries, objects, damaged } = history.survey;
+  const { manifests, entries, objects, corrupt } = history.survey;
   const spreadMaxMs = Math.max(0, ...manifests.map(({ intervalMs }) => intervalMs)) + CLOSE_MS;
   const uncovered = new Set<Uuid>();
   let isClose = true;
@@ -64,7 +64,7 @@ function coverageOf(history: BackupHistory, image: MetadataImage, timeMs: number
   const present = new Set(objects.map(({ name }) => name));
   const isStored = [...history.newestNeeds.objects()].every(name => present.has(name));
   return {
-    isComplete: manifests.length > 0 && uncovered.size === 0 && damaged.length === 0 && isStored,
+    isComplete: manifests.length > 0 && uncovered.size === 0 && corrupt.length === 0 && isStored,
     isClose,
     uncoveredTopics: [...uncovered],
     deletedTopics: [...deleted].map(([topicId, metadataOffset]) => ({ topicId, metadataOffset })),

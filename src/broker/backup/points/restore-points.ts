@@ -2,7 +2,7 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { BackupFolder, BackupState } from '../format/backup-folder.ts';
 import { realEntry } from '../format/backup-format.ts';
-import { BackupHistory, DamagedPointError } from './backup-history.ts';
+import { BackupHistory, CorruptPointError } from './backup-history.ts';
 import { newestPoint } from './newest-point.ts';
 import {
   type Ceiling,
@@ -124,8 +124,8 @@ export async function listRestorePoints(
     try {
       return { ...coverage, ...(await factsOf(timeMs, await history.needsOf(point))) };
     } catch (error) {
-      if (!(error instanceof DamagedPointError)) throw error;
-      return broken(error.damage);
+      if (!(error instanceof CorruptPointError)) throw error;
+      return broken(error.corruption);
     }
   };
 
@@ -133,7 +133,7 @@ export async function listRestorePoints(
   const newestMs = Math.max(0, ...survey.manifests.map(({ capturedMs }) => capturedMs));
   if (survey.manifests.length > 0) {
     const facts = { ...recorded(lastContent), ...(await factsOf(newestMs, history.newestNeeds)) };
-    const problem = survey.damaged[0] ?? facts.problem;
+    const problem = survey.corrupt[0] ?? facts.problem;
     listed.push({ ...facts, kind: 'newest', leftMs: undefined, pin: undefined, problem });
   }
   for (const pin of pins) {

@@ -78,10 +78,10 @@ export class BackupInspector {
     if (keys.length > 0 && mayWrite()) await store.remove(keys);
   }
 
-  /** Names a damaged manifest, or the leaders that make no backup. They cannot report that themselves. */
-  private problemOf({ manifests, damaged }: BackupSurvey): string | undefined {
+  /** Names a corrupt manifest, or the leaders that make no backup. They cannot report that themselves. */
+  private problemOf({ manifests, corrupt }: BackupSurvey): string | undefined {
     const { clock } = this.context.runtime;
-    if (damaged.length > 0) return `${damaged[0]}. No space is freed until it is removed or has a successor`;
+    if (corrupt.length > 0) return `${corrupt[0]}. No space is freed until it is removed or has a successor`;
     if (clock.monotonicMs() - this.startedMs < RECENT_MS) return undefined;
     const recent = manifests.filter(({ capturedMs }) => clock.wallMs() - capturedMs < RECENT_MS);
     const covering = new Set(recent.map(({ object }) => object.brokerId)).add(this.context.brokerId);

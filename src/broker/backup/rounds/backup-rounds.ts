@@ -43,7 +43,7 @@ export interface RoundResult {
 export class BackupRounds {
   readonly uploads: Uploads;
   /** A sentence while the last manifest needs objects that the store has lost, and that this broker can replace. */
-  damage: string | undefined;
+  corruption: string | undefined;
   readonly lostRecords: LostRecords;
   private readonly context: BackupContext;
   private readonly leaderships: Leaderships;
@@ -134,9 +134,9 @@ export class BackupRounds {
       epochs: new Map(led.map(each => [entryKey(each), each.leaderEpoch])),
     };
     this.missing = missing;
-    const damage = this.damageOf(led);
-    if (damage !== undefined && this.damage === undefined) this.context.logger.warn(damage);
-    this.damage = damage;
+    const corruption = this.corruptionOf(led);
+    if (corruption !== undefined && this.corruption === undefined) this.context.logger.warn(corruption);
+    this.corruption = corruption;
     return survey;
   }
 
@@ -224,9 +224,9 @@ export class BackupRounds {
     unpublished.keep(() => false);
     this.entries = entries;
     this.metadata = metadata;
-    this.damage = this.damageOf(led);
+    this.corruption = this.corruptionOf(led);
     const gaps = [...gapsAtCapture, ...next.gaps];
-    if (this.damage !== undefined) gaps.push({ problem: this.damage, isUsual: true });
+    if (this.corruption !== undefined) gaps.push({ problem: this.corruption, isUsual: true });
     const sizeInBytes = led.reduce(
       (sum, each) => sum + sizeOfPieces(entries.get(entryKey(each))?.pieces ?? []),
       0,
@@ -275,7 +275,7 @@ export class BackupRounds {
     ];
   }
 
-  private damageOf(led: readonly LedPartition[]): string | undefined {
+  private corruptionOf(led: readonly LedPartition[]): string | undefined {
     if (this.missing.size === 0) return undefined;
     const { folder } = this.context;
     const pieces = led.flatMap(each => this.entries.get(entryKey(each))?.pieces ?? []);

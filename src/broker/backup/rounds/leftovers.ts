@@ -21,8 +21,8 @@ export class Leftovers {
   }
 
   /** The objects of rounds that no manifest has followed, as far as no manifest names them. */
-  async unpublished({ objects, manifests, damaged }: BackupSurvey): Promise<BackupObject[]> {
-    if (damaged.length > 0) return [];
+  async unpublished({ objects, manifests, corrupt }: BackupSurvey): Promise<BackupObject[]> {
+    if (corrupt.length > 0) return [];
     const published = new Map<number, number>();
     for (const each of objects) {
       if (each.capturedMs !== undefined)

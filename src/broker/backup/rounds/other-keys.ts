@@ -1,5 +1,5 @@
 import type { BackupContext } from '../backup-context.ts';
-import { type BackupSurvey, isDamage } from '../format/backup-folder.ts';
+import { type BackupSurvey, isCorruption } from '../format/backup-folder.ts';
 import { OBJECT_MAX_BYTES } from '../format/backup-format.ts';
 
 /** Finds the brokers that encrypt their metadata with another key than this one. */
@@ -27,7 +27,7 @@ export class OtherKeys {
         }
         if (!this.looks.get(id)!.fits) others.push(id);
       } catch (error) {
-        if (!isDamage(error)) throw error;
+        if (!isCorruption(error)) throw error;
       }
     }
     if (others.length === 0) return undefined;

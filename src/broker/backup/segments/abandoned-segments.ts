@@ -3,7 +3,7 @@ import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { SegmentCatalog } from '../../tiered/catalog/segment-catalog.ts';
 import type { Deleted } from '../../tiered/layout/deletion-notes.ts';
 import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
-import { type BackupFolder, type BackupState, isDamage } from '../format/backup-folder.ts';
+import { type BackupFolder, type BackupState, isCorruption } from '../format/backup-folder.ts';
 import { type BackupKey, WrongKeyError } from '../format/backup-key.ts';
 
 export interface RestoredCluster {
@@ -55,7 +55,7 @@ async function imageOf(
     try {
       return key.decrypt(await folder.store.get(folder.objectKey(metadataObject), OBJECT_MAX_BYTES));
     } catch (error) {
-      if (!(error instanceof WrongKeyError || isDamage(error))) throw error;
+      if (!(error instanceof WrongKeyError || isCorruption(error))) throw error;
     }
   }
   return undefined;

@@ -17,7 +17,7 @@ import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
 import { type RemoteSegment, SegmentState } from '../../tiered/remote-segment.ts';
 import { StoreError } from '../../tiered/store/object-store.ts';
 import { abandonedSegments } from './abandoned-segments.ts';
-import { BackupFolder, backupName, isDamage, listBackups } from '../format/backup-folder.ts';
+import { BackupFolder, backupName, isCorruption, listBackups } from '../format/backup-folder.ts';
 import { entryKey, type PartitionEntry, realEntry } from '../format/backup-format.ts';
 import { BackupHistory } from '../points/backup-history.ts';
 import { backupKeyOf, hasBackupKey } from '../format/backup-key.ts';
@@ -196,7 +196,7 @@ export class SegmentKeeper {
     try {
       await this.options.store.open(segment);
     } catch (error) {
-      if (!isDamage(error)) throw error;
+      if (!isCorruption(error)) throw error;
       return !(error instanceof StoreError && error.failure === 'not-found');
     }
     return true;
@@ -231,7 +231,7 @@ export class SegmentKeeper {
       try {
         deleted = await readNote(store.objects, note);
       } catch (error) {
-        if (!isDamage(error)) throw error;
+        if (!isCorruption(error)) throw error;
         // Another broker has removed a note that is missing.
         if (!(error instanceof StoreError && error.failure === 'not-found')) errors.push(error);
         return;

@@ -42,10 +42,10 @@ export class SegmentOrigins {
     let hasRelatives = (await this.records.ruling(claims, () => [partition.topicId])) !== undefined;
     const source = metadata().configs.defaultBroker().get(REPLACES_KEY);
     const ownIds = new Set<Uuid>();
-    for (const [name, { entries, damaged }] of await this.states()) {
+    for (const [name, { entries, corrupt }] of await this.states()) {
       const entry = entries.get(entryKey(partition));
       const isOwn = name.startsWith(`${clusterIdInKeys(clusterId)}.`);
-      if (!isOwn) hasRelatives ||= entry !== undefined || damaged.length > 0;
+      if (!isOwn) hasRelatives ||= entry !== undefined || corrupt.length > 0;
       // In the leader epochs that a restored log shares with its source, only transaction markers can differ.
       if (isOwn || (name === source && entry?.isTransactional === false))
         for (const id of entry?.segmentIds ?? []) ownIds.add(id);

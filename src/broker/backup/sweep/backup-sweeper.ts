@@ -67,7 +67,7 @@ export class BackupSweeper {
       replaced = await this.replaced.sweep(replaced, { settings, clockMs, ageByMs, isComplete });
     });
     const isPointDue = last === undefined || !this.hasWrittenPoint || clockMs - last.clockMs >= this.periodMs;
-    if (isPointDue && history.hasNews && history.survey.damaged.length === 0) {
+    if (isPointDue && history.hasNews && history.survey.corrupt.length === 0) {
       await attempt(async () => {
         const name = pointName({ sequence: (last?.sequence ?? 0) + 1, clockMs, timeMs, brokerId });
         if (!context.mayWrite()) return;

@@ -1,11 +1,11 @@
 import { Scheduler } from '../../../common/runtime/scheduler.ts';
 import type { BackupContext } from '../backup-context.ts';
-import { DamagedPointError } from '../points/backup-history.ts';
+import { CorruptPointError } from '../points/backup-history.ts';
 
 /** A broker sweeps this soon after its start, so that frequent restarts do not stop the sweeps. */
 const FIRST_SWEEP_MS = 5_000;
-/** Damage lasts, so the pause after it grows, up to so many intervals. */
-const DAMAGE_INTERVALS_MAX = 10;
+/** Corruption lasts, so the pause after it grows, up to so many intervals. */
+const CORRUPTION_INTERVALS_MAX = 10;
 
 /** Repeats a sweep of the store, and keeps its problem. */
 export class SweepTimer {
@@ -15,7 +15,7 @@ export class SweepTimer {
   private readonly sweep: () => Promise<number | undefined>;
   private readonly intervalMs: number;
   private readonly scheduler: Scheduler;
-  private damagedSweeps = 0;
+  private corruptSweeps = 0;
 
   /** `sweep` resolves with the time until the next one; with `undefined` that is `backup.interval.ms`. */
   constructor(context: SweepTimer['context'], sweep: () => Promise<number | undefined>) {
@@ -38,16 +38,16 @@ export class SweepTimer {
     try {
       delayMs = await this.sweep();
       this.problem = undefined;
-      this.damagedSweeps = 0;
+      this.corruptSweeps = 0;
     } catch (error) {
       const problem = `the backup cannot free space: ${(error as Error).message}`;
-      this.damagedSweeps = error instanceof DamagedPointError ? this.damagedSweeps + 1 : 0;
-      // A point that another sweep is removing looks damaged too, but it is gone at the next look.
-      if (this.damagedSweeps === 0 || this.damagedSweeps > 2) {
+      this.corruptSweeps = error instanceof CorruptPointError ? this.corruptSweeps + 1 : 0;
+      // A point that another sweep is removing looks corrupt too, but it is gone at the next look.
+      if (this.corruptSweeps === 0 || this.corruptSweeps > 2) {
         if (this.problem === undefined && !this.scheduler.isStopped) this.context.logger.warn(problem);
         this.problem = problem;
       }
-      delayMs = this.intervalMs * Math.min(Math.max(1, this.damagedSweeps - 2), DAMAGE_INTERVALS_MAX);
+      delayMs = this.intervalMs * Math.min(Math.max(1, this.corruptSweeps - 2), CORRUPTION_INTERVALS_MAX);
     }
     return delayMs ?? this.intervalMs;
   }

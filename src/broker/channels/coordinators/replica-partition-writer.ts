@@ -18,8 +18,8 @@ import type { TransactionVerifier } from '../../replication/append/transaction-v
 import type { LeadershipConfirmer } from '../controller/leadership-confirmer.ts';
 
 const ALL_REPLICAS = -1;
-/** How long a coordinator's load waits at damage that it may skip. */
-const DAMAGE_PATIENCE_MS = 15_000;
+/** How long a coordinator's load waits at corruption that it may skip. */
+const CORRUPTION_PATIENCE_MS = 15_000;
 
 /** Gives coordinators access to the partitions of their internal topics, through the replica manager of this broker. */
 export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader {
@@ -27,7 +27,7 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
   private readonly transactionVerifier: TransactionVerifier | undefined;
   private readonly confirmer: LeadershipConfirmer | undefined;
   /** `healing.coordinator.skip.enable` */
-  private readonly skipsDamage: () => boolean;
+  private readonly skipsCorruption: () => boolean;
   /** The function that removes each listener from its replica, by partition. */
   private readonly listeners = new Map<string, Map<PartitionListener, () => void>>();
 
@@ -39,9 +39,9 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     replicaManager: ReplicaManager,
     transactionVerifier?: TransactionVerifier,
     confirmer?: LeadershipConfirmer,
-    skipsDamage: () => boolean = () => false,
+    skipsCorruption: () => boolean = () => false,
   ) {
-    this.skipsDamage = skipsDamage;
+    this.skipsCorruption = skipsCorruption;
     this.confirmer = confirmer;
     this.replicaManager = replicaManager;
     this.transactionVerifier = transactionVerifier;
@@ -167,14 +167,20 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
   }
 
   suspect({ topic, partition }: CoordinatorPartition, offset: Offset): void {
-    this.replicaManager.partition(topic, partition)?.log?.damage.suspectAt(offset);
+    this.replicaManager.partition(topic, partition)?.log?.corruption.suspectAt(offset);
   }
 
-  async afterDamage({ topic, partition }: CoordinatorPartition, offset: Offset): Promise<Offset | undefined> {
+  async afterCorruption(
+    { topic, partition }: CoordinatorPartition,
+    offset: Offset,
+  ): Promise<Offset | undefined> {
     const replica = this.replicaManager.partition(topic, partition);
     if (replica?.awaitsRepair)
       throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'the log waits for a repair');
     // A shard without some records expires, prunes and ends transactions wrongly, and no later repair undoes that.
-    return replica?.log?.damage.checker?.outwait(offset, this.skipsDamage() ? DAMAGE_PATIENCE_MS : Infinity);
+    return replica?.log?.corruption.checker?.outwait(
+      offset,
+      this.skipsCorruption() ? CORRUPTION_PATIENCE_MS : Infinity,
+    );
   }
 }

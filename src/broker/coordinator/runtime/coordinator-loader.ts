@@ -46,7 +46,7 @@ type Counts = { -readonly [name in 'records' | 'skipped' | 'unreadable']: LoadSu
  * broker has fetched as a follower and is still writing, because they will be committed too.
  *
  * A record that cannot be read is skipped: one such record, written by a client, must not take all other groups or
- * transactions of the partition down. At damage the load waits, until the reader gives it up. Rejects with `KafkaError`
+ * transactions of the partition down. At corruption the load waits, until the reader gives it up. Rejects with `KafkaError`
  * of the reader, or `CORRUPT_MESSAGE` where the log has no record batch at an offset below its end.
  */
 export async function loadShard<R>(
@@ -76,7 +76,7 @@ export async function loadShard<R>(
     try {
       batches = await readSound(reader, partition, offset);
     } catch (error) {
-      const next = await reader.afterDamage?.(partition, offset);
+      const next = await reader.afterCorruption?.(partition, offset);
       if (next === undefined) throw error;
       if (!target.isWanted()) return undefined;
       if (next > offset) {

@@ -124,8 +124,8 @@ export interface PartitionReader {
   /** Has the log check the place of `offset`, for which {@link read} has returned a batch with a wrong checksum. */
   suspect?(partition: CoordinatorPartition, offset: Offset): void;
   /**
-   * To be called when {@link read} has failed. Resolves with the offset to read next: `offset` while damage may still
+   * To be called when {@link read} has failed. Resolves with the offset to read next: `offset` while corruption may still
    * be repaired, the one behind it once it is given up. `undefined` if the failure has another cause.
    */
-  afterDamage?(partition: CoordinatorPartition, offset: Offset): Promise<Offset | undefined>;
+  afterCorruption?(partition: CoordinatorPartition, offset: Offset): Promise<Offset | undefined>;
 }

@@ -5,19 +5,19 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { DiskError } from '../../../common/runtime/runtime.ts';
 import { offsetFields, reportHealing } from '../../log/segment/deletion-report.ts';
 import type { LogEnvironment } from '../../log/state/log-environment.ts';
-import { type DamagedRange, type DamageFinder, isSameRange } from '../../log/segment/damaged-range.ts';
-import type { Damage, LogSegment } from '../../log/segment/log-segment.ts';
+import { type CorruptRange, type CorruptionFinder, isSameRange } from '../../log/segment/corrupt-range.ts';
+import type { Corruption, LogSegment } from '../../log/segment/log-segment.ts';
 import { runNow } from '../../log/segment/read-steps.ts';
-import { type DamageChecker, type LogDamage, mayBeTorn } from '../../log/state/log-damage.ts';
+import { type CorruptionChecker, type LogCorruption, mayBeTorn } from '../../log/state/log-corruption.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import type { DamageWatch } from './damage-watch.ts';
+import type { CorruptionWatch } from './corruption-watch.ts';
 import type { CheckPlace, Judgement } from './segment-check.ts';
 import { probeDisk, SegmentInspection } from './segment-inspection.ts';
 
 /** A check registers its findings, and may pause, after this many bytes. */
 const SLICE_BYTES = 1024 * 1024;
 const TICK_MS = 1_000;
-/** Known damage is read again from time to time: a loose cable can return EIO for a while. */
+/** Known corruption is read again from time to time: a loose cable can return EIO for a while. */
 const RECHECKS = new Backoff(TICK_MS, 3_600_000);
 /** The pauses after false alarms, each of which costs the read of a whole segment. */
 const QUIET = new Backoff(TICK_MS / 2, 60_000);
@@ -26,38 +26,38 @@ const QUIET = new Backoff(TICK_MS / 2, 60_000);
 type CheckPace = (bytes: number) => Promise<boolean>;
 
 /** The log must belong to a `BrokerLogManager`. */
-export function checkerOf({ damage: { checker } }: UnifiedLog): LogChecker {
-  invariant(checker instanceof LogChecker, 'damage', 'the log has no checker');
+export function checkerOf({ corruption: { checker } }: UnifiedLog): LogChecker {
+  invariant(checker instanceof LogChecker, 'corruption', 'the log has no checker');
   return checker;
 }
 
 /**
- * Confirms the damage of one log. A suspected segment is read from the disk, and a range counts as damaged when two
+ * Confirms the corruption of one log. A suspected segment is read from the disk, and a range counts as corrupt when two
  * reads agree on it. An entry goes with its segment, with a truncation that reaches it, and when a later check finds
  * the bytes sound.
  */
-export class LogChecker implements DamageChecker {
+export class LogChecker implements CorruptionChecker {
   private readonly environment: LogEnvironment;
-  private readonly watch: DamageWatch;
+  private readonly watch: CorruptionWatch;
   private readonly log: UnifiedLog;
-  private readonly damage: LogDamage;
+  private readonly corruption: LogCorruption;
   private isTending = false;
   private rechecks = 0;
   /** Monotonic clock, ms. */
   private recheckAtMs = 0;
 
-  constructor(watch: DamageWatch, log: UnifiedLog) {
+  constructor(watch: CorruptionWatch, log: UnifiedLog) {
     this.environment = log.environment;
     this.watch = watch;
     this.log = log;
-    this.damage = log.damage;
+    this.corruption = log.corruption;
   }
 
   persist(): void {
     void this.log.manifest.write();
   }
 
-  onSuspect(foundBy: DamageFinder): void {
+  onSuspect(foundBy: CorruptionFinder): void {
     if (foundBy === 'read') this.log.start.forgetRemovedSegments();
     this.tend();
   }
@@ -80,7 +80,7 @@ export class LogChecker implements DamageChecker {
     }
     if (!isAlone) return;
     epochs.truncateFromEnd(startOffset);
-    this.damage.suspectAt(startOffset);
+    this.corruption.suspectAt(startOffset);
   }
 
   /** EIO makes the segment a suspect if the disk still reads other files. Other errors take the directory offline. */
@@ -92,29 +92,34 @@ export class LogChecker implements DamageChecker {
     } catch {
       return log.dir.storageError(error);
     }
-    this.damage.suspect(segment, position, 'read');
+    this.corruption.suspect(segment, position, 'read');
     return new KafkaError(Errors.KAFKA_STORAGE_ERROR, `the disk cannot read a block of ${segment.log.path}`);
   }
 
   async outwait(offset: Offset, patienceMs: number): Promise<Offset | undefined> {
     const { watch } = this;
     const { runtime } = this.environment;
-    const damage = this.damage.all.find(({ endOffset }) => endOffset > offset);
+    const corruption = this.corruption.all.find(({ endOffset }) => endOffset > offset);
     if (watch.isStopped || this.log.isOffline) return undefined;
-    if (damage === undefined && this.damage.suspected.length === 0) return undefined;
-    const isOverdue = damage !== undefined && Math.abs(runtime.clock.wallMs() - damage.foundMs) >= patienceMs;
-    // The read may have passed a gap to the next segment, unless it has met other damage on the way.
-    const isNext = damage?.position === 0 && this.damage.suspected.length === 0;
-    if (isOverdue && (damage.firstOffset <= offset || isNext)) return damage.endOffset;
+    if (corruption === undefined && this.corruption.suspected.length === 0) return undefined;
+    const isOverdue =
+      corruption !== undefined && Math.abs(runtime.clock.wallMs() - corruption.foundMs) >= patienceMs;
+    // The read may have passed a gap to the next segment, unless it has met other corruption on the way.
+    const isNext = corruption?.position === 0 && this.corruption.suspected.length === 0;
+    if (isOverdue && (corruption.firstOffset <= offset || isNext)) return corruption.endOffset;
     await watch.sleepers.sleep(TICK_MS);
     return offset;
   }
 
   /**
-   * Reads all of `segment` from the disk, and replaces its damage by the findings. Resolves with that damage; with
+   * Reads all of `segment` from the disk, and replaces its corruption by the findings. Resolves with that corruption; with
    * `undefined` if the segment has changed or gone meanwhile, or if `pace` has ended the check.
    */
-  async check(segment: LogSegment, foundBy: DamageFinder, pace?: CheckPace): Promise<Damage[] | undefined> {
+  async check(
+    segment: LogSegment,
+    foundBy: CorruptionFinder,
+    pace?: CheckPace,
+  ): Promise<Corruption[] | undefined> {
     const inspection = new SegmentInspection(this.watch, this.log, segment);
     let place: CheckPlace = { position: 0, offset: segment.baseOffset };
     do {
@@ -123,14 +128,14 @@ export class LogChecker implements DamageChecker {
         return undefined;
       place = slice.next;
     } while (place.position < inspection.end);
-    return [...segment.damage];
+    return [...segment.corruption];
   }
 
   private async checkSlice(
     inspection: SegmentInspection,
     from: CheckPlace,
     until: number,
-    foundBy: DamageFinder,
+    foundBy: CorruptionFinder,
   ): Promise<Judgement | undefined> {
     const { segment } = inspection;
     const judgement = await inspection.judge(from, until);
@@ -146,20 +151,20 @@ export class LogChecker implements DamageChecker {
       this.environment.logger.warn(message, { path: this.log.epochs.path });
     }
     segment.hasOddEpochs ||= hasOddEpochs;
-    if (ranges.length === 0 && segment.damage.length === 0) return judgement;
-    const isJudged = ({ position, endPosition }: Damage): boolean =>
+    if (ranges.length === 0 && segment.corruption.length === 0) return judgement;
+    const isJudged = ({ position, endPosition }: Corruption): boolean =>
       position === endPosition ? isAtEnd : endPosition > from.position && position < next.position;
-    segment.damage = [
-      ...segment.damage.filter(each => !isJudged(each)),
+    segment.corruption = [
+      ...segment.corruption.filter(each => !isJudged(each)),
       ...ranges.map(range => this.entryFor(range, segment, foundBy)),
     ].sort((a, b) => a.position - b.position);
     this.refresh();
     return judgement;
   }
 
-  /** Damage that is found again keeps its first finder. */
-  private entryFor(range: DamagedRange, segment: LogSegment, foundBy: DamageFinder): Damage {
-    const known = segment.damage.find(
+  /** Corruption that is found again keeps its first finder. */
+  private entryFor(range: CorruptRange, segment: LogSegment, foundBy: CorruptionFinder): Corruption {
+    const known = segment.corruption.find(
       each =>
         each.position === range.position ||
         (each.position < range.endPosition && each.endPosition > range.position),
@@ -177,25 +182,26 @@ export class LogChecker implements DamageChecker {
 
   refresh(): void {
     const { environment, log, watch } = this;
-    const before = this.damage.announced;
+    const before = this.corruption.announced;
     if (watch.isStopped) return;
-    const now = log.life < 0 || log.isOffline ? [] : log.segments.all.flatMap(segment => segment.damage);
-    const lacks = (list: readonly Damage[], damage: Damage): boolean =>
-      !list.some(each => each.segment === damage.segment && isSameRange(each, damage));
-    this.damage.announced = now;
+    const now = log.life < 0 || log.isOffline ? [] : log.segments.all.flatMap(segment => segment.corruption);
+    const lacks = (list: readonly Corruption[], corruption: Corruption): boolean =>
+      !list.some(each => each.segment === corruption.segment && isSameRange(each, corruption));
+    this.corruption.announced = now;
     if (now.length !== before.length || now.some(each => lacks(before, each))) this.persist();
-    for (const damage of before.filter(each => lacks(now, each))) watch.announce(log, damage, 'cleared');
-    for (const damage of now.filter(each => lacks(before, each))) {
-      this.report(damage);
+    for (const corruption of before.filter(each => lacks(now, each)))
+      watch.announce(log, corruption, 'cleared');
+    for (const corruption of now.filter(each => lacks(before, each))) {
+      this.report(corruption);
       this.rechecks = 0;
       this.recheckAtMs = environment.runtime.clock.monotonicMs() + TICK_MS;
-      watch.announce(log, damage, 'found');
+      watch.announce(log, corruption, 'found');
       this.tend();
     }
   }
 
-  private report(damage: Damage): void {
-    const { segment, position, endPosition, firstOffset, endOffset, kind, evidence, foundBy } = damage;
+  private report(corruption: Corruption): void {
+    const { segment, position, endPosition, firstOffset, endOffset, kind, evidence, foundBy } = corruption;
     const hasRecords = firstOffset < endOffset;
     const offsets = hasRecords && offsetFields(firstOffset, endOffset);
     const place = { path: segment.log.path, position, bytes: endPosition - position };
@@ -206,11 +212,11 @@ export class LogChecker implements DamageChecker {
         ? 'records are corrupt on this disk: they are not served from here, and nothing is cut'
         : 'a segment has stray bytes, or has lost its name: no record is affected',
       { ...this.log.topicPartition, ...offsets, kind, evidence, foundBy, ...place },
-      mayBeTorn(this.log, damage) ? 'routine' : hasRecords ? 'error' : 'warn',
+      mayBeTorn(this.log, corruption) ? 'routine' : hasRecords ? 'error' : 'warn',
     );
   }
 
-  /** Starts the background work, which lasts for as long as there are suspects or damage. */
+  /** Starts the background work, which lasts for as long as there are suspects or corruption. */
   private tend(): void {
     const { logger } = this.environment;
     if (this.isTending) return;
@@ -226,7 +232,10 @@ export class LogChecker implements DamageChecker {
     const { clock } = this.environment.runtime;
     let falseAlarms = 0;
     let quietUntilMs = 0;
-    while (!watch.isStopped && (this.damage.announced.length > 0 || (this.damage.suspects?.size ?? 0) > 0)) {
+    while (
+      !watch.isStopped &&
+      (this.corruption.announced.length > 0 || (this.corruption.suspects?.size ?? 0) > 0)
+    ) {
       if (clock.monotonicMs() >= quietUntilMs && !(await this.checkSuspects()))
         quietUntilMs = clock.monotonicMs() + QUIET.delayMs(falseAlarms++);
       if (clock.monotonicMs() >= this.recheckAtMs) await this.recheck();
@@ -239,11 +248,11 @@ export class LogChecker implements DamageChecker {
   /** Returns `false` after a false alarm. */
   private async checkSuspects(): Promise<boolean> {
     let isConfirmed = true;
-    for (const [segment, { position, foundBy }] of [...(this.damage.suspects ?? [])]) {
-      const before = segment.damage;
+    for (const [segment, { position, foundBy }] of [...(this.corruption.suspects ?? [])]) {
+      const before = segment.corruption;
       const found = await this.check(segment, foundBy);
-      if (found !== undefined || !this.damage.isInLog(segment)) this.damage.suspects!.delete(segment);
-      if (!this.damage.isInLog(segment) || found?.some(each => !before.includes(each)) === true) continue;
+      if (found !== undefined || !this.corruption.isInLog(segment)) this.corruption.suspects!.delete(segment);
+      if (!this.corruption.isInLog(segment) || found?.some(each => !before.includes(each)) === true) continue;
       isConfirmed = false;
       if (found === undefined || this.log.disk.isDiskSlow) continue;
       // The disk has the right bytes, so the page cache may have wrong ones.
@@ -255,9 +264,9 @@ export class LogChecker implements DamageChecker {
 
   private async recheck(): Promise<void> {
     this.recheckAtMs = this.environment.runtime.clock.monotonicMs() + RECHECKS.delayMs(++this.rechecks);
-    for (const damage of this.damage.all) {
-      const { segment, position, endPosition, firstOffset, foundBy } = damage;
-      if (!segment.damage.includes(damage)) continue;
+    for (const corruption of this.corruption.all) {
+      const { segment, position, endPosition, firstOffset, foundBy } = corruption;
+      if (!segment.corruption.includes(corruption)) continue;
       const inspection = new SegmentInspection(this.watch, this.log, segment);
       await this.checkSlice(inspection, { position, offset: firstOffset }, endPosition, foundBy);
     }

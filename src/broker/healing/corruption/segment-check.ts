@@ -2,7 +2,7 @@ import type { LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import { MAGIC_V2, RECORD_BATCH_OVERHEAD, RecordBatch } from '../../../common/record/record-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import { readBatches, type ScanPlace } from '../../log/segment/batch-reader.ts';
-import type { DamagedRange } from '../../log/segment/damaged-range.ts';
+import type { CorruptRange } from '../../log/segment/corrupt-range.ts';
 import { WINDOW_BYTES } from '../../log/segment/file-window.ts';
 import type { ReadSteps } from '../../log/segment/read-steps.ts';
 import { hasOddEpoch } from '../../log/segment/batch-check.ts';
@@ -26,7 +26,7 @@ export interface CheckPlace extends ScanPlace {
 }
 
 export interface Judgement {
-  readonly ranges: readonly DamagedRange[];
+  readonly ranges: readonly CorruptRange[];
   readonly next: CheckPlace;
   /** Several batches in a row contradict the recorded leader epochs. So those are wrong, and not the batches. */
   readonly hasOddEpochs: boolean;
@@ -34,7 +34,7 @@ export interface Judgement {
 
 /** As `readBatches`, and also compares the leader epochs with the recorded ones. Throws every `DiskError` but EIO. */
 export function* judgeSteps(log: CheckedLog, from: CheckPlace, until: number): ReadSteps<Judgement> {
-  const ranges: DamagedRange[] = [];
+  const ranges: CorruptRange[] = [];
   let { oddEpoch } = from;
   let hasOddEpochs = false;
   const { position, offset } = yield* readBatches(log.file, {

@@ -3,10 +3,10 @@ import type { Offset } from '../../../common/base/int64.ts';
 import type { DiskError, DiskFile } from '../../../common/runtime/runtime.ts';
 import { isDiskError } from '../../log/disk/log-directory-state.ts';
 import { PARTITION_METADATA } from '../../log/format/log-file-names.ts';
-import { type DamagedRange, isSameRange, lostEnd } from '../../log/segment/damaged-range.ts';
+import { type CorruptRange, isSameRange, lostEnd } from '../../log/segment/corrupt-range.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import type { DamageWatch } from './damage-watch.ts';
+import type { CorruptionWatch } from './corruption-watch.ts';
 import { type CheckPlace, type Judgement, judgeSteps } from './segment-check.ts';
 
 /** The most reads of the same bytes, until two in a row give the same result. */
@@ -22,11 +22,11 @@ export class SegmentInspection {
   readonly end: number;
   readonly endOffset: Offset;
   readonly segment: LogSegment;
-  private readonly watch: DamageWatch;
+  private readonly watch: CorruptionWatch;
   private readonly log: UnifiedLog;
   private readonly hasChanged: () => boolean;
 
-  constructor(watch: DamageWatch, log: UnifiedLog, segment: LogSegment) {
+  constructor(watch: CorruptionWatch, log: UnifiedLog, segment: LogSegment) {
     this.watch = watch;
     this.log = log;
     this.segment = segment;
@@ -41,7 +41,7 @@ export class SegmentInspection {
   }
 
   /**
-   * As `judgeSteps`. Damage counts only if the next read finds it too. `undefined` if the inspection is outdated, or if
+   * As `judgeSteps`. Corruption counts only if the next read finds it too. `undefined` if the inspection is outdated, or if
    * the reads do not agree. A disk that fails as a whole takes its log directory offline.
    */
   async judge(from: CheckPlace, until: number): Promise<Judgement | undefined> {
@@ -60,8 +60,8 @@ export class SegmentInspection {
     }
   }
 
-  /** The damage without bytes, for a judgement that has reached the end. */
-  faultAtEnd({ ranges, next }: Judgement): DamagedRange | undefined {
+  /** The corruption without bytes, for a judgement that has reached the end. */
+  faultAtEnd({ ranges, next }: Judgement): CorruptRange | undefined {
     const { end, endOffset, segment } = this;
     if (ranges.at(-1)?.endPosition === end) return undefined;
     if (segment.hasLostEnd && next.offset < endOffset) return lostEnd(next, endOffset);
@@ -108,7 +108,7 @@ export class SegmentInspection {
     if (end === 0) return { ranges: [], next: from, hasOddEpochs: false };
     const logFile = this.segment.log;
     const epochAt = (offset: Offset) => log.epochs.epochForOffset(offset);
-    const isOnlyCopy = !this.log.environment.damage!.hasCopies(log.topicPartition);
+    const isOnlyCopy = !this.log.environment.corruption!.hasCopies(log.topicPartition);
     const steps = judgeSteps({ file: logFile.pin(), end, endOffset, epochAt, isOnlyCopy }, from, until);
     try {
       let step = steps.next();

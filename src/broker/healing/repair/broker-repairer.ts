@@ -25,7 +25,7 @@ import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import type { WatchedLogs } from '../corruption/damage-watch.ts';
+import type { WatchedLogs } from '../corruption/corruption-watch.ts';
 
 /** The parts of a broker that its repairs use. */
 export interface RepairingBroker {
@@ -61,7 +61,7 @@ export class BrokerRepairer {
     this.services = services;
     this.client = client;
     this.repairer = new LogRepairer(logManager.environment, {
-      damage: logManager.damage,
+      corruption: logManager.corruption,
       replacements: logManager.replacements,
       onReplaced: log => replicaManager.onLogReplaced(log),
       leaderOf: log => this.leaderOf(log),
@@ -70,7 +70,7 @@ export class BrokerRepairer {
         const lossMs = isCommitted ? config.int('healing.election.loss.wait.ms') : 0;
         return Math.max(lossMs, config.int('healing.election.wait.ms'));
       },
-      isEnabled: logManager.environment.damage!.mayRepair,
+      isEnabled: logManager.environment.corruption!.mayRepair,
       isOfCoordinator: log => isInternalTopic(log.topicPartition.topic),
       isCurrent: log =>
         replicaManager.partition(log.topicPartition.topic, log.topicPartition.partition)?.log === log,

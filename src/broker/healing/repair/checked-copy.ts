@@ -4,7 +4,7 @@ import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { firstOffsetOf, isLegacyMagic, storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import { isConsistent } from '../../log/segment/batch-scanner.ts';
-import type { Damage } from '../../log/segment/log-segment.ts';
+import type { Corruption } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { AbsentError, type Copy, type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
 
@@ -81,21 +81,21 @@ export class CheckedCopy {
     isLastResort: boolean,
   ): Promise<void> {
     const { log } = this;
-    const [damage] = log.damage.overlapping(offset, add64(offset, 1));
-    if (damage === undefined) return;
-    const hasLostEpochs = isCommitted && log.manifest.hasLostEpochsOf(damage);
-    if (damage.endOffset >= log.logEndOffset && !hasLostEpochs) return;
+    const [corruption] = log.corruption.overlapping(offset, add64(offset, 1));
+    if (corruption === undefined) return;
+    const hasLostEpochs = isCommitted && log.manifest.hasLostEpochsOf(corruption);
+    if (corruption.endOffset >= log.logEndOffset && !hasLostEpochs) return;
     const epoch = first.partitionLeaderEpoch;
     if (epoch === -1 && this.fits(first)) return;
     // Unreadable bytes can only have hidden the start of an epoch, so a copy cannot lower the recorded one there.
-    const lowest = log.epochs.epochForOffset(add64(offset, damage.kind === 'epoch' ? -1 : 0)) ?? 0;
-    const knownFrom = max64(damage.endOffset, log.epochs.earliest?.startOffset ?? 0);
+    const lowest = log.epochs.epochForOffset(add64(offset, corruption.kind === 'epoch' ? -1 : 0)) ?? 0;
+    const knownFrom = max64(corruption.endOffset, log.epochs.earliest?.startOffset ?? 0);
     const highest = this.epochAt(knownFrom);
-    const isTrusted = isCommitted && damage.kind !== 'epoch';
+    const isTrusted = isCommitted && corruption.kind !== 'epoch';
     if (this.fits(first) ? isTrusted || epoch === highest : epoch < lowest || epoch > highest) return;
-    if (epoch !== highest || damage.kind === 'epoch') {
+    if (epoch !== highest || corruption.kind === 'epoch') {
       const common = hasLostEpochs
-        ? await this.readNeighbour(damage, offset)
+        ? await this.readNeighbour(corruption, offset)
         : await this.readSound(knownFrom).catch(error => {
             // The source does have `offset`.
             if (!isLastResort && error instanceof AbsentError) throw new NoCopyError(error.message);
@@ -111,9 +111,9 @@ export class CheckedCopy {
       await log.repairs.persistEpochs();
   }
 
-  /** The source's batch behind `damage`, or else the one before `offset`; `undefined` if it has neither. */
+  /** The source's batch behind `corruption`, or else the one before `offset`; `undefined` if it has neither. */
   private async readNeighbour(
-    { kind, endOffset }: Damage,
+    { kind, endOffset }: Corruption,
     offset: Offset,
   ): Promise<CheckedBatches | undefined> {
     const { manifest, epochs } = this.log;

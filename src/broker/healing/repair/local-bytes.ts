@@ -4,7 +4,7 @@ import type { LogSegment } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { RepairRefusedError } from './copy-source.ts';
 
-/** Reads the bytes [`from`, `to`) of a .log, which may be damaged. Zeros stand for unreadable or missing damaged bytes. */
+/** Reads the bytes [`from`, `to`) of a .log, which may be corrupt. Zeros stand for unreadable or missing corrupt bytes. */
 export async function readBytes(
   log: UnifiedLog,
   segment: LogSegment,
@@ -13,13 +13,13 @@ export async function readBytes(
 ): Promise<Buffer> {
   const bytes = Buffer.alloc(to - from);
   if (await tryRead(segment, bytes, from)) return bytes;
-  const damages = segment.damage;
-  const borders = damages.flatMap(({ position, endPosition }) => [position, endPosition]);
+  const corruptions = segment.corruption;
+  const borders = corruptions.flatMap(({ position, endPosition }) => [position, endPosition]);
   for (let at = from; at < to; ) {
     const end = Math.min(to, at - (at % BLOCK_BYTES) + BLOCK_BYTES, ...borders.filter(border => border > at));
     const isRead = await tryRead(segment, bytes.subarray(at - from, end - from), at);
-    if (!isRead && !damages.some(({ position, endPosition }) => position <= at && at < endPosition))
-      throw furtherDamage(log, segment, at);
+    if (!isRead && !corruptions.some(({ position, endPosition }) => position <= at && at < endPosition))
+      throw furtherCorruption(log, segment, at);
     at = end;
   }
   return bytes;
@@ -36,7 +36,11 @@ async function tryRead(segment: LogSegment, target: Buffer, position: number): P
 }
 
 /** The refusal for bad bytes that no check has found yet. */
-export function furtherDamage(log: UnifiedLog, segment: LogSegment, position: number): RepairRefusedError {
-  log.damage.suspect(segment, position, 'repair');
+export function furtherCorruption(
+  log: UnifiedLog,
+  segment: LogSegment,
+  position: number,
+): RepairRefusedError {
+  log.corruption.suspect(segment, position, 'repair');
   return new RepairRefusedError(`${segment.log.path} cannot be read at position ${position} either`);
 }

@@ -4,12 +4,12 @@ import type { Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import { Sleepers } from '../../../common/runtime/waits.ts';
-import type { DamageWatch } from '../corruption/damage-watch.ts';
+import type { CorruptionWatch } from '../corruption/corruption-watch.ts';
 import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
 import { isNoRoom } from '../../log/disk/log-dir-space.ts';
-import { isFoundByLoading } from '../../log/state/log-damage.ts';
+import { isFoundByLoading } from '../../log/state/log-corruption.ts';
 import type { LogEnvironment } from '../../log/state/log-environment.ts';
-import type { LogSegment, Damage } from '../../log/segment/log-segment.ts';
+import type { LogSegment, Corruption } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { OTHER_HISTORY } from './checked-copy.ts';
 import { type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
@@ -40,7 +40,7 @@ const NO_SOURCE = 'the partition has no other replica, no tier and no backup';
 const NOT_REPAIRED = 'corrupt records cannot be repaired now';
 
 export interface LogRepairerOptions {
-  readonly damage: DamageWatch;
+  readonly corruption: CorruptionWatch;
   readonly replacements: ReplacementLogs;
   isEnabled(): boolean;
   /** Whether the log is the replica of a partition that this broker has now. */
@@ -89,7 +89,7 @@ export class LogRepairer {
 
   /** Call it when the broker has current metadata. */
   start(): void {
-    this.stopListening = this.options.damage.listen(log => {
+    this.stopListening = this.options.corruption.listen(log => {
       // An attempt that is under way keeps the count of its failures.
       this.failures.delete(log);
       this.wake();
@@ -110,12 +110,12 @@ export class LogRepairer {
   }
 
   private wake(): void {
-    if (this.options.damage.logs.size === 0) return;
+    if (this.options.corruption.logs.size === 0) return;
     for (let lane = 0; lane <= URGENT_LANES; lane++) this.lanes[lane] ??= this.run(lane);
   }
 
   private async run(lane: number): Promise<void> {
-    const { logs } = this.options.damage;
+    const { logs } = this.options.corruption;
     // A listener is called in the middle of a change of the log.
     await this.sleepers.sleep(0);
     while (!this.isStopped && [...logs].some(log => lane === 0 || awaitsRepair(log))) {
@@ -145,13 +145,13 @@ export class LogRepairer {
       if (leader === undefined || !this.ledSinceMs.has(log)) this.ledSinceMs.set(log, this.nowMs);
       const patienceMs = log.config.uncleanLeaderElection
         ? 0
-        : options.patienceMs(log.damage.unsyncedFrom! < log.highWatermark);
+        : options.patienceMs(log.corruption.unsyncedFrom! < log.highWatermark);
       attempt.isOverdue = startMs - this.ledSinceMs.get(log)! > patienceMs;
     }
     if (options.isEnabled()) await this.copy(attempt);
     if (awaitsRepair(log))
-      await this.step(attempt, damagesOf(log), truncateUnsynced(attempt, options.leaderOf(log)));
-    if (!attempt.isOver && log.damage.all.length > 0) this.postpone(attempt, startMs, before);
+      await this.step(attempt, corruptionsOf(log), truncateUnsynced(attempt, options.leaderOf(log)));
+    if (!attempt.isOver && log.corruption.all.length > 0) this.postpone(attempt, startMs, before);
   }
 
   private async copy(attempt: RepairAttempt): Promise<void> {
@@ -159,19 +159,19 @@ export class LogRepairer {
     const { replacements, onReplaced } = this.options;
     const patch = async (first: LogSegment | undefined): Promise<void> => {
       for (let segment = first; segment !== undefined; )
-        segment = await this.step(attempt, segment.damage, new SegmentRepair(attempt, segment).run());
+        segment = await this.step(attempt, segment.corruption, new SegmentRepair(attempt, segment).run());
     };
-    const segments = [...new Set(damagesOf(log).map(({ segment }) => segment))];
+    const segments = [...new Set(corruptionsOf(log).map(({ segment }) => segment))];
     // A patch closes the active segment, whose records would then be compacted before `segment.ms` is over.
     const active = segments.at(-1) === log.segments.active && !awaitsRepair(log) ? segments.pop() : undefined;
     for (const segment of segments) await patch(segment);
     if (log.mayBeCompacted || log.manifest.hasGaps || compactedEnd(log) > 0)
-      await this.step(attempt, damagesOf(log), resyncLog(attempt, replacements, onReplaced));
+      await this.step(attempt, corruptionsOf(log), resyncLog(attempt, replacements, onReplaced));
     await patch(active);
   }
 
-  /** Resolves with the result of `work`, or notes its error as the reason why `damages` stay. */
-  private async step<T>(attempt: RepairAttempt, damages: readonly Damage[], work: Promise<T>) {
+  /** Resolves with the result of `work`, or notes its error as the reason why `corruptions` stay. */
+  private async step<T>(attempt: RepairAttempt, corruptions: readonly Corruption[], work: Promise<T>) {
     try {
       return await work;
     } catch (cause) {
@@ -184,7 +184,7 @@ export class LogRepairer {
       const message = 'a repair has failed for an unexpected reason: please report it';
       if (!(error instanceof RepairRefusedError || error instanceof KafkaError))
         this.logger.error(message, { log: log.directory, error });
-      for (const damage of damages) attempt.refusalsOf(damage).set(THIS_BROKER, error as Error);
+      for (const corruption of corruptions) attempt.refusalsOf(corruption).set(THIS_BROKER, error as Error);
       return undefined;
     }
   }
@@ -197,26 +197,26 @@ export class LogRepairer {
       this.nowMs +
       (awaitsRepair(log) ? URGENT_RETRIES.delayMs(count) : Math.max(RETRIES.delayMs(count), restMs));
     this.failures.set(log, { count: count + 1, sinceMs, retryAtMs, refusals });
-    for (const damage of damagesOf(log)) {
-      const now = copies.length === 0 ? attempt.refusalsOf(damage) : refusals.get(damage.endOffset);
-      const earlier = before?.refusals.get(damage.endOffset);
+    for (const corruption of corruptionsOf(log)) {
+      const now = copies.length === 0 ? attempt.refusalsOf(corruption) : refusals.get(corruption.endOffset);
+      const earlier = before?.refusals.get(corruption.endOffset);
       if (now === undefined || (earlier && reasonsOf(earlier).join()) === reasonsOf(now).join()) continue;
       this.logger.warn(`${NOT_REPAIRED}: nothing is cut, and the repair is tried again`, {
-        ...evidenceOf(log, damage),
+        ...evidenceOf(log, corruption),
         reasons: reasonsOf(now),
-        advice: this.adviceFor(log, damage, now),
+        advice: this.adviceFor(log, corruption, now),
       });
     }
   }
 
   private *open(): Generator<OpenHealing> {
-    for (const log of this.isStopped ? [] : this.options.damage.logs) {
+    for (const log of this.isStopped ? [] : this.options.corruption.logs) {
       const failure = this.failures.get(log);
-      for (const damage of damagesOf(log)) {
-        const refusals = failure?.refusals.get(damage.endOffset);
-        if (refusals === undefined && !hasRecords(log, damage)) continue;
+      for (const corruption of corruptionsOf(log)) {
+        const refusals = failure?.refusals.get(corruption.endOffset);
+        if (refusals === undefined && !hasRecords(log, corruption)) continue;
         const subject = { type: 'topic', name: log.topicPartition.topic } as const;
-        const open = { act: 'repair', subject, evidence: evidenceOf(log, damage) } as const;
+        const open = { act: 'repair', subject, evidence: evidenceOf(log, corruption) } as const;
         if (!this.options.isEnabled()) {
           const message = 'records are corrupt, and repairs are switched off';
           const advice =
@@ -225,21 +225,21 @@ export class LogRepairer {
         } else if (refusals === undefined) {
           yield { ...open, state: 'working', message: 'corrupt records are being repaired' };
         } else {
-          const endsByItself = damage.isUnsynced === true && !refusals.has(THIS_BROKER);
+          const endsByItself = corruption.isUnsynced === true && !refusals.has(THIS_BROKER);
           const state =
             !endsByItself && this.nowMs - failure!.sinceMs >= BLOCKED_AFTER_MS ? 'blocked' : 'working';
           const evidence = { ...open.evidence, reasons: reasonsOf(refusals) };
-          const advice = this.adviceFor(log, damage, refusals);
+          const advice = this.adviceFor(log, corruption, refusals);
           yield { ...open, state, message: NOT_REPAIRED, evidence, advice };
         }
       }
     }
   }
 
-  private adviceFor(log: UnifiedLog, damage: Damage, refusals: Refusals): string {
+  private adviceFor(log: UnifiedLog, corruption: Corruption, refusals: Refusals): string {
     const replace = 'If another replica is whole, follow "Replace a corrupt replica" in OPERATIONS.md.';
-    if (!hasRecords(log, damage)) return `No offset is missing, and the bytes are kept. ${replace}`;
-    if (damage.isUnsynced)
+    if (!hasRecords(log, corruption)) return `No offset is missing, and the bytes are kept. ${replace}`;
+    if (corruption.isUnsynced)
       return (
         'This replica is out of service. Remove the causes that the reasons name. An unavailable source is given up ' +
         'after healing.election.loss.wait.ms at most, or at once with unclean.leader.election.enable=true on the topic. ' +
@@ -248,14 +248,14 @@ export class LogRepairer {
     if (!hasNoCopy(refusals))
       return 'A copy may still exist, so do not give these records up. Remove the causes that the reasons name.';
     const rebuild =
-      damage.kind === 'epoch' || reasonsOf(refusals).some(each => each.includes(OTHER_HISTORY))
+      corruption.kind === 'epoch' || reasonsOf(refusals).some(each => each.includes(OTHER_HISTORY))
         ? ' If leader-epoch-checkpoint may be an old copy, first remove it while the broker is stopped: it is rebuilt.'
         : '';
     const lost = `No source has a copy that fits.${rebuild} ${replace} Otherwise`;
     if (this.options.isOfCoordinator?.(log))
       return `${lost} a coordinator that waits for these records goes on with healing.coordinator.skip.enable=true: see HEALING.md.`;
-    const { endOffset } = damage;
-    const { undecidedOffset } = evidenceOf(log, damage);
+    const { endOffset } = corruption;
+    const { undecidedOffset } = evidenceOf(log, corruption);
     const undecided =
       undecidedOffset === undefined
         ? ''
@@ -272,16 +272,16 @@ export class LogRepairer {
  * The ranges that a repair can change. Retention removes a segment below the log start as a whole, but only a repair
  * ends a transaction whose marker it hides.
  */
-function damagesOf({ damage, segments, logStartOffset }: UnifiedLog): Damage[] {
-  return damage.all.filter(
+function corruptionsOf({ corruption, segments, logStartOffset }: UnifiedLog): Corruption[] {
+  return corruption.all.filter(
     ({ segment }) =>
       (segments.higher(segment.baseOffset)?.baseOffset ?? Infinity) > logStartOffset ||
-      damage.mayHideMarker(segment),
+      corruption.mayHideMarker(segment),
   );
 }
 
 function awaitsRepair(log: UnifiedLog): boolean {
-  return log.damage.unsyncedFrom !== undefined;
+  return log.corruption.unsyncedFrom !== undefined;
 }
 
 /** Whether every source has responded, and lacks the records. */
@@ -296,8 +296,8 @@ function reasonsOf(refusals: Refusals): string[] {
 }
 
 /** `undecidedOffset` is the offset at which `read_committed` stops before a range that may hide a marker. */
-function evidenceOf(log: UnifiedLog, damage: Damage) {
-  const { undecidedOffset = Infinity } = damage.segment;
-  const isUndecided = isFoundByLoading(damage.foundBy) && undecidedOffset < damage.firstOffset;
-  return { ...offsetsOf(log, damage), ...(isUndecided && { undecidedOffset }) };
+function evidenceOf(log: UnifiedLog, corruption: Corruption) {
+  const { undecidedOffset = Infinity } = corruption.segment;
+  const isUndecided = isFoundByLoading(corruption.foundBy) && undecidedOffset < corruption.firstOffset;
+  return { ...offsetsOf(log, corruption), ...(isUndecided && { undecidedOffset }) };
 }

@@ -6,7 +6,7 @@ import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts'
 import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
 import { NO_COPY, reportLoss } from '../../log/recovery/log-recovery.ts';
 import { mayHaveMissed, NO_REMOVALS, noteRemovals } from '../../log/state/missed-removals.ts';
-import type { Damage } from '../../log/segment/log-segment.ts';
+import type { Corruption } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
 import { NoCopyError, RepairRefusedError } from './copy-source.ts';
@@ -26,10 +26,10 @@ export async function resyncLog(
   adopt: (log: UnifiedLog) => void,
 ): Promise<void> {
   const { log } = attempt;
-  const damages = log.damage.all.filter(damage => hasRecords(log, damage));
-  if (damages.length === 0 || log.localLogStartOffset > log.logStartOffset) return;
+  const corruptions = log.corruption.all.filter(corruption => hasRecords(log, corruption));
+  if (corruptions.length === 0 || log.localLogStartOffset > log.logStartOffset) return;
   for (const source of attempt.copies) {
-    if (!(await reachesAll(attempt, source, damages))) continue;
+    if (!(await reachesAll(attempt, source, corruptions))) continue;
     attempt.check(replacements.of(log) === undefined);
     const admission = replacements.admit(log);
     if (admission === 'wait') throw new RepairRefusedError('the repair waits for the room of other copies');
@@ -43,7 +43,7 @@ export async function resyncLog(
       // A file that has gone with the copy is no failure of the disk.
       attempt.check(replacements.of(log) === copy);
       if (!(error instanceof RepairRefusedError) || log.isShortOfSpace) throw error;
-      for (const damage of damages) attempt.refusalsOf(damage).set(source.name, error);
+      for (const corruption of corruptions) attempt.refusalsOf(corruption).set(source.name, error);
     } finally {
       if (copy === undefined || replacements.of(log) === copy) replacements.discard(log);
     }
@@ -51,11 +51,12 @@ export async function resyncLog(
 }
 
 /** Whether `source` can be read at each of the ranges. It spares a copy that would end at one of them. */
-async function reachesAll(attempt: RepairAttempt, source: CheckedCopy, damages: readonly Damage[]) {
-  for (const damage of damages) {
-    if (await attempt.read([source], startOf(attempt.log, damage), damage, read => read.batches)) continue;
-    const reason = attempt.refusalsOf(damage).get(source.name)!;
-    for (const other of damages) attempt.refusalsOf(other).set(source.name, reason);
+async function reachesAll(attempt: RepairAttempt, source: CheckedCopy, corruptions: readonly Corruption[]) {
+  for (const corruption of corruptions) {
+    if (await attempt.read([source], startOf(attempt.log, corruption), corruption, read => read.batches))
+      continue;
+    const reason = attempt.refusalsOf(corruption).get(source.name)!;
+    for (const other of corruptions) attempt.refusalsOf(other).set(source.name, reason);
     return false;
   }
   return true;
@@ -105,10 +106,10 @@ class LogResync {
       if (removals.endOffset < log.removals.endOffset) return false;
       removals.count = log.removals.count + 1;
       removals.confirmed = undefined;
-      const damages = log.damage.all;
+      const corruptions = log.corruption.all;
       const repaired = replacements.promote(log, { isRepair: true });
       adopt(repaired);
-      for (const damage of damages) attempt.report(repaired, damage, new Set([this.source.name]));
+      for (const corruption of corruptions) attempt.report(repaired, corruption, new Set([this.source.name]));
       for (const [from, to] of this.losses) reportLoss(attempt.environment, repaired, NO_COPY, from, to);
       checkerOf(log).refresh();
       return true;
@@ -176,15 +177,16 @@ class LogResync {
   /** Resolves with no batches if it has left a gap in the copy, for lost records that no source has. */
   private async readOwn(offset: Offset): Promise<readonly RecordBatch[]> {
     const { attempt, copy } = this;
-    const [damage] = attempt.log.damage.overlapping(offset, add64(offset, 1));
-    if (damage === undefined) {
+    const [corruption] = attempt.log.corruption.overlapping(offset, add64(offset, 1));
+    if (corruption === undefined) {
       const { batches } = await this.own.read(offset).catch(() => ({ batches: [] }));
       const whole = leading(batches, (batch, from = offset) => isWholeFrom(from, batch));
       if (whole.length === 0) throw this.sourceEnd;
       return whole;
     }
-    const { endOffset } = damage;
-    if (!isLost(damage) || (await absentUpTo(attempt, offset, endOffset)) < endOffset) throw this.sourceEnd;
+    const { endOffset } = corruption;
+    if (!isLost(corruption) || (await absentUpTo(attempt, offset, endOffset)) < endOffset)
+      throw this.sourceEnd;
     this.check();
     this.losses.set(offset, endOffset);
     copy.roll(endOffset);

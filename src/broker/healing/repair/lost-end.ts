@@ -2,26 +2,26 @@ import { max64, min64, type Offset } from '../../../common/base/int64.ts';
 import { firstOffsetOf } from '../../../common/record/stored-batch.ts';
 import { checkerOf } from '../corruption/log-checker.ts';
 import { NO_COPY, reportLoss } from '../../log/recovery/log-recovery.ts';
-import type { Damage, LogSegment } from '../../log/segment/log-segment.ts';
+import type { Corruption, LogSegment } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { NoCopyError } from './copy-source.ts';
 import { hasRecords, type RepairAttempt, startOf } from './repair-attempt.ts';
 import type { TransactionRebuild } from './transaction-rebuild.ts';
 
 /** Whether the range was synced, and none of its bytes is left. */
-export function isLost({ position, endPosition, isUnsynced }: Damage): boolean {
+export function isLost({ position, endPosition, isUnsynced }: Corruption): boolean {
   return position >= endPosition && !isUnsynced;
 }
 
 /** Takes the lost end off `segment`. If it reaches beyond `offset`, returns a new, empty segment with that rest. */
 export function moveLostEnd(log: UnifiedLog, segment: LogSegment, offset: Offset): LogSegment | undefined {
-  const lost = segment.damage.at(-1)!;
+  const lost = segment.corruption.at(-1)!;
   const next = offset < lost.endOffset ? log.repairs.addSegment(offset) : undefined;
   if (next !== undefined) {
-    next.damage = [{ ...lost, segment: next, firstOffset: offset, position: 0, endPosition: 0 }];
+    next.corruption = [{ ...lost, segment: next, firstOffset: offset, position: 0, endPosition: 0 }];
     next.noteUndecided(segment.undecidedOffset);
   }
-  segment.damage = segment.damage.slice(0, -1);
+  segment.corruption = segment.corruption.slice(0, -1);
   checkerOf(log).refresh();
   return next;
 }
@@ -36,13 +36,13 @@ export async function acceptLoss(
   rebuild: TransactionRebuild,
 ): Promise<LogSegment | undefined> {
   const { environment, log } = attempt;
-  const lost = segment.damage.at(-1);
+  const lost = segment.corruption.at(-1);
   if (lost === undefined || !isLost(lost) || !hasRecords(log, lost)) return undefined;
   const start = startOf(log, lost);
   const endOffset = await absentUpTo(attempt, start, lost.endOffset);
   // A compacted log is copied whole, unless no source has any of the range.
   if (endOffset <= start || (endOffset < lost.endOffset && log.mayBeCompacted)) return undefined;
-  const check = (): void => attempt.check(!segment.deleted && segment.damage.at(-1) === lost);
+  const check = (): void => attempt.check(!segment.deleted && segment.corruption.at(-1) === lost);
   check();
   // A snapshot behind the lost end of the log may have ended transactions whose outcome is now unknown.
   if (lost.foundBy === 'start' && segment.undecidedOffset !== undefined) await rebuild.run(segment, true);

@@ -3,9 +3,9 @@ import type { LogFields } from '../../../common/base/logger.ts';
 import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { type ByteRange, setAsideRange } from '../../log/recovery/set-aside-tail.ts';
 import { reportHealing } from '../../log/segment/deletion-report.ts';
-import { mayBeTorn } from '../../log/state/log-damage.ts';
+import { mayBeTorn } from '../../log/state/log-corruption.ts';
 import type { LogEnvironment } from '../../log/state/log-environment.ts';
-import type { Damage } from '../../log/segment/log-segment.ts';
+import type { Corruption } from '../../log/segment/log-segment.ts';
 import { checkedSteps, runInTurns } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { type CheckedBatches, CheckedCopy, OtherEpochError } from './checked-copy.ts';
@@ -44,7 +44,7 @@ export class RepairAttempt {
   /** A held replica may use the disk's reserve, because it cannot even delete records until it is repaired. */
   get lacksRoom(): boolean {
     const { log } = this;
-    return log.damage.unsyncedFrom === undefined ? log.isShortOfSpace : log.disk.hasNoRoom;
+    return log.corruption.unsyncedFrom === undefined ? log.isShortOfSpace : log.disk.hasNoRoom;
   }
 
   /** Throws if the attempt {@link isOver}, or unless `isUnchanged`. */
@@ -58,25 +58,25 @@ export class RepairAttempt {
     this.check();
   };
 
-  refusalsOf({ endOffset }: Damage): Refusals {
+  refusalsOf({ endOffset }: Corruption): Refusals {
     if (!this.refusals.has(endOffset)) this.refusals.set(endOffset, new Map());
     return this.refusals.get(endOffset)!;
   }
 
-  /** Whether no better responses are to be waited for than those that were noted for `damage`. */
-  isFinal({ endOffset }: Damage): boolean {
+  /** Whether no better responses are to be waited for than those that were noted for `corruption`. */
+  isFinal({ endOffset }: Corruption): boolean {
     const refusals = this.refusals.get(endOffset);
     return this.isOverdue || this.copies.every(({ name }) => refusals?.get(name) instanceof NoCopyError);
   }
 
   /**
    * Reads at `offset` from the first of `copies` whose batches `select` takes; it throws `RepairRefusedError` to refuse
-   * them. Resolves with `undefined` if there is none, and the reasons are then noted for `damage`.
+   * them. Resolves with `undefined` if there is none, and the reasons are then noted for `corruption`.
    */
   async read(
     copies: readonly CheckedCopy[],
     offset: Offset,
-    damage: Damage,
+    corruption: Corruption,
     select: (read: CheckedBatches, copy: CheckedCopy) => CheckedBatches['batches'],
     isLastResort = false,
   ): Promise<(CheckedBatches & { readonly copy: CheckedCopy }) | undefined> {
@@ -91,20 +91,20 @@ export class RepairAttempt {
         // Its own epoch may be the corrupt one, so the sources that agree with the log come first.
         if (error instanceof OtherEpochError) order.push(copy);
         else if (this.isOver || !(error instanceof RepairRefusedError)) throw error;
-        else this.refusalsOf(damage).set(copy.name, error);
+        else this.refusalsOf(corruption).set(copy.name, error);
       }
     }
-    if (isLastResort || !damage.isUnsynced || !this.isFinal(damage)) return undefined;
-    return this.read(copies, offset, damage, select, true);
+    if (isLastResort || !corruption.isUnsynced || !this.isFinal(corruption)) return undefined;
+    return this.read(copies, offset, corruption, select, true);
   }
 
-  /** Writes the bytes of `damage` to a file. Resolves with its path, unless they are all zero. */
-  async setAside(damage: ByteRange): Promise<string | undefined> {
+  /** Writes the bytes of `corruption` to a file. Resolves with its path, unless they are all zero. */
+  async setAside(corruption: ByteRange): Promise<string | undefined> {
     const { disk } = this.environment;
     const { directory } = this.log;
-    const check = (): void => this.check(!damage.segment.deleted);
+    const check = (): void => this.check(!corruption.segment.deleted);
     check();
-    const path = await runInTurns(checkedSteps(setAsideRange(disk, directory, damage), check), 0);
+    const path = await runInTurns(checkedSteps(setAsideRange(disk, directory, corruption), check), 0);
     if (path === undefined) return undefined;
     await disk.syncDirectory(directory);
     this.environment.onSetAside?.(path);
@@ -112,7 +112,7 @@ export class RepairAttempt {
   }
 
   /** Logs the healing act for a range. `log` has taken its records from `sources`, and has `file` with its bytes. */
-  report(log: UnifiedLog, range: Damage, sources: ReadonlySet<string>, file?: string): void {
+  report(log: UnifiedLog, range: Corruption, sources: ReadonlySet<string>, file?: string): void {
     const isCopied = hasRecords(log, range);
     const message = isCopied
       ? 'corrupt records were repaired from a verified copy'
@@ -127,20 +127,20 @@ export class RepairAttempt {
   }
 }
 
-/** The first offset of `damage` that the log still serves. */
-export function startOf(log: UnifiedLog, damage: Damage): Offset {
-  return max64(damage.firstOffset, log.logStartOffset);
+/** The first offset of `corruption` that the log still serves. */
+export function startOf(log: UnifiedLog, corruption: Corruption): Offset {
+  return max64(corruption.firstOffset, log.logStartOffset);
 }
 
-export function hasRecords(log: UnifiedLog, damage: Damage): boolean {
-  return startOf(log, damage) < damage.endOffset;
+export function hasRecords(log: UnifiedLog, corruption: Corruption): boolean {
+  return startOf(log, corruption) < corruption.endOffset;
 }
 
-export function offsetsOf(log: UnifiedLog, damage: Damage): TopicPartition & LogFields {
+export function offsetsOf(log: UnifiedLog, corruption: Corruption): TopicPartition & LogFields {
   return {
     ...log.topicPartition,
-    firstOffset: startOf(log, damage),
-    lastOffset: add64(damage.endOffset, -1),
+    firstOffset: startOf(log, corruption),
+    lastOffset: add64(corruption.endOffset, -1),
   };
 }
 

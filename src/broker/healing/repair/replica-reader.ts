@@ -52,7 +52,7 @@ function firstReadable(log: UnifiedLog, offset: Offset): Offset | ReplicaAnswer 
   const { logStartOffset, logEndOffset } = log;
   if (offset < logStartOffset || offset > logEndOffset)
     return { errorCode: Errors.OFFSET_OUT_OF_RANGE, startOffset: logStartOffset };
-  const [range] = log.damage.overlapping(offset, logEndOffset);
+  const [range] = log.corruption.overlapping(offset, logEndOffset);
   if (range === undefined || range.firstOffset > offset) return offset;
   if (range.position < range.endPosition) return { errorCode: Errors.CORRUPT_MESSAGE };
   // A repair gets the records behind lost ones, or only their offset if it could take the gap for compaction.

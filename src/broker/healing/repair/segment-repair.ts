@@ -1,7 +1,7 @@
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import { checkerOf } from '../corruption/log-checker.ts';
 import { DELETED_SUFFIX } from '../../log/format/log-file-names.ts';
-import type { LogSegment, Damage } from '../../log/segment/log-segment.ts';
+import type { LogSegment, Corruption } from '../../log/segment/log-segment.ts';
 import { runInTurns } from '../../log/segment/read-steps.ts';
 import { RepairRefusedError } from './copy-source.ts';
 import { readBytes } from './local-bytes.ts';
@@ -15,7 +15,7 @@ const COPY_SUFFIX = `.repair${DELETED_SUFFIX}`;
 const CHUNK_BYTES = 1024 * 1024;
 /** An index entry has 32 bits for a position. */
 const SEGMENT_BYTES_MAX = 0x7fff_ffff;
-const DAMAGED_AGAIN = 'the repaired records were corrupted again at once: replace the disk';
+const CORRUPT_AGAIN = 'the repaired records were corrupted again at once: replace the disk';
 
 /**
  * Repairs the corrupt ranges of one segment. The .log is never changed in place, so a crash leaves the old bytes or the
@@ -39,7 +39,9 @@ export class SegmentRepair {
 
   private readonly check = (): void => {
     const { segment, patches } = this;
-    this.attempt.check(!segment.deleted && patches.every(({ damage }) => segment.damage.includes(damage)));
+    this.attempt.check(
+      !segment.deleted && patches.every(({ corruption }) => segment.corruption.includes(corruption)),
+    );
   };
 
   /**
@@ -54,8 +56,8 @@ export class SegmentRepair {
     const file = await environment.disk.open(path, 'write');
     try {
       let shift = 0;
-      for (const damage of segment.damage) {
-        const patch = await writePatch(attempt, damage, file, damage.position + shift);
+      for (const corruption of segment.corruption) {
+        const patch = await writePatch(attempt, corruption, file, corruption.position + shift);
         if (patch === undefined) continue;
         patches.push(patch);
         shift = shiftBehind(patch);
@@ -78,35 +80,35 @@ export class SegmentRepair {
     await this.prepare();
     const size = segment.writtenBytes + shift;
     if (size > SEGMENT_BYTES_MAX) throw new RepairRefusedError('the repaired segment would be too large');
-    await this.copyBytes(file, 0, patches[0]!.damage.position, 0);
+    await this.copyBytes(file, 0, patches[0]!.corruption.position, 0);
     for (const [slot, patch] of patches.entries()) {
-      const end = patches[slot + 1]?.damage.position ?? segment.writtenBytes;
+      const end = patches[slot + 1]?.corruption.position ?? segment.writtenBytes;
       await this.copyBytes(file, patch.endPosition, end, shiftBehind(patch));
     }
     await file.truncate(size);
     await file.sync();
     const { isFull, endOffset } = patches.at(-1)!;
-    const isFromStart = patches.some(({ damage }) => damage.foundBy === 'start');
+    const isFromStart = patches.some(({ corruption }) => corruption.foundBy === 'start');
     const rebuild = new TransactionRebuild(log, patches, file, this.check);
     if (isFromStart || isFull || patches.some(mayAddBatches))
       await rebuild.run(segment, isFromStart && !isFull);
     const files: (string | undefined)[] = [];
-    for (const { damage } of patches) files.push(await attempt.setAside(damage));
+    for (const { corruption } of patches) files.push(await attempt.setAside(corruption));
     this.check();
     const repaired = log.dir.onDisk(() => log.repairs.replaceLogFile(segment, file.path, size));
     attempt.life = log.life;
-    repaired.damage = damageLeft(segment, patches, repaired);
-    if (repaired.damage.length > 0) repaired.noteUndecided(segment.undecidedOffset);
-    for (const [slot, { damage, sources, endOffset }] of patches.entries())
+    repaired.corruption = corruptionLeft(segment, patches, repaired);
+    if (repaired.corruption.length > 0) repaired.noteUndecided(segment.undecidedOffset);
+    for (const [slot, { corruption, sources, endOffset }] of patches.entries())
       if (sources.size > 0 || files[slot] !== undefined || !isFull)
-        attempt.report(log, { ...damage, endOffset }, sources, files[slot]);
+        attempt.report(log, { ...corruption, endOffset }, sources, files[slot]);
     checkerOf(log).refresh();
     await this.verify(repaired);
-    const rest = repaired.damage.at(-1);
+    const rest = repaired.corruption.at(-1);
     if (!isFull || rest?.firstOffset !== endOffset) return undefined;
     // Without a snapshot, each further segment would be replayed from this one on.
     log.producerState.addSnapshot(endOffset, rebuild.state.snapshotContent());
-    if (isFromStart) repaired.damage = repaired.damage.with(-1, { ...rest, foundBy: 'start' });
+    if (isFromStart) repaired.corruption = repaired.corruption.with(-1, { ...rest, foundBy: 'start' });
     return moveLostEnd(log, repaired, endOffset);
   }
 
@@ -167,23 +169,26 @@ export class SegmentRepair {
       environment.disk.syncDirectory(log.directory),
       indexing.then(() => (repaired.deleted ? undefined : repaired.flush())),
     ]).finally(() => attempt.check(!repaired.deleted));
-    for (const damage of repaired.damage) {
+    for (const corruption of repaired.corruption) {
       if (
-        patches.some(({ borders }) => damage.position < borders.at(-1)! && damage.endPosition > borders[0]!)
+        patches.some(
+          ({ borders }) => corruption.position < borders.at(-1)! && corruption.endPosition > borders[0]!,
+        )
       )
-        attempt.refusalsOf(damage).set(THIS_BROKER, new RepairRefusedError(DAMAGED_AGAIN));
+        attempt.refusalsOf(corruption).set(THIS_BROKER, new RepairRefusedError(CORRUPT_AGAIN));
     }
   }
 }
 
 /**
  * Whether `patch` may have batches that the segment's transaction index does not know. A corrupt end of a file also
- * stands for the lost segments behind it. Other patches need no replay, which further damage could prevent.
+ * stands for the lost segments behind it. Other patches need no replay, which further corruption could prevent.
  */
-function mayAddBatches({ damage, borders, endPosition }: Patch): boolean {
+function mayAddBatches({ corruption, borders, endPosition }: Patch): boolean {
   const bytes = borders.at(-1)! - borders[0]!;
-  const mayBeLostEnd = damage.foundBy === 'load' && damage.endPosition === damage.segment.writtenBytes;
-  return bytes > (damage.kind === 'missing' || mayBeLostEnd ? 0 : endPosition - damage.position);
+  const mayBeLostEnd =
+    corruption.foundBy === 'load' && corruption.endPosition === corruption.segment.writtenBytes;
+  return bytes > (corruption.kind === 'missing' || mayBeLostEnd ? 0 : endPosition - corruption.position);
 }
 
 /** How much later the bytes behind `patch` lie in the new file than in the old one. */
@@ -192,14 +197,16 @@ function shiftBehind({ borders, endPosition }: Patch): number {
 }
 
 /** The ranges of `old` that the patches leave, at their positions in `repaired`. */
-function damageLeft(old: LogSegment, patches: readonly Patch[], repaired: LogSegment): Damage[] {
+function corruptionLeft(old: LogSegment, patches: readonly Patch[], repaired: LogSegment): Corruption[] {
   let shift = 0;
-  return old.damage.flatMap(damage => {
-    const patch = patches.find(each => each.damage === damage);
+  return old.corruption.flatMap(corruption => {
+    const patch = patches.find(each => each.corruption === corruption);
     if (patch !== undefined) shift = shiftBehind(patch);
-    if (patch?.endOffset === damage.endOffset) return [];
-    const position = patch?.endPosition ?? damage.position;
-    const place = { position: position + shift, endPosition: damage.endPosition + shift };
-    return [{ ...damage, ...place, segment: repaired, firstOffset: patch?.endOffset ?? damage.firstOffset }];
+    if (patch?.endOffset === corruption.endOffset) return [];
+    const position = patch?.endPosition ?? corruption.position;
+    const place = { position: position + shift, endPosition: corruption.endPosition + shift };
+    return [
+      { ...corruption, ...place, segment: repaired, firstOffset: patch?.endOffset ?? corruption.firstOffset },
+    ];
   });
 }

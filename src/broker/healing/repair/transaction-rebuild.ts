@@ -10,7 +10,7 @@ import { checkedSteps, type ReadSteps, runInTurns, runNow } from '../../log/segm
 import { walkSegment } from '../../log/segment/segment-walk.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { RepairRefusedError } from './copy-source.ts';
-import { furtherDamage } from './local-bytes.ts';
+import { furtherCorruption } from './local-bytes.ts';
 import type { Patch } from './patch.ts';
 
 /** The end of the log is replayed on the event loop once it is this short, so that no append comes in between. */
@@ -20,7 +20,7 @@ const STAGED_RETRY_MS = 5;
 /**
  * Replays the log with the patches of one closed segment. A recovery that skips a corrupt batch leaves it out of the
  * producer state, of the later snapshots and of the transaction indexes. All three are put right, also on disk, before
- * the segment is replaced: the damage, which is the only sign of their fault, outlasts a crash until then.
+ * the segment is replaced: the corruption, which is the only sign of their fault, outlasts a crash until then.
  */
 export class TransactionRebuild {
   private readonly log: UnifiedLog;
@@ -62,24 +62,31 @@ export class TransactionRebuild {
   private async replay(segment: LogSegment, isWhole: boolean): Promise<void> {
     this.scratch = { indexes: segment.indexes.scratch() };
     this.position = 0;
-    for (const damage of segment.damage) {
-      await this.replayUpTo(segment, damage.position);
-      this.position = damage.endPosition;
-      const patch = this.patches.find(each => each.damage === damage);
+    for (const corruption of segment.corruption) {
+      await this.replayUpTo(segment, corruption.position);
+      this.position = corruption.endPosition;
+      const patch = this.patches.find(each => each.corruption === corruption);
       if (patch !== undefined) await this.replayPatch(patch);
       // A range at the end of the replay changes nothing in it.
-      const isLast = !isWhole && patch !== undefined && damage.endPosition === segment.writtenBytes;
-      const isLeft = (patch?.endOffset ?? damage.firstOffset) < damage.endOffset;
+      const isLast = !isWhole && patch !== undefined && corruption.endPosition === segment.writtenBytes;
+      const isLeft = (patch?.endOffset ?? corruption.firstOffset) < corruption.endOffset;
       // The state may already have this batch. A replay without it would take it away.
-      if (isLeft && !isLast && damage.foundBy !== 'start' && damage.endOffset > this.state.mapEndOffset)
-        throw new RepairRefusedError(`the corruption at offset ${damage.firstOffset} must be repaired first`);
+      if (
+        isLeft &&
+        !isLast &&
+        corruption.foundBy !== 'start' &&
+        corruption.endOffset > this.state.mapEndOffset
+      )
+        throw new RepairRefusedError(
+          `the corruption at offset ${corruption.firstOffset} must be repaired first`,
+        );
       if (isLeft) segment.noteUndecided(this.state.firstUndecidedOffset);
     }
     await runInTurns(segment.indexes.prepareSteps(), 0);
   }
 
-  private async replayPatch({ borders, damage, endOffset }: Patch): Promise<void> {
-    const from = { position: borders[0]!, offset: damage.firstOffset };
+  private async replayPatch({ borders, corruption, endOffset }: Patch): Promise<void> {
+    const from = { position: borders[0]!, offset: corruption.firstOffset };
     const steps = readBatches(this.file, { from, to: borders.at(-1)!, endOffset, take: this.take });
     const { fault } = await runInTurns(checkedSteps(steps, this.check), 0);
     if (fault !== undefined) throw new RepairRefusedError(`${this.file.path} is corrupt: replace the disk`);
@@ -94,7 +101,7 @@ export class TransactionRebuild {
   private *stepsUpTo(segment: LogSegment, to: number): ReadSteps<void> {
     const walk = { from: this.position, to, endOffset: undefined, take: this.take, keeps: () => false };
     this.position = (yield* walkSegment(segment, walk)).position;
-    if (this.position < to) throw furtherDamage(this.log, segment, this.position);
+    if (this.position < to) throw furtherCorruption(this.log, segment, this.position);
   }
 
   private checkSegment(segment: LogSegment): void {

@@ -14,7 +14,9 @@ import { hasRecords, type RepairAttempt, THIS_BROKER } from './repair-attempt.ts
  */
 export async function truncateUnsynced(attempt: RepairAttempt, leader: string | undefined): Promise<void> {
   const { environment, log, copies } = attempt;
-  const range = log.damage.all.find(each => each.isUnsynced && each.firstOffset === log.damage.unsyncedFrom);
+  const range = log.corruption.all.find(
+    each => each.isUnsynced && each.firstOffset === log.corruption.unsyncedFrom,
+  );
   if (range === undefined) return;
   const refusals = attempt.refusals.get(range.endOffset);
   const lacks = (name: string): boolean => refusals?.get(name) instanceof NoCopyError;
@@ -24,11 +26,11 @@ export async function truncateUnsynced(attempt: RepairAttempt, leader: string | 
     ? attempt.isFinal(range) || (lacks(leader) && !(refusals!.get(leader) instanceof CorruptCopyError))
     : attempt.isFinal(range) && !hasFailedHere;
   if (!isDecided && copies.length > 0 && hasRecords(log, range)) return;
-  const check = (): void => attempt.check(log.damage.all.includes(range));
+  const check = (): void => attempt.check(log.corruption.all.includes(range));
   check();
   // A follower fetches the records again, unless its leader lacks them.
   const isCommitted =
-    range.endOffset < log.highWatermark || environment.damage!.isOnlyReplica(log.topicPartition);
+    range.endOffset < log.highWatermark || environment.corruption!.isOnlyReplica(log.topicPartition);
   const isLost = isCommitted && (!isFollower || lacks(leader));
   await runInTurns(checkedSteps(setAsideFrom(environment, log, range, isLost), check), 0);
   check();

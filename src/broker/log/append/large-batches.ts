@@ -45,7 +45,7 @@ export interface ScanBatchInput {
   readonly maxDecompressedBytes: number;
   readonly target?: Recompression | undefined;
   /**
-   * Default true, which saves the decompression of a damaged batch. The validator verifies the checksum in any case.
+   * Default true, which saves the decompression of a corrupt batch. The validator verifies the checksum in any case.
    */
   readonly checksCrc?: boolean;
 }

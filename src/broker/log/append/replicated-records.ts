@@ -23,7 +23,7 @@ export interface ReplicatedRun extends AppendedRecords {
 
 /**
  * Checks the records that a follower has fetched: framing, checksums (S2), and offsets that increase from `firstOffset`
- * on. The result ends before the first damaged batch. Throws CORRUPT_MESSAGE if that is the very first one, and
+ * on. The result ends before the first corrupt batch. Throws CORRUPT_MESSAGE if that is the very first one, and
  * INVALID_RECORD if offsets are out of order.
  */
 export function validateReplicated(records: Buffer, firstOffset: Offset): ReplicatedRecords {

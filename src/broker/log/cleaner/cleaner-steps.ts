@@ -114,8 +114,8 @@ export interface DoneResult {
 /** The error of a failed step. It is returned as a value, because errors lose their class and code between threads. */
 export interface StepFailure {
   readonly kind: 'failed';
-  /** `damaged`: a batch is corrupt. `malformed`: a verified batch has invalid records. `disk`: a file system error. */
-  readonly reason: 'damaged' | 'malformed' | 'disk';
+  /** `corrupt`: a batch is corrupt. `malformed`: a verified batch has invalid records. `disk`: a file system error. */
+  readonly reason: 'corrupt' | 'malformed' | 'disk';
   /** The position of that batch. */
   readonly position?: number;
   readonly message: string;

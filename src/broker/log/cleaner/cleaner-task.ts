@@ -36,7 +36,7 @@ export const CLEANER_TASK = 'clean-log';
 export const CLEANER_TASK_LOCATION = { module: import.meta.url, export: 'cleanLogStepInWorker' } as const;
 
 /** A segment contains invalid data. */
-class DamagedSegmentError extends Error {
+class CorruptSegmentError extends Error {
   readonly failure: StepFailure;
 
   constructor(reason: StepFailure['reason'], path: string, position: number, evidence: string) {
@@ -75,7 +75,7 @@ export function cleanLogStep(step: CleanerStep, { disk }: TaskEffects): CleanerS
 
 function failureOf(error: unknown): StepFailure {
   if (!(error instanceof Error)) throw error;
-  if (error instanceof DamagedSegmentError) return error.failure;
+  if (error instanceof CorruptSegmentError) return error.failure;
   const { code, message } = error as DiskError;
   if (typeof code !== 'string') throw error;
   return { kind: 'failed', reason: 'disk', message, code };
@@ -83,7 +83,7 @@ function failureOf(error: unknown): StepFailure {
 
 /**
  * Passes the batches of `source` to `visit` until it returns `false` or `maxBytes` are read. Checks each batch first:
- * data must not be removed because of a damaged batch, and a damaged batch must not get a valid checksum by being
+ * data must not be removed because of a corrupt batch, and a corrupt batch must not get a valid checksum by being
  * rewritten. Returns the place of the first batch that was not visited, or the end.
  */
 function visitBatches(
@@ -107,13 +107,13 @@ function visitBatches(
         return !needsAborts && visit(batch, at);
       } catch (error) {
         if (!(error instanceof MalformedError)) throw error;
-        throw new DamagedSegmentError('malformed', path, at, error.message);
+        throw new CorruptSegmentError('malformed', path, at, error.message);
       }
     },
   });
   try {
     const { position, offset, fault } = runNow(steps);
-    if (fault !== undefined) throw new DamagedSegmentError('damaged', path, position, fault.evidence);
+    if (fault !== undefined) throw new CorruptSegmentError('corrupt', path, position, fault.evidence);
     return { position, lowestOffset: offset, needsAborts };
   } finally {
     file.closeSync();

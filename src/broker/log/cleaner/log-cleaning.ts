@@ -166,9 +166,9 @@ export class LogCleaning {
       const { reason, message, code, position = 0 } = result;
       // No repair changes a batch that has passed all checks.
       if (reason === 'malformed') throw new UncleanableLogError(message);
-      const path = reason === 'damaged' && 'source' in input && input.source.path;
+      const path = reason === 'corrupt' && 'source' in input && input.source.path;
       const corrupt = this.log.segments.all.find(each => each.log.path === path);
-      if (corrupt !== undefined) this.log.damage.suspect(corrupt, position, 'cleaner');
+      if (corrupt !== undefined) this.log.corruption.suspect(corrupt, position, 'cleaner');
       if (code === undefined || HARMLESS_CODES.has(code)) throw new CleaningAbortedError(message);
       throw this.log.local.dir.storageError(Object.assign(new Error(message), { code }));
     }

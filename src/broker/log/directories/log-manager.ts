@@ -161,7 +161,7 @@ export class LogManager {
     this.disk = disk;
     this.environment = {
       healing: options.healing,
-      damage: {
+      corruption: {
         mayRepair: options.mayRepair ?? (() => true),
         hasCopies: options.hasCopies ?? (() => false),
         isBackedUp: options.isBackedUp ?? (() => false),
@@ -334,7 +334,7 @@ export class LogManager {
   private register(directory: LogDirectory, log: UnifiedLog): void {
     directory.partitions++;
     this.registry.add(log);
-    log.damage.checker?.refresh();
+    log.corruption.checker?.refresh();
   }
 
   /**
@@ -794,7 +794,7 @@ function isBetterCopy(one: UnifiedLog, other: UnifiedLog, topicId: Uuid | undefi
 /** Whether `kept` has all offsets of `other` in the same leader epoch, and no known corruption. */
 function covers(kept: UnifiedLog, other: UnifiedLog): boolean {
   const { topicId, localLogStartOffset, logEndOffset, latestEpoch } = other;
-  if (topicId === undefined || topicId !== kept.topicId || kept.damage.all.length > 0) return false;
+  if (topicId === undefined || topicId !== kept.topicId || kept.corruption.all.length > 0) return false;
   const end = latestEpoch === undefined ? undefined : kept.endOffsetForEpoch(latestEpoch);
   const hasEnd = end !== undefined && end.leaderEpoch === latestEpoch && end.offset >= logEndOffset;
   return other.sizeInBytes === 0 || (hasEnd && kept.localLogStartOffset <= localLogStartOffset);

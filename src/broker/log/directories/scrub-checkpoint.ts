@@ -1,7 +1,7 @@
 import { type Offset, parseInt64 } from '../../../common/base/int64.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 import { SCRUB_CHECKPOINT } from '../format/log-file-names.ts';
-import { DAMAGE_FINDERS, type DamageFinder } from '../segment/damaged-range.ts';
+import { CORRUPTION_FINDERS, type CorruptionFinder } from '../segment/corrupt-range.ts';
 
 /** A segment of a log directory. `log` is `topic-partition`. */
 export interface SegmentName {
@@ -22,7 +22,7 @@ export interface ScrubState {
 }
 
 interface Suspect extends SegmentName {
-  readonly foundBy: DamageFinder;
+  readonly foundBy: CorruptionFinder;
   /** See `LogSegment.undecidedOffset`. */
   readonly undecidedOffset?: Offset | undefined;
 }
@@ -59,7 +59,7 @@ export function parseScrubState(text: string): ScrubState {
     const [word, first = '', second = '', third, fourth = ''] = line.split(' ');
     const timeMs = /^\d{1,15}$/.test(first) ? Number(first) : undefined;
     const baseOffset = parseInt64(second);
-    const foundBy = DAMAGE_FINDERS.find(finder => finder === third);
+    const foundBy = CORRUPTION_FINDERS.find(finder => finder === third);
     if (word === 'started') state.startedMs = timeMs;
     if (word === 'completed') state.completedMs = timeMs;
     if (baseOffset === undefined) continue;

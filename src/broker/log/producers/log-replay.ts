@@ -42,7 +42,7 @@ export function* replaySteps(
   for (const segment of segments.overlapping(from, endOffset)) {
     if (segment.writtenBytes === 0 && !segment.hasLostEnd) continue;
     // The state is built without the corrupt batches, so it must be built again after a repair.
-    segment.damage = segment.damage.map(each =>
+    segment.corruption = segment.corruption.map(each =>
       each.endOffset > from && each.firstOffset < endOffset ? { ...each, foundBy: 'start' } : each,
     );
     yield* walkSegment(segment, {
@@ -56,13 +56,13 @@ export function* replaySteps(
       },
       keeps(range) {
         if (range.endOffset <= from) return true;
-        segment.hasMisledReplay ||= !segment.damage.some(each => each === range);
+        segment.hasMisledReplay ||= !segment.corruption.some(each => each === range);
         segment.noteUndecided(state.firstUndecidedOffset);
         return true;
       },
     });
     if (segment.hasLostEnd) segment.noteUndecided(state.firstUndecidedOffset);
   }
-  // The offsets of replayed batches may be damaged, so they cannot guide an undo.
+  // The offsets of replayed batches may be corrupt, so they cannot guide an undo.
   state.settleAt(endOffset);
 }

@@ -396,7 +396,7 @@ export class ProducerStateManager {
       file = this.environment.disk.openSync(path, 'read');
       return yield* ProducerSnapshotFile.readSteps(file, take);
     } catch (error) {
-      if (!isDamagedSnapshot(error)) throw error;
+      if (!isCorruptSnapshot(error)) throw error;
       this.environment.logger.warn('a producer snapshot is corrupt; using an older one', {
         path,
         reason: error.message,
@@ -572,7 +572,7 @@ export class ProducerStateManager {
   }
 }
 
-function isDamagedSnapshot(error: unknown): error is Error {
+function isCorruptSnapshot(error: unknown): error is Error {
   return error instanceof CorruptSnapshotError || (error as { code?: string }).code === 'ENOENT';
 }
 

@@ -3,7 +3,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
 import { replaySteps, updateProducerState } from '../producers/log-replay.ts';
-import { isSameRange } from '../segment/damaged-range.ts';
+import { isSameRange } from '../segment/corrupt-range.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { type ReadSteps, runInTurns, runNow } from '../segment/read-steps.ts';
 import type { AbortedTxn, TransactionIndex } from '../segment/transaction-index.ts';
@@ -99,18 +99,18 @@ async function rebuild(log: LogState, segment: LogSegment): Promise<void> {
         return log.life >= 0;
       },
       passes(range) {
-        if (!segment.damage.some(each => isSameRange(each, range))) return false;
+        if (!segment.corruption.some(each => isSameRange(each, range))) return false;
         if (range.firstOffset === range.endOffset) return true;
         // The range may have held a part of a transaction, so its repair must replay the log.
         segment.noteUndecided(state.firstUndecidedOffset);
         isUndecided ||= state.firstUndecidedOffset !== undefined;
-        log.damage.suspect(segment, range.position, 'start');
+        log.corruption.suspect(segment, range.position, 'start');
         return true;
       },
     });
     if (fault === undefined || hasChanged()) return;
-    // The index would lack all later entries. Once the damage is confirmed, the read passes over it.
-    log.damage.suspect(segment, position, 'read');
+    // The index would lack all later entries. Once the corruption is confirmed, the read passes over it.
+    log.corruption.suspect(segment, position, 'read');
     throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${segment.log.path} is being checked for corruption`);
   }
   try {
@@ -123,7 +123,7 @@ async function rebuild(log: LogState, segment: LogSegment): Promise<void> {
   if (hasChanged() || transactions.version !== version) return;
   const rebuilt = scratch.indexes.transactions;
   runNow(transactions.visit(entries, transactions.entries, txn => rebuilt.append(txn)));
-  log.damage.suspectReplayed();
+  log.corruption.suspectReplayed();
   unlessFull(() => transactions.replace(rebuilt));
   // The waiting reads were planned before the transaction was known to be undecided.
   if (isUndecided)

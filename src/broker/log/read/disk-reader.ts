@@ -13,7 +13,7 @@ import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogState } from '../state/log-state.ts';
 import type { FetchIsolation } from '../state/read-limit.ts';
 import { SegmentRange } from './segment-range.ts';
-import { checkSegment, type Destination, damageIn, readSegment, SHORTER_FILE } from './segment-reads.ts';
+import { checkSegment, type Destination, corruptionIn, readSegment, SHORTER_FILE } from './segment-reads.ts';
 
 /** The number of positions that are remembered for readers that continue where a read ended. */
 const HINTS_MAX = 8;
@@ -45,7 +45,7 @@ export interface LoadedBatches {
 
 /**
  * Loads the batches of one log from its segment files. Checks their framing, checksums, offsets and leader epochs, and
- * reports a bad batch to the log's {@link LogDamage}. A read ends in front of damage, and fails if it starts there.
+ * reports a bad batch to the log's {@link LogCorruption}. A read ends in front of corruption, and fails if it starts there.
  */
 export class DiskReader {
   private readonly log: LogState;
@@ -95,7 +95,7 @@ export class DiskReader {
     { startOffset, maxBytes, maxOffset, minOneMessage: minOneBatch, isolation }: ReadLimits,
     sendsFiles: boolean,
   ): Promise<LoadedBatches | 'passed' | undefined> {
-    const passed = segment.damage.findLast(
+    const passed = segment.corruption.findLast(
       each => each.endOffset <= startOffset && each.endPosition > firstPosition,
     );
     const hint = this.hints.get(startOffset);
@@ -124,7 +124,7 @@ export class DiskReader {
           const sound = run.lastBaseOffset > run.lastExpected ? await this.confirm(segment, run) : run;
           if (segment.truncations !== truncations) return undefined;
           if (sound.to === sound.from)
-            throw damageIn(this.log, segment, run.from, `offset ${run.firstOffset} is out of order`);
+            throw corruptionIn(this.log, segment, run.from, `offset ${run.firstOffset} is out of order`);
           return run.stop === 'hidden' ? undefined : this.finish(segment, search, sound, memory);
         }
         if (fault !== undefined) throw fault;
@@ -148,7 +148,7 @@ export class DiskReader {
 
   /** The leader epochs that the batches of `segment` must have. */
   private epochsOf(segment: LogSegment): BatchSearch['epochs'] {
-    if (!this.log.damage.trustsEpochsIn(segment)) return [];
+    if (!this.log.corruption.trustsEpochsIn(segment)) return [];
     const { entries } = this.log.leaderEpochCache;
     const begun = countWhile(entries.length, slot => entries[slot]!.startOffset <= segment.baseOffset);
     return entries.slice(Math.max(0, begun - 1));
@@ -172,10 +172,10 @@ export class DiskReader {
   private report(segment: LogSegment, { stop, to, successor }: CheckedRun): KafkaError | undefined {
     const { log } = this;
     if (stop === 'checksum')
-      return damageIn(log, segment, to, `the batch at offset ${successor} has a wrong checksum`);
-    if (stop === 'offset') return damageIn(log, segment, to, `offset ${successor} is out of order`);
+      return corruptionIn(log, segment, to, `the batch at offset ${successor} has a wrong checksum`);
+    if (stop === 'offset') return corruptionIn(log, segment, to, `offset ${successor} is out of order`);
     if (stop !== 'epoch') return undefined;
-    log.damage.suspect(segment, to, 'read');
+    log.corruption.suspect(segment, to, 'read');
     // Clients retry this error. Only the check of the segment can tell whether the batch is at fault.
     return new KafkaError(Errors.KAFKA_STORAGE_ERROR, `the leader epoch at offset ${successor} is in doubt`);
   }
@@ -186,7 +186,7 @@ export class DiskReader {
    */
   private checkSkipped(segment: LogSegment, badSkipped: number): void {
     if (badSkipped >= 0)
-      throw damageIn(
+      throw corruptionIn(
         this.log,
         segment,
         badSkipped,
@@ -204,8 +204,8 @@ export class DiskReader {
 
   /** The successor of the last batch of a run, for {@link OffsetOrder}. */
   private async successorOf(segment: LogSegment, { to, successor }: CheckedRun): Promise<Offset> {
-    const damage = segment.damage.find(each => each.position === to);
-    if (damage !== undefined) return damage.firstOffset;
+    const corruption = segment.corruption.find(each => each.position === to);
+    if (corruption !== undefined) return corruption.firstOffset;
     if (successor !== -1) return successor;
     if (to + LOG_OVERHEAD <= segment.writtenBytes) {
       const header = await readSegment(this.log, segment, to, Buffer.alloc(LOG_OVERHEAD));
@@ -223,7 +223,7 @@ export class DiskReader {
     segment: LogSegment,
     { stop, to, nextBytes, nextOffset }: CheckedRun,
   ): number | undefined {
-    if (stop === 'short') throw damageIn(this.log, segment, to, SHORTER_FILE);
+    if (stop === 'short') throw corruptionIn(this.log, segment, to, SHORTER_FILE);
     const left = segment.writtenBytes - to;
     if (left <= 0) return undefined;
     if (stop === 'end' && left >= Math.max(HEADER_SIZE_UP_TO_MAGIC, nextBytes))
@@ -231,9 +231,9 @@ export class DiskReader {
     if (!this.isAtNextSegment(segment, nextOffset)) {
       const reason =
         stop === 'end' ? 'a batch goes on past the end' : 'the length or the magic of a batch is wrong';
-      throw damageIn(this.log, segment, to, reason);
+      throw corruptionIn(this.log, segment, to, reason);
     }
-    this.logDamagedEnd(segment, to, nextOffset);
+    this.logCorruptEnd(segment, to, nextOffset);
     return undefined;
   }
 
@@ -243,8 +243,8 @@ export class DiskReader {
     return next !== undefined && offset >= next.baseOffset;
   }
 
-  private logDamagedEnd(segment: LogSegment, position: number, nextOffset: Offset): void {
-    this.log.damage.suspect(segment, position, 'read');
+  private logCorruptEnd(segment: LogSegment, position: number, nextOffset: Offset): void {
+    this.log.corruption.suspect(segment, position, 'read');
     this.log.environment.logger.error(
       'a segment ends with an incomplete batch: the read continues in the next segment',
       {
@@ -284,12 +284,12 @@ export class DiskReader {
   }
 }
 
-/** The position up to which a read of `offset` from `position` on meets no known damage. Throws CORRUPT_MESSAGE. */
+/** The position up to which a read of `offset` from `position` on meets no known corruption. Throws CORRUPT_MESSAGE. */
 function soundEnd(segment: LogSegment, position: number, offset: Offset): number {
-  const damage = segment.damage.find(({ endOffset }) => endOffset > offset);
-  if (damage === undefined) return segment.writtenBytes;
-  if (damage.firstOffset > offset && damage.position > position) return damage.position;
-  const offsets = `${damage.firstOffset} to ${sub64(damage.endOffset, 1)}`;
+  const corruption = segment.corruption.find(({ endOffset }) => endOffset > offset);
+  if (corruption === undefined) return segment.writtenBytes;
+  if (corruption.firstOffset > offset && corruption.position > position) return corruption.position;
+  const offsets = `${corruption.firstOffset} to ${sub64(corruption.endOffset, 1)}`;
   throw new KafkaError(Errors.CORRUPT_MESSAGE, `the offsets ${offsets} are corrupt on this disk`);
 }
 

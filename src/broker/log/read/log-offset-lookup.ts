@@ -66,7 +66,7 @@ function* firstFrom(log: LogState, target: Timestamp): ReadSteps<TimestampAndOff
     const { indexes } = segment;
     if (!indexes.knowsMaxTimestamp) yield* indexes.lookUp();
     if (indexes.maxTimestampSoFar().timestamp < target) {
-      doubted = indexes.loadedEnd === 'damaged' || segment.damage.length > 0 ? segment : undefined;
+      doubted = indexes.loadedEnd === 'corrupt' || segment.corruption.length > 0 ? segment : undefined;
       continue;
     }
     const found = yield* searchSegment(log, segment, target, log.logStartOffset);
@@ -83,7 +83,7 @@ function* firstFrom(log: LogState, target: Timestamp): ReadSteps<TimestampAndOff
 
 /** Throws CORRUPT_MESSAGE if the records just below `offset` are lost, since no index may have their times. */
 function refuseLossBefore(log: LogState, offset: Offset): void {
-  const lost = log.damage.overlapping(log.logStartOffset, offset).at(-1);
+  const lost = log.corruption.overlapping(log.logStartOffset, offset).at(-1);
   if (offset === log.logStartOffset || lost?.kind !== 'missing' || lost.endOffset !== offset) return;
   const offsets = `${lost.firstOffset} to ${sub64(lost.endOffset, 1)}`;
   throw new KafkaError(Errors.CORRUPT_MESSAGE, `the offsets ${offsets} are lost on this disk`);
@@ -95,7 +95,7 @@ export function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset>
   return segment.indexes.maxTimestampSoFar();
 }
 
-/** Throws CORRUPT_MESSAGE at damage that may hold the record. */
+/** Throws CORRUPT_MESSAGE at corruption that may hold the record. */
 function* searchSegment(
   log: LogState,
   segment: LogSegment,
@@ -119,7 +119,7 @@ function* searchSegment(
     passes: ({ firstOffset, endOffset }) => endOffset <= max64(from, firstOffset),
   });
   if (fault === undefined) return found;
-  log.damage.suspect(segment, position, 'lookup');
+  log.corruption.suspect(segment, position, 'lookup');
   const message = `${segment.log.path} is corrupt at position ${position}: ${fault.evidence}`;
   throw new KafkaError(Errors.CORRUPT_MESSAGE, message);
 }

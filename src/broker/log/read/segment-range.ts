@@ -5,7 +5,7 @@ import type { FileRange } from '../../../common/runtime/runtime.ts';
 import { isDiskError } from '../disk/log-directory-state.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogState } from '../state/log-state.ts';
-import { checkSegment, damageIn, readSegment, SHORTER_FILE } from './segment-reads.ts';
+import { checkSegment, corruptionIn, readSegment, SHORTER_FILE } from './segment-reads.ts';
 
 /**
  * For how long after their check batches are sent, ms. Later their pages may have left the cache: the event loop would
@@ -58,7 +58,7 @@ export class SegmentRange implements FileRange {
     if (this.isLate) await this.checkAgain();
     const { length } = await readSegment(log, segment, this.position + offset, target);
     if (segment.truncations !== this.truncations) this.throwIfGone();
-    if (length < target.length) throw damageIn(log, segment, this.position + offset, SHORTER_FILE);
+    if (length < target.length) throw corruptionIn(log, segment, this.position + offset, SHORTER_FILE);
   }
 
   private async checkAgain(): Promise<void> {
@@ -69,7 +69,7 @@ export class SegmentRange implements FileRange {
     memory?.release();
     this.throwIfGone();
     if (run.to !== position + length || run.firstOffset !== firstOffset || run.nextOffset !== nextOffset)
-      throw damageIn(
+      throw corruptionIn(
         log,
         segment,
         run.to,

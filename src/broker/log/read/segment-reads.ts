@@ -14,9 +14,14 @@ import type { LogState } from '../state/log-state.ts';
 
 export const SHORTER_FILE = 'the file is shorter than it was';
 
-/** Logs the damage, has the segment checked, and returns the error for the reader. */
-export function damageIn(log: LogState, segment: LogSegment, position: number, reason: string): KafkaError {
-  log.damage.suspect(segment, position, 'read');
+/** Logs the corruption, has the segment checked, and returns the error for the reader. */
+export function corruptionIn(
+  log: LogState,
+  segment: LogSegment,
+  position: number,
+  reason: string,
+): KafkaError {
+  log.corruption.suspect(segment, position, 'read');
   if (segment.deleted && reason === SHORTER_FILE)
     return new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was removed');
   log.environment.logger.error('a segment contains corrupt data', {
@@ -82,7 +87,7 @@ export function checkSegment(
 
 /** Keeps the file open until `read` has ended, so that its descriptor cannot come to name another file. */
 async function withFile<Result>(
-  { dir, damage }: LogState,
+  { dir, corruption }: LogState,
   segment: LogSegment,
   position: number,
   read: (file: DiskFile) => Promise<Result>,
@@ -99,6 +104,6 @@ async function withFile<Result>(
   } catch (error) {
     if (segment.deleted)
       throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was deleted while it was read');
-    throw (await damage.checker?.onReadError(error, segment, position)) ?? dir.storageError(error);
+    throw (await corruption.checker?.onReadError(error, segment, position)) ?? dir.storageError(error);
   }
 }

@@ -1,7 +1,7 @@
 import type { LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
-import type { DamagedRange } from '../segment/damaged-range.ts';
+import type { CorruptRange } from '../segment/corrupt-range.ts';
 
 /** The number of later batches that can contradict an epoch. With one, the later batch could be the corrupt one. */
 const LATER_BATCHES = 2;
@@ -13,8 +13,8 @@ const LATER_BATCHES = 2;
 export class EpochLearner {
   private readonly epochs: LeaderEpochFileCache;
   private readonly recorded: (offset: Offset) => LeaderEpoch | undefined;
-  private readonly onDoubt: (batch: DamagedRange) => void;
-  private readonly waiting: (Omit<DamagedRange, 'kind' | 'evidence'> & { epoch: LeaderEpoch })[] = [];
+  private readonly onDoubt: (batch: CorruptRange) => void;
+  private readonly waiting: (Omit<CorruptRange, 'kind' | 'evidence'> & { epoch: LeaderEpoch })[] = [];
   private previous: LeaderEpoch = 0;
 
   /** `recorded` returns the epoch of a synced offset in `leader-epoch-checkpoint`. */

@@ -27,7 +27,7 @@ import {
   TRANSACTION_INDEX_SUFFIX,
 } from '../format/log-file-names.ts';
 import { replaySteps } from '../producers/log-replay.ts';
-import type { DamageFinder } from '../segment/damaged-range.ts';
+import type { CorruptionFinder } from '../segment/corrupt-range.ts';
 import { reportDeletion } from '../segment/deletion-report.ts';
 import { LogFile } from '../segment/log-file.ts';
 import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles, type SegmentEnd } from '../segment/log-segment.ts';
@@ -44,7 +44,7 @@ export interface LoadedLog extends LoadedState {
   /** The cleaner checkpoint that fits the files. */
   readonly cleanedUpTo: Offset | undefined;
   /** The segments that show signs of corruption, and must be checked. */
-  readonly suspects: ReadonlyMap<LogSegment, DamageFinder>;
+  readonly suspects: ReadonlyMap<LogSegment, CorruptionFinder>;
 }
 
 /**
@@ -86,7 +86,7 @@ class LogLoader {
   /** The recovery point, if a recovery has run. */
   private recoveredFrom: Offset | undefined;
   /** The end of the log, if its last segment has corruption. A scan could not find the end then. */
-  private endBehindDamage: Offset | undefined;
+  private endBehindCorruption: Offset | undefined;
 
   constructor(environment: LogEnvironment, options: LoadOptions) {
     this.environment = environment;
@@ -189,7 +189,7 @@ class LogLoader {
           options.hadCleanShutdown ? nextOffset : min64(recovery.syncedOffset, nextOffset),
         ),
         learnedUpTo:
-          recovery.suspects.size > 0 || this.segments.all.some(each => each.damage.length > 0)
+          recovery.suspects.size > 0 || this.segments.all.some(each => each.corruption.length > 0)
             ? max64(learnedUpTo ?? 0, recovery.facts?.learnedUpTo ?? 0)
             : undefined,
         stored: manifest && crc32c(manifest),
@@ -363,7 +363,7 @@ class LogLoader {
     yield* replaySteps(producers, segments, first.baseOffset);
     const learner = recovery.epochLearner(this.epochs, this.storedEpochs);
     const end = yield* recovery.recover(unflushed, producers, learner);
-    this.endBehindDamage = segments.active.damage.length > 0 ? end : undefined;
+    this.endBehindCorruption = segments.active.corruption.length > 0 ? end : undefined;
   }
 
   private *readEnd(producers: ProducerStateManager): ReadSteps<Pick<SegmentEnd, 'nextOffset' | 'lastEpoch'>> {
@@ -376,13 +376,13 @@ class LogLoader {
         ? (this.recovery.recordedEnd ?? recoveryPoint)
         : undefined;
     for (let retry = false; ; retry = true) {
-      if (this.endBehindDamage !== undefined)
-        return { nextOffset: this.endBehindDamage, lastEpoch: undefined };
+      if (this.endBehindCorruption !== undefined)
+        return { nextOffset: this.endBehindCorruption, lastEpoch: undefined };
       const { active } = this.segments;
       const { nextOffset, end, lastEpoch, isOutOfOrder } = yield* active.nextOffsetSteps(undefined, knownEnd);
       if ((end.outcome === 'end' && !isOutOfOrder) || retry)
         return { nextOffset, lastEpoch: lastEpoch ?? (yield* this.lastEpochBefore(active)) };
-      if (knownEnd !== undefined && (yield* this.recovery.keepsDamageBefore(knownEnd)))
+      if (knownEnd !== undefined && (yield* this.recovery.keepsCorruptionBefore(knownEnd)))
         return { nextOffset: knownEnd, lastEpoch: undefined };
       this.warn(
         'the last segment ends with an incomplete batch, although the shutdown was clean; recovering it',
@@ -415,7 +415,9 @@ class LogLoader {
     const isEndWrong = lastEpoch !== -1 && (isEndLost ? latestEpoch < lastEpoch : latestEpoch !== lastEpoch);
     // Without the file, a recovery learns only the epochs of its segments, and a corrupt end shows none.
     const isPartial =
-      earliest === undefined ? all.some(each => each.damage.length > 0) : earliest.startOffset > firstBase;
+      earliest === undefined
+        ? all.some(each => each.corruption.length > 0)
+        : earliest.startOffset > firstBase;
     this.epochsAreSuspect ||=
       isEndWrong || (this.storedEpochs.length === 0 && (isPartial || isEndLost === true));
     if (this.epochsAreSuspect) {

@@ -13,7 +13,7 @@ import type { LogEnvironment } from '../state/log-environment.ts';
 import { replaySteps, updateProducerState } from '../producers/log-replay.ts';
 import { type LogFacts, type SegmentFacts, writeFactsNow } from '../state/log-manifest.ts';
 import { confirmedEnd, judgeSegment, type SegmentWalk, walkSegment } from '../segment/segment-walk.ts';
-import { type DamagedRange, type DamageFinder, isFramed, lostEnd } from '../segment/damaged-range.ts';
+import { type CorruptRange, type CorruptionFinder, isFramed, lostEnd } from '../segment/corrupt-range.ts';
 import { reportRemovedStart, offsetFields, reportHealing } from '../segment/deletion-report.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { type LogSegments, openSegment } from '../segment/log-segments.ts';
@@ -27,14 +27,14 @@ export const NO_COPY = 'segments have lost records that have no other copy: cons
 /** Examines the segments of a log that is being opened, and carries out what {@link decide} says about each finding. */
 export class LogRecovery {
   /** The segments that show signs of corruption, and must be checked. */
-  readonly suspects = new Map<LogSegment, DamageFinder>();
+  readonly suspects = new Map<LogSegment, CorruptionFinder>();
   /** The content of the manifest. It is `undefined` if the file is missing or corrupt. */
   readonly facts: LogFacts | undefined;
   private readonly environment: LogEnvironment;
   private readonly options: LoadOptions;
   private readonly segments: LogSegments;
-  /** The closed segments that may lack batches at their end, each with the finder of its damage. */
-  private readonly shortened = new Map<LogSegment, DamageFinder>();
+  /** The closed segments that may lack batches at their end, each with the finder of its corruption. */
+  private readonly shortened = new Map<LogSegment, CorruptionFinder>();
   /** The segments whose lost end the manifest records as corruption. No further crash makes it an unknown range. */
   private readonly knownLosses = new Set<LogSegment | undefined>();
   private readonly situation: ReturnType<typeof situationOf>;
@@ -275,7 +275,7 @@ export class LogRecovery {
   /** Notes the oldest transaction that is open at each lost range. A later snapshot does not show it. */
   *noteUndecided(producerState: ProducerStateManager, logStartOffset: Offset): ReadSteps<void> {
     for (const segment of this.shortened.keys()) {
-      const lost = segment.damage.at(-1);
+      const lost = segment.corruption.at(-1);
       if (segment.deleted || lost?.endPosition !== segment.writtenBytes) continue;
       const before = yield* producerState.scratchSteps(logStartOffset, segment.baseOffset);
       yield* replaySteps(before, this.segments, lost.firstOffset, lost.position);
@@ -284,7 +284,7 @@ export class LogRecovery {
   }
 
   /** Takes an incomplete batch off the end of a shortened segment. Returns `false` if the disk has no room for it. */
-  private *setAsideRest(segment: LogSegment, rest: DamagedRange): ReadSteps<boolean> {
+  private *setAsideRest(segment: LogSegment, rest: CorruptRange): ReadSteps<boolean> {
     const { disk } = this.environment;
     try {
       const path = yield* setAsideRange(disk, this.options.directory, { ...rest, segment });
@@ -341,8 +341,8 @@ export class LogRecovery {
       const nextBase = segments.higher(segment.baseOffset)?.baseOffset;
       const isLast = segment.baseOffset >= last.baseOffset;
       const { hasLostEnd } = segment;
-      let cut: DamagedRange | undefined;
-      const apply = (range: DamagedRange, action: Action): boolean => {
+      let cut: CorruptRange | undefined;
+      const apply = (range: CorruptRange, action: Action): boolean => {
         if (action === 'truncate') cut = range;
         else if (action !== 'adopt') {
           this.register(segment, range, 'start', action === 'askCopies');
@@ -382,7 +382,7 @@ export class LogRecovery {
   }
 
   /** Judges bad bytes. `isTail`: the log has no bytes behind the range. */
-  private judge({ firstOffset, endOffset, kind }: DamagedRange, isTail: boolean): Action {
+  private judge({ firstOffset, endOffset, kind }: CorruptRange, isTail: boolean): Action {
     const { hadCleanShutdown, logStartOffset } = this.options;
     const hasOffsets = firstOffset < endOffset;
     const isSynced =
@@ -393,12 +393,12 @@ export class LogRecovery {
   }
 
   /** Judges a gap behind `segment` that the manifest shows to be a loss. */
-  private judgeLoss(segment: LogSegment, gap: DamagedRange, isLast: boolean): Action {
+  private judgeLoss(segment: LogSegment, gap: CorruptRange, isLast: boolean): Action {
     return this.knownLosses.has(segment) ? this.decide('shortOfManifest') : this.judge(gap, isLast);
   }
 
   /** Judges any other gap behind a segment. `isLast`: only empty segments follow. */
-  private judgeGap({ rollMark, writtenBytes }: LogSegment, gap: DamagedRange, isLast: boolean): Action {
+  private judgeGap({ rollMark, writtenBytes }: LogSegment, gap: CorruptRange, isLast: boolean): Action {
     const isSynced = gap.endOffset <= this.syncedOffset;
     // An empty segment behind a gap is left from a log that was being emptied.
     const isShort = (rollMark?.bytes ?? 0) > writtenBytes || (isLast && !this.mayHaveGaps);
@@ -416,7 +416,7 @@ export class LogRecovery {
    * Keeps the corruption of the last segment, if it still ends where a clean stop has left it. The stored
    * transactions and producers are right then, and a recovery would rebuild them without the corrupt batches.
    */
-  *keepsDamageBefore(knownEnd: Offset): ReadSteps<boolean> {
+  *keepsCorruptionBefore(knownEnd: Offset): ReadSteps<boolean> {
     if (this.isMetadata) return false;
     const { active } = this.segments;
     const { ranges, next } = yield* judgeSegment(active, knownEnd);
@@ -450,13 +450,13 @@ export class LogRecovery {
   *learnEpochs(learner: EpochLearner, nextOffset: Offset): ReadSteps<void> {
     for (const segment of this.segments.all) {
       const { writtenBytes } = segment;
-      const keeps = (range: DamagedRange): boolean => {
+      const keeps = (range: CorruptRange): boolean => {
         this.register(segment, range, 'load');
         return true;
       };
       const endOffset = this.segments.endOf(segment, nextOffset);
       if (!this.isMetadata) yield* walkSegment(segment, { endOffset, take: () => true, keeps });
-      const holes = segment.damage.filter(({ kind }) => !isFramed(kind) || kind === 'offset');
+      const holes = segment.corruption.filter(({ kind }) => !isFramed(kind) || kind === 'offset');
       for (let slot = 0; slot <= holes.length; slot++) {
         const [from, to] = [holes[slot - 1]?.endPosition ?? 0, holes[slot]?.position ?? writtenBytes];
         yield* segment.scanSteps(from, to, (batch, position) => {
@@ -476,14 +476,14 @@ export class LogRecovery {
 
   private register(
     segment: LogSegment,
-    range: DamagedRange,
-    foundBy: DamageFinder,
+    range: CorruptRange,
+    foundBy: CorruptionFinder,
     isUnsynced = false,
   ): void {
-    if (segment.damage.some(each => each.position === range.position)) return;
+    if (segment.corruption.some(each => each.position === range.position)) return;
     const foundMs = this.environment.runtime.clock.wallMs();
-    const damage = { ...range, segment, foundBy, foundMs, isUnsynced };
-    segment.damage = [...segment.damage, damage].sort((a, b) => a.position - b.position);
+    const corruption = { ...range, segment, foundBy, foundMs, isUnsynced };
+    segment.corruption = [...segment.corruption, corruption].sort((a, b) => a.position - b.position);
   }
 
   /** Takes segments out of the log for good, the last one first. Returns the new paths of their .log files. */
@@ -504,7 +504,7 @@ export class LogRecovery {
   }
 
   /** The later segments go first: after a crash in between, nothing would show the hole before them. */
-  private *setAsideTail(segment: LogSegment, cut: DamagedRange): ReadSteps<void> {
+  private *setAsideTail(segment: LogSegment, cut: CorruptRange): ReadSteps<void> {
     const { environment, options, segments } = this;
     invariant(this.isMetadata || cut.endOffset > this.syncedOffset, 'S4', 'a recovery cuts a synced range');
     this.hasTruncated = true;

@@ -8,14 +8,14 @@ import { reportHealing } from '../segment/deletion-report.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 import { framedBatch } from '../segment/batch-scanner.ts';
 import { FileWindow, WINDOW_BYTES } from '../segment/file-window.ts';
-import type { Damage } from '../segment/log-segment.ts';
+import type { Corruption } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import type { LogState } from '../state/log-state.ts';
 
 /** The search for a valid batch gives up when it has checked this many bytes of false ones. */
 const SEARCH_BYTES_MAX = 32 * 1024 * 1024;
 
-export type ByteRange = Pick<Damage, 'segment' | 'position' | 'endPosition' | 'firstOffset'>;
+export type ByteRange = Pick<Corruption, 'segment' | 'position' | 'endPosition' | 'firstOffset'>;
 
 export const isSetAside = (name: string): boolean => name.endsWith('.bytes');
 /** Whether a file has committed batches that no other copy has. */
@@ -39,7 +39,7 @@ export function setAsidePath(disk: Disk, directory: string, offset: Offset, isLo
 export function* setAsideFrom(
   { disk, logger, healing, onSetAside }: LogEnvironment,
   { segments, directory, topicPartition }: Pick<LogState, 'segments' | 'directory' | 'topicPartition'>,
-  from: Pick<Damage, 'segment' | 'position' | 'firstOffset' | 'evidence'>,
+  from: Pick<Corruption, 'segment' | 'position' | 'firstOffset' | 'evidence'>,
   isLost: boolean,
   renameLater?: () => string[],
 ): ReadSteps<void> {

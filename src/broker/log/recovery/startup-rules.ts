@@ -125,10 +125,10 @@ export function decide(situation: Situation): Action {
   return STARTUP_RULES.find(matches)![2];
 }
 
-export function copiesOf({ damage }: LogEnvironment, partition: TopicPartition): Situation['copies'] {
-  if (damage?.hasCopies(partition) !== true) return 'none';
-  if (!damage.isOnlyReplica(partition)) return 'replicas';
-  return damage.isBackedUp(partition) ? 'backup' : 'tier';
+export function copiesOf({ corruption }: LogEnvironment, partition: TopicPartition): Situation['copies'] {
+  if (corruption?.hasCopies(partition) !== true) return 'none';
+  if (!corruption.isOnlyReplica(partition)) return 'replicas';
+  return corruption.isBackedUp(partition) ? 'backup' : 'tier';
 }
 
 /** The inputs of {@link decide} that are the same for all findings in one log. */
@@ -137,13 +137,13 @@ export function situationOf(
   log: { readonly topicPartition: TopicPartition; readonly config: LogConfig; readonly isFuture?: boolean },
   { hasManifest = true, hasGaps = false } = {},
 ): Omit<Situation, 'finding' | 'isSynced'> {
-  const { damage } = environment;
+  const { corruption } = environment;
   const { cleanupPolicy } = log.config;
   const isOnlyCompacted = cleanupPolicy.has('compact') && !cleanupPolicy.has('delete');
   return {
-    role: damage === undefined ? 'metadata' : log.isFuture ? 'future' : 'replica',
+    role: corruption === undefined ? 'metadata' : log.isFuture ? 'future' : 'replica',
     copies: copiesOf(environment, log.topicPartition),
-    mayRepair: damage?.mayRepair() === true,
+    mayRepair: corruption?.mayRepair() === true,
     policy: isOnlyCompacted ? 'compact' : hasGaps || allowsGaps(log.config) ? 'gaps' : 'plain',
     hasManifest,
   };

@@ -16,11 +16,11 @@ import {
   sizeAt,
   successorOf,
 } from './batch-scanner.ts';
-import { type DamagedRange, type Fault, isFramed } from './damaged-range.ts';
+import { type CorruptRange, type Fault, isFramed } from './corrupt-range.ts';
 import { FileWindow, type WindowOptions } from './file-window.ts';
 import type { ReadSteps } from './read-steps.ts';
 
-/** A larger batch is read only if a header follows it, because a damaged length can claim the whole segment. */
+/** A larger batch is read only if a header follows it, because a corrupt length can claim the whole segment. */
 const LARGE_BATCH_BYTES = 16 * 1024 * 1024;
 /** The part of a file that a disk reads, or fails to read, as a whole. */
 export const BLOCK_BYTES = 4096;
@@ -49,14 +49,14 @@ export interface BatchRead extends WindowOptions {
   /** Gets each verified batch, valid during the call, and the offset after the one before. Returns whether to go on. */
   take?(batch: RecordBatch, position: number, expected: Offset): boolean;
   /** Gets each corrupt range, and returns whether to go on. Default: the read stops without looking for its end. */
-  passes?(range: DamagedRange): boolean;
+  passes?(range: CorruptRange): boolean;
 }
 
 /** The end of a read, or the start of the batch or range at which it has stopped. */
 export interface ReadEnd extends ScanPlace {
   readonly fault?: Fault | undefined;
   /** If the read has stopped at a batch with a right checksum: its end, with the lowest possible offset. */
-  readonly refused?: Pick<DamagedRange, 'endPosition' | 'endOffset'>;
+  readonly refused?: Pick<CorruptRange, 'endPosition' | 'endOffset'>;
 }
 
 /**

@@ -12,7 +12,7 @@ import {
 } from '../../../common/record/record-batch.ts';
 import { isLegacyMagic, storedBatchAt } from '../../../common/record/stored-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
-import type { Fault } from './damaged-range.ts';
+import type { Fault } from './corrupt-range.ts';
 import { FileWindow } from './file-window.ts';
 import type { ReadSteps } from './read-steps.ts';
 

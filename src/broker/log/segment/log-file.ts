@@ -14,7 +14,7 @@ export class LogFile implements FileOwner {
   usedLately = false;
   /** Is told when the file is created. */
   names: DirectoryNames | undefined;
-  /** If another program removes the file, it reads as empty: its log finds that as damage. */
+  /** If another program removes the file, it reads as empty: its log finds that as corruption. */
   mayGetLost = false;
   private readonly disk: Disk;
   private pathNow: string;

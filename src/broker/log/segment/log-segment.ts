@@ -15,7 +15,7 @@ import { MAGIC_V2, RECORD_BATCH_OVERHEAD, RecordBatch } from '../../../common/re
 import { storedBatch } from '../../../common/record/stored-batch.ts';
 import { type BatchRead, type ReadEnd, readBatches } from './batch-reader.ts';
 import { type BatchVisitor, isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
-import { type DamagedRange, type DamageFinder, isFramed } from './damaged-range.ts';
+import { type CorruptRange, type CorruptionFinder, isFramed } from './corrupt-range.ts';
 import type { DirectoryNames } from '../disk/directory-names.ts';
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix, rollMarkName } from '../format/log-file-names.ts';
 import { LogFile } from './log-file.ts';
@@ -47,17 +47,17 @@ export interface SegmentEnd {
   readonly end: ScanResult;
   /** The leader epoch of the last batch. */
   readonly lastEpoch: number | undefined;
-  /** A base offset near the end is damaged. `nextOffset` is then the lowest one that is possible. */
+  /** A base offset near the end is corrupt. `nextOffset` is then the lowest one that is possible. */
   readonly isOutOfOrder: boolean;
 }
 
-/** A confirmed range of damage: see `LogDamage`. */
-export interface Damage extends DamagedRange {
+/** A confirmed range of corruption: see `LogCorruption`. */
+export interface Corruption extends CorruptRange {
   readonly segment: LogSegment;
-  readonly foundBy: DamageFinder;
+  readonly foundBy: CorruptionFinder;
   /** Wall clock, ms. */
   readonly foundMs: number;
-  /** See `LogDamage.unsyncedFrom`. */
+  /** See `LogCorruption.unsyncedFrom`. */
   readonly isUnsynced?: boolean | undefined;
 }
 
@@ -105,8 +105,8 @@ export class LogSegment {
    */
   truncations = 0;
   /** By position. */
-  damage: readonly Damage[] = [];
-  /** A check has found that the log's leader epochs are wrong for this segment, so they are no evidence of damage. */
+  corruption: readonly Corruption[] = [];
+  /** A check has found that the log's leader epochs are wrong for this segment, so they are no evidence of corruption. */
   hasOddEpochs = false;
   /** The producer state was built from bad bytes of this segment, or without the batches that they were. */
   hasMisledReplay = false;
@@ -147,7 +147,7 @@ export class LogSegment {
 
   /** Whether the offsets between the last batch and the next segment are lost. Any other gap is in order. */
   get hasLostEnd(): boolean {
-    const last = this.damage.at(-1);
+    const last = this.corruption.at(-1);
     return last?.kind === 'missing' && last.firstOffset < last.endOffset;
   }
 
@@ -260,7 +260,7 @@ export class LogSegment {
   // Reading.
 
   /**
-   * As `readBatches`, by default for the whole segment. Known {@link damage} is reported without being read. The file
+   * As `readBatches`, by default for the whole segment. Known {@link corruption} is reported without being read. The file
    * stays open until the end, even if the segment is removed.
    */
   *readSteps(read: Partial<BatchRead>): ReadSteps<ReadEnd> {
@@ -271,7 +271,7 @@ export class LogSegment {
     const { log } = this;
     const file = log.pin();
     try {
-      for (const known of this.damage) {
+      for (const known of this.corruption) {
         const { position, endPosition, firstOffset } = known;
         if (endPosition <= from.position && position < from.position) continue;
         if (position >= to && endPosition > to) break;
@@ -293,14 +293,14 @@ export class LogSegment {
 
   /**
    * Passes unverified batches to `visit` until it returns `false`. The file stays open until the end.
-   * It passes over known damage that has no whole batches: a caller that needs all records asks {@link damage}.
+   * It passes over known corruption that has no whole batches: a caller that needs all records asks {@link corruption}.
    */
   *scanSteps(from: number, to: number, visit: BatchVisitor): ReadSteps<ScanResult> {
     if (from >= to) return { outcome: 'end', position: from };
     const handle = this.log.pin();
     try {
       let start = from;
-      for (const { kind, position, endPosition } of this.damage) {
+      for (const { kind, position, endPosition } of this.corruption) {
         if (isFramed(kind) || endPosition <= start || position >= to) continue;
         const before = yield* scanSteps(handle, start, position, visit);
         if (before.outcome !== 'end') return before;
@@ -312,12 +312,12 @@ export class LogSegment {
     }
   }
 
-  /** The bytes at `position` as the header of a batch, unchecked; `undefined` at the end or in known damage. */
+  /** The bytes at `position` as the header of a batch, unchecked; `undefined` at the end or in known corruption. */
   *headerSteps(position: number): ReadSteps<RecordBatch | undefined> {
     const length = RECORD_BATCH_OVERHEAD;
     if (position + length > this.writtenBytes) return undefined;
     if (
-      this.damage.some(
+      this.corruption.some(
         each => !isFramed(each.kind) && each.position <= position && position < each.endPosition,
       )
     )
@@ -333,14 +333,14 @@ export class LogSegment {
    */
   *findCut(offset: Offset, end: Offset, laterEpoch: LeaderEpoch = Infinity): ReadSteps<SegmentCutPoint> {
     const below = yield* this.indexes.entryBelow(offset);
-    const damage = this.damage.findLast(({ firstOffset }) => firstOffset <= offset);
-    if (damage !== undefined && offset < damage.endOffset)
-      return { offset: damage.firstOffset, position: damage.position };
-    const entry = below !== undefined && below.position >= (damage?.endPosition ?? 0) ? below : undefined;
-    const order = new OffsetOrder(damage?.endOffset ?? this.baseOffset);
+    const corruption = this.corruption.findLast(({ firstOffset }) => firstOffset <= offset);
+    if (corruption !== undefined && offset < corruption.endOffset)
+      return { offset: corruption.firstOffset, position: corruption.position };
+    const entry = below !== undefined && below.position >= (corruption?.endPosition ?? 0) ? below : undefined;
+    const order = new OffsetOrder(corruption?.endOffset ?? this.baseOffset);
     let doubted: SegmentCutPoint | undefined;
-    const from = entry?.position ?? damage?.endPosition ?? 0;
-    const to = this.damage.find(({ position }) => position >= from)?.position ?? this.writtenBytes;
+    const from = entry?.position ?? corruption?.endPosition ?? 0;
+    const to = this.corruption.find(({ position }) => position >= from)?.position ?? this.writtenBytes;
     const { outcome, position } = yield* this.scanSteps(from, to, (batch, at, successor) => {
       const lowest = entry === undefined ? order.expected : max64(order.expected, add64(entry.offset, 1));
       const isSound = order.accept(batch, successor ?? end);
@@ -402,7 +402,7 @@ export class LogSegment {
   beginRecovery(): void {
     this.indexes.reset();
     this.firstBatchTimestampMs = undefined;
-    this.damage = [];
+    this.corruption = [];
   }
 
   /** Truncates the .log to `validBytes`, and writes the indexes. */
@@ -418,7 +418,7 @@ export class LogSegment {
   /** Shortens only the .log. */
   truncateAtStartup(validBytes: number): void {
     this.log.open().truncateSync(validBytes);
-    // Otherwise the next power failure could leave these bytes among new ones, where they look like damage.
+    // Otherwise the next power failure could leave these bytes among new ones, where they look like corruption.
     this.log.open().syncSync();
     this.stagedBytes = validBytes;
     this.writtenBytes = validBytes;
@@ -432,7 +432,7 @@ export class LogSegment {
   truncateTo({ offset, position }: SegmentCutPoint, cutsFile: boolean): number {
     invariant(this.stagedBytes === this.writtenBytes, 'truncate', () => `${this.log.path} has staged bytes`);
     const truncated = this.writtenBytes - position;
-    this.damage = this.damage.filter(each => each.position < position);
+    this.corruption = this.corruption.filter(each => each.position < position);
     if (truncated === 0) return 0;
     this.indexes.prepareToAdd();
     this.truncations++;
@@ -460,7 +460,7 @@ export class LogSegment {
 
   /** Ends the segment at `position`, and its indexes at `offset`. */
   private endAt(position: number, offset: Offset): void {
-    this.damage = this.damage.filter(({ endPosition }) => endPosition <= position);
+    this.corruption = this.corruption.filter(({ endPosition }) => endPosition <= position);
     this.stagedBytes = position;
     this.writtenBytes = position;
     if (position === 0) this.firstBatchTimestampMs = undefined;

@@ -7,7 +7,7 @@ import type { SegmentEnvironment } from './segment-indexes.ts';
 
 /** Opens the segment with the existing `files`, or creates a new one. */
 export function openSegment(
-  environment: SegmentEnvironment & { readonly runtime: Runtime; readonly damage?: unknown },
+  environment: SegmentEnvironment & { readonly runtime: Runtime; readonly corruption?: unknown },
   directory: string,
   config: LogConfig,
   baseOffset: Offset,
@@ -18,7 +18,7 @@ export function openSegment(
   const jitterMax = Math.min(config.segmentJitterMs, config.segmentMs, 2 ** 47);
   const jitter = jitterMax >= 1 ? random.below(Math.floor(jitterMax)) : 0;
   const segment = new LogSegment(environment, directory, baseOffset, files, createdMs, jitter);
-  segment.log.mayGetLost = environment.damage !== undefined;
+  segment.log.mayGetLost = environment.corruption !== undefined;
   // An empty log continues at the offset in this file name, so create the file now. Offset 0 is the default and needs
   // none.
   if (!files.hasLog && baseOffset !== 0) segment.log.open();

@@ -81,10 +81,10 @@ export class SegmentIndexes {
   readonly times: TimeIndex;
   readonly transactions: TransactionIndex;
   /**
-   * How the .log ended when the indexes were verified or rebuilt: the offset after its last batch, or `damaged` if a
+   * How the .log ended when the indexes were verified or rebuilt: the offset after its last batch, or `corrupt` if a
    * bad batch was met. `undefined` if this process has indexed the batches as they came.
    */
-  loadedEnd: Offset | 'damaged' | undefined;
+  loadedEnd: Offset | 'corrupt' | undefined;
   /** Set while {@link prepare} reads or rebuilds the indexes off the event loop. Rejects with the error of a read. */
   preparing: Promise<void> | undefined;
 
@@ -93,7 +93,7 @@ export class SegmentIndexes {
   /** The last entries were verified against the .log, or made by this process, so that batches can be added. */
   private isVerified = false;
   /** The offset index or the time index does not match the .log and must be rebuilt. */
-  private isDamaged = false;
+  private isCorrupt = false;
   /** The batches from this position on were not compared with the highest timestamp of the time index. */
   private unreadFrom: number | undefined;
   /** The indexes are not ready until those batches are read: see {@link proveMaxTimestamp}. */
@@ -145,7 +145,7 @@ export class SegmentIndexes {
   }
 
   get facts(): IndexFacts {
-    const isProven = this.knowsMaxTimestamp && this.unreadFrom === undefined && this.loadedEnd !== 'damaged';
+    const isProven = this.knowsMaxTimestamp && this.unreadFrom === undefined && this.loadedEnd !== 'corrupt';
     const proven = isProven ? this.maxTimestamp!.timestamp : undefined;
     return {
       maxTimestamp: this.isVerified ? proven : this.recordedTimestamp,
@@ -198,13 +198,13 @@ export class SegmentIndexes {
   private *loadSteps(): ReadSteps<void> {
     while (!this.isReady && !this.segment.deleted) {
       yield* this.transactions.use();
-      if (this.isDamaged) yield* this.rebuild();
+      if (this.isCorrupt) yield* this.rebuild();
       else if (!this.isVerified) {
         const isRight = yield* this.openAndVerify();
-        if (this.isVerified || this.isDamaged) continue;
+        if (this.isVerified || this.isCorrupt) continue;
         if (isRight) this.maxTimestamp = this.times.highest;
         this.isVerified = isRight;
-        this.isDamaged = !isRight;
+        this.isCorrupt = !isRight;
       } else if (this.owesProof) yield* this.prove();
     }
   }
@@ -246,8 +246,8 @@ export class SegmentIndexes {
     };
     const { outcome } = yield* segment.scanSteps(unreadFrom, segment.writtenBytes, fits);
     if (segment.truncations !== truncations) return;
-    if (outcome === 'stopped') this.isDamaged = true;
-    else if (!isSound || outcome !== 'end') this.loadedEnd = 'damaged';
+    if (outcome === 'stopped') this.isCorrupt = true;
+    else if (!isSound || outcome !== 'end') this.loadedEnd = 'corrupt';
     this.unreadFrom = undefined;
     this.owesProof = false;
   }
@@ -270,7 +270,7 @@ export class SegmentIndexes {
     const visit: BatchVisitor = (batch, position, successor) => {
       const { lastOffset, maxTimestamp } = batch;
       isSound &&= batch.isValid();
-      // An entry with a damaged offset would lead look-ups past their records.
+      // An entry with a corrupt offset would lead look-ups past their records.
       if (order.accept(batch, successor) && segment.canHold(lastOffset)) {
         highest = lastOffset;
         rebuilt.add(batch, position, batch.sizeInBytes, intervalBytes);
@@ -285,7 +285,7 @@ export class SegmentIndexes {
     if (isOutdated()) return;
     this.noteEnd(isSound && scan.outcome === 'end', highest);
     const stored = this.maxTimestamp ?? times.highest;
-    const isBeyondScan = this.loadedEnd === 'damaged' || highest === undefined || highest < stored.offset;
+    const isBeyondScan = this.loadedEnd === 'corrupt' || highest === undefined || highest < stored.offset;
     if (!isBeyondScan || stored.timestamp <= rebuilt.maxTimestamp!.timestamp)
       this.maxTimestamp = rebuilt.maxTimestamp;
     else if (!this.isVerified)
@@ -295,7 +295,7 @@ export class SegmentIndexes {
     times.reset(rebuilt.times);
     this.bytesSinceLastEntry = rebuilt.bytesSinceLastEntry;
     this.isVerified = true;
-    this.isDamaged = false;
+    this.isCorrupt = false;
     this.addMaxTimestamp();
     this.persistRebuildable();
   }
@@ -309,7 +309,7 @@ export class SegmentIndexes {
 
   private noteEnd(isSound: boolean, lastOffset: Offset | undefined): void {
     const { segment } = this;
-    if (!isSound || (lastOffset !== undefined && !segment.canHold(lastOffset))) this.loadedEnd = 'damaged';
+    if (!isSound || (lastOffset !== undefined && !segment.canHold(lastOffset))) this.loadedEnd = 'corrupt';
     else this.loadedEnd = lastOffset === undefined ? segment.baseOffset : add64(lastOffset, 1);
   }
 
@@ -340,7 +340,7 @@ export class SegmentIndexes {
     return this.lookUp(() => this.highestBelow(offset, false));
   }
 
-  /** `isCut`: the segment was just cut there, so a batch with a higher offset is damaged and counts too. */
+  /** `isCut`: the segment was just cut there, so a batch with a higher offset is corrupt and counts too. */
   private *highestBelow(offset: Offset, isCut: boolean): ReadSteps<TimestampOffset> {
     const { segment, offsets, times } = this;
     const place = yield* lastTime(segment, this, times.countBelow(offset), entry => entry.offset < offset);
@@ -374,7 +374,7 @@ export class SegmentIndexes {
         if (!(error instanceof CorruptIndexError)) throw error;
         if (version !== offsets.version + times.version) continue;
         if (++rebuilds > REBUILDS_MAX) throw Object.assign(error, { code: 'EIO' });
-        this.isDamaged = true;
+        this.isCorrupt = true;
       }
     }
     throw new SegmentGoneError();
@@ -382,7 +382,7 @@ export class SegmentIndexes {
 
   /** Whether {@link maxTimestampSoFar} can answer without reading the indexes. */
   get knowsMaxTimestamp(): boolean {
-    return this.isVerified && !this.isDamaged && !this.owesProof;
+    return this.isVerified && !this.isCorrupt && !this.owesProof;
   }
 
   /** The highest timestamp, with the last offset of its batch; (-1, base offset) if the segment has no timestamps. */
@@ -440,7 +440,7 @@ export class SegmentIndexes {
     this.maxTimestamp = { timestamp: -1, offset: this.segment.baseOffset };
     this.bytesSinceLastEntry = 0;
     this.isVerified = true;
-    this.isDamaged = false;
+    this.isCorrupt = false;
   }
 
   /** Reads what a truncation at `offset` needs, so that its own reads do not wait for the disk. */
@@ -456,12 +456,12 @@ export class SegmentIndexes {
     this.bytesSinceLastEntry = 0;
     this.cutPosition = this.segment.writtenBytes;
     this.unreadFrom &&= Math.min(this.unreadFrom, this.cutPosition);
-    if (!this.isDamaged && runNow(this.cutSteps(offset))) return;
+    if (!this.isCorrupt && runNow(this.cutSteps(offset))) return;
     // The rebuild finds the highest timestamp of the batches that are left.
     offsets.reset();
     times.reset();
     this.maxTimestamp = times.highest;
-    this.isDamaged = true;
+    this.isCorrupt = true;
     this.prepare();
   }
 
@@ -505,7 +505,7 @@ export class SegmentIndexes {
 
   /** With a full disk the files stay incomplete. The next start notices that and rebuilds them from the .log. */
   private persistRebuildable(): void {
-    if (!this.segment.log.exists || this.isDamaged) return;
+    if (!this.segment.log.exists || this.isCorrupt) return;
     unlessFull(() => {
       this.offsets.persist();
       this.times.persist();

@@ -2,7 +2,7 @@ import { add64, INT64_MAX, type Offset } from '../../../common/base/int64.ts';
 import { MAGIC_V2, type RecordBatch } from '../../../common/record/record-batch.ts';
 import { readBatches, type ScanPlace } from './batch-reader.ts';
 import { isConsistent } from './batch-scanner.ts';
-import type { DamagedRange } from './damaged-range.ts';
+import type { CorruptRange } from './corrupt-range.ts';
 import type { LogSegment } from './log-segment.ts';
 import type { LogSegments } from './log-segments.ts';
 import type { ReadSteps } from './read-steps.ts';
@@ -21,7 +21,7 @@ export interface SegmentWalk {
   /** Gets each sound batch. Returns `false` if that is to count as a bad range. */
   take(batch: RecordBatch, position: number): boolean;
   /** Returns whether to go on behind a bad range. Its end offset is `INT64_MAX` if nothing shows where it ends. */
-  keeps(range: DamagedRange): boolean;
+  keeps(range: CorruptRange): boolean;
 }
 
 /**
@@ -32,7 +32,7 @@ export function* walkSegment(segment: LogSegment, walk: SegmentWalk): ReadSteps<
   const { from = 0, to = segment.writtenBytes, endOffset = INT64_MAX } = walk;
   let [position, offset] = [from, segment.baseOffset];
   for (let scans = 1; position < to; scans++) {
-    const known = segment.damage.find(each => each.endPosition > position);
+    const known = segment.corruption.find(each => each.endPosition > position);
     const end = yield* segment.readSteps({
       from: { position, offset },
       to,
@@ -59,8 +59,8 @@ export function* judgeSegment(
   segment: LogSegment,
   endOffset: Offset,
   place?: ScanPlace,
-): ReadSteps<{ ranges: DamagedRange[]; next: ScanPlace }> {
-  const ranges: DamagedRange[] = [];
+): ReadSteps<{ ranges: CorruptRange[]; next: ScanPlace }> {
+  const ranges: CorruptRange[] = [];
   const file = segment.log.pin();
   try {
     const next = yield* readBatches(file, {
@@ -82,7 +82,7 @@ function* rangeAt(
   segment: LogSegment,
   place: ScanPlace,
   endOffset: Offset,
-): ReadSteps<DamagedRange | undefined> {
+): ReadSteps<CorruptRange | undefined> {
   const [range] = (yield* judgeSegment(segment, endOffset, place)).ranges;
   if (range?.kind !== 'offset' || range.endOffset !== INT64_MAX) return range;
   let lowestEnd = place.offset;

@@ -6,7 +6,7 @@ import type { Disk } from '../../../common/runtime/runtime.ts';
 import { CheckpointFile, CorruptCheckpointError } from '../disk/checkpoint-file.ts';
 import { type NextContent, ReplacedFile } from '../disk/replaced-file.ts';
 
-/** Shows that a file had a checksum, even if that is damaged. See {@link withChecksum}. */
+/** Shows that a file had a checksum, even if that is corrupt. See {@link withChecksum}. */
 const CHECKSUM_TRACE = /[ \t]{2}/;
 
 export interface EpochEntry {

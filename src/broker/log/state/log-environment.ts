@@ -37,7 +37,7 @@ export interface LogEnvironment extends SegmentEnvironment, Omit<ProducerEnviron
   readonly onSetAside?: (path: string) => void;
   /** Whether a log may start below its first segment. */
   readonly hasTier?: boolean;
-  /** `undefined` for the metadata log, whose damage is not registered. */
-  readonly damage?: RepairPolicy | undefined;
+  /** `undefined` for the metadata log, whose corruption is not registered. */
+  readonly corruption?: RepairPolicy | undefined;
   readonly healing: HealingRecorder | undefined;
 }

@@ -4,8 +4,8 @@ import type { Disk } from '../../../common/runtime/runtime.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { MANIFEST } from '../format/log-file-names.ts';
-import type { DamageFinder } from '../segment/damaged-range.ts';
-import type { Damage, LogSegment } from '../segment/log-segment.ts';
+import type { CorruptionFinder } from '../segment/corrupt-range.ts';
+import type { Corruption, LogSegment } from '../segment/log-segment.ts';
 import type { IndexFacts } from '../segment/segment-indexes.ts';
 import type { LogState } from './log-state.ts';
 
@@ -18,7 +18,7 @@ export interface SegmentFacts extends IndexFacts {
   /** The size of the .log, if all of it was synced. */
   readonly bytes?: number | undefined;
   /** Set if the segment has corruption, or waits for a check. */
-  readonly foundBy?: DamageFinder | undefined;
+  readonly foundBy?: CorruptionFinder | undefined;
   /** See {@link LogSegment.undecidedOffset}. */
   readonly undecidedOffset?: Offset | undefined;
   /** See {@link LogSegment.hasLostEnd}. */
@@ -36,7 +36,7 @@ export interface LogFacts {
   readonly hasGaps?: boolean | undefined;
   /** See {@link LogManifest.replacing}. Earlier releases do not record it. */
   readonly replacing?: readonly Offset[] | undefined;
-  /** See {@link LogDamage.unsyncedFrom}. */
+  /** See {@link LogCorruption.unsyncedFrom}. */
   readonly unsyncedFrom?: Offset | undefined;
   /** Up to this offset, a startup has read the starts of leader epochs from a log with corruption. */
   readonly learnedUpTo?: Offset | undefined;
@@ -112,16 +112,16 @@ export class LogManifest {
   /** Whether the leader epoch that seems to end at `endOffset` may end below `offset`, inside a corrupt range. */
   mayHideEpochStart(endOffset: Offset, offset: Offset): boolean {
     if (endOffset > (this.learnedUpTo ?? 0)) return false;
-    return this.log.damage
+    return this.log.corruption
       .overlapping(sub64(endOffset, 1), endOffset)
       .some(each => each.firstOffset < offset);
   }
 
   /** Whether only the tier or the backup can tell which leader epochs begin in a range. */
-  hasLostEpochsOf({ endOffset, kind, isUnsynced }: Damage): boolean {
+  hasLostEpochsOf({ endOffset, kind, isUnsynced }: Corruption): boolean {
     const { environment, topicPartition } = this.log;
     if (endOffset > (this.learnedUpTo ?? 0) || kind === 'epoch' || isUnsynced) return false;
-    return environment.damage?.isOnlyReplica(topicPartition) === true;
+    return environment.corruption?.isOnlyReplica(topicPartition) === true;
   }
 
   onGapCopied(): void {
@@ -178,28 +178,28 @@ export class LogManifest {
   /** Writes any last change on the event loop, in the turn in which the synced log is closed. Throws `DiskError`. */
   writeAtClose(): void {
     const { log } = this;
-    const { environment, damage } = log;
+    const { environment, corruption } = log;
     this.syncedOffset = log.logEndOffset;
     this.replacing = [];
     const content = this.changedContent();
     if (content === undefined) return;
     const write = (): void => environment.disk.replaceFileSync(`${log.directory}/${MANIFEST}`, content);
     // After a clean stop, only the manifest shows that an unknown range was not synced.
-    if (damage.unsyncedFrom === undefined) unlessFull(write);
+    if (corruption.unsyncedFrom === undefined) unlessFull(write);
     else write();
   }
 
   private changedContent(): Buffer | undefined {
     const { log, stored, syncsAppends, hasGaps, learnedUpTo, replacing } = this;
-    const { environment, damage } = log;
+    const { environment, corruption } = log;
     const isNew = log.stagedEndOffset === 0 && stored === undefined;
-    if (environment.damage === undefined || isNew) return undefined;
+    if (environment.corruption === undefined || isNew) return undefined;
     const syncedOffset = min64(max64(this.syncedOffset, log.recoveryPoint), log.stagedEndOffset);
     this.syncedOffset = syncedOffset;
     const segments = log.segments.all.map((segment, slot, all) =>
       this.factsOf(segment, (all[slot + 1]?.baseOffset ?? log.stagedEndOffset) <= syncedOffset),
     );
-    const { unsyncedFrom } = damage;
+    const { unsyncedFrom } = corruption;
     const startOffset = min64(this.startOffset ?? 0, log.logStartOffset);
     const content = formatFacts({
       syncedOffset,
@@ -216,12 +216,12 @@ export class LogManifest {
   }
 
   private factsOf(segment: LogSegment, isSynced: boolean): SegmentFacts {
-    const foundBy = this.log.damage.finderOf(segment);
+    const foundBy = this.log.corruption.finderOf(segment);
     return {
       baseOffset: segment.baseOffset,
       ...(isSynced && { bytes: segment.writtenBytes, ...segment.indexes.facts }),
       ...(foundBy && { foundBy, undecidedOffset: segment.undecidedOffset, hasLostEnd: segment.hasLostEnd }),
-      ...(segment.hasLostEnd && { isEndUnknown: segment.damage.at(-1)!.isUnsynced === true }),
+      ...(segment.hasLostEnd && { isEndUnknown: segment.corruption.at(-1)!.isUnsynced === true }),
     };
   }
 }

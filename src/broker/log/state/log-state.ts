@@ -10,7 +10,7 @@ import type { LogEnvironment } from './log-environment.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import type { TopicPartition } from '../format/topic-partition.ts';
-import { LogDamage } from './log-damage.ts';
+import { LogCorruption } from './log-corruption.ts';
 import { type FetchIsolation, type ReadLimit, isLimited, isReadCommitted } from './read-limit.ts';
 import { UnreadableBatches } from './unreadable-batches.ts';
 
@@ -63,7 +63,7 @@ export class LogState {
   readonly segments: LogSegments;
   readonly leaderEpochCache: LeaderEpochFileCache;
   readonly producerState: ProducerStateManager;
-  readonly damage: LogDamage = new LogDamage(this);
+  readonly corruption: LogCorruption = new LogCorruption(this);
   readonly unreadable: UnreadableBatches = new UnreadableBatches(this);
   topicId: Uuid | undefined;
   config: LogConfig;
@@ -142,7 +142,8 @@ export class LogState {
   watchSegment(segment: LogSegment): () => boolean {
     const { life } = this;
     const { truncations } = segment;
-    return () => this.life !== life || segment.truncations !== truncations || !this.damage.isInLog(segment);
+    return () =>
+      this.life !== life || segment.truncations !== truncations || !this.corruption.isInLog(segment);
   }
 
   /** Whether the log is or was compacted, as far as this broker knows. */
@@ -226,7 +227,7 @@ export class LogState {
 
   /**
    * The offset at which a read from `offset` must stop. Every read asks here first. Throws OFFSET_OUT_OF_RANGE outside
-   * of the log, and the errors of {@link checkOnline} and {@link LogDamage.decidedEnd}.
+   * of the log, and the errors of {@link checkOnline} and {@link LogCorruption.decidedEnd}.
    */
   endOfRead(offset: Offset, isolation: FetchIsolation): Offset {
     this.checkOnline();
@@ -237,7 +238,7 @@ export class LogState {
         `offset ${offset} is not within ${start} to ${endOffset}`,
       );
     const bound = this.upperBound(isolation);
-    const end = isReadCommitted(isolation) ? this.damage.decidedEnd(offset, bound) : bound;
+    const end = isReadCommitted(isolation) ? this.corruption.decidedEnd(offset, bound) : bound;
     invariant(isolation === 'logEnd' || end <= this.committed, 'R5', 'a read passes the high watermark');
     invariant(
       !isReadCommitted(isolation) || end <= this.lastStableOffset,

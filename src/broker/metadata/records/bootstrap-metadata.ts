@@ -36,7 +36,7 @@ export function decodeBootstrapRecords(content: Buffer): MetadataRecord[] {
 
 /**
  * Reads the bootstrap records, which the first active controller writes into the empty log. They come from the first of
- * `files` that has any, or else are the newest feature levels. Throws KAFKA_STORAGE_ERROR for a damaged file.
+ * `files` that has any, or else are the newest feature levels. Throws KAFKA_STORAGE_ERROR for a corrupt file.
  */
 export function readBootstrapMetadata(disk: Disk, files: readonly string[]): MetadataRecord[] {
   for (const path of files) {

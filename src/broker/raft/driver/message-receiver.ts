@@ -26,7 +26,7 @@ export class MessageReceiver {
     this.logger.error(
       `corrupt ${from}`,
       'the leader sent invalid records. This node keeps the valid batches before them and fetches the rest again. If ' +
-        'this goes on, the disk of the leader or the network to it damages data',
+        'this goes on, the disk of the leader or the network to it corrupts data',
       { from, offset: core.log.endOffset, problem },
     );
     // Without a single valid batch the response counts as a failed request. The follower then fetches again after a

@@ -35,7 +35,7 @@ export class SnapshotInstaller {
       this.logger.error(
         'corrupt snapshot',
         'the leader sent a corrupt snapshot, and this node fetches it again. If this goes on, the disk of the leader or ' +
-          'the network to it damages data',
+          'the network to it corrupts data',
         { leaderId, ...chunk.id, problem },
       );
       return { type: 'snapshotRefused' };

@@ -28,7 +28,7 @@ export class FileQuorumStateStore implements QuorumStateStore {
   }
 
   /**
-   * Throws a `KafkaError` that names the file if it is damaged. Without the file the node does not know its vote, and
+   * Throws a `KafkaError` that names the file if it is corrupt. Without the file the node does not know its vote, and
    * could vote a second time in the same epoch.
    */
   read(): ElectionState | undefined {

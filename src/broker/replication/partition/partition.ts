@@ -298,8 +298,8 @@ export class Partition implements LogOffsetsListener {
     this.absences = replicas
       .filter(id => id !== this.context.localId && !isr.includes(id))
       .map(brokerId => this.absences.find(each => each.brokerId === brokerId) ?? { brokerId, sinceMs });
-    log.damage.checker?.onLeaderEpoch(this.current.leaderEpoch);
-    this.awaitsRepair ||= log.damage.unsyncedFrom !== undefined;
+    log.corruption.checker?.onLeaderEpoch(this.current.leaderEpoch);
+    this.awaitsRepair ||= log.corruption.unsyncedFrom !== undefined;
     this.localLog = log;
     this.offlineError = undefined;
     log.readers.listener = this;

@@ -5,7 +5,7 @@ import type { SocketServer } from '../network/socket-server.ts';
 import { CatchUpWatch } from './catch-up-watch.ts';
 import type { Readiness } from './metrics-listener.ts';
 import { configMetrics } from './config-metrics.ts';
-import { damageMetrics } from './damage-metrics.ts';
+import { corruptionMetrics } from './corruption-metrics.ts';
 import { diskMetrics } from './disk-metrics.ts';
 import { fetchMetrics } from './fetch-metrics.ts';
 import { GroupLag } from './group-lag.ts';
@@ -50,7 +50,7 @@ export class BrokerMetrics {
     registry.add(configMetrics(broker));
     registry.add(tierMetrics(broker));
     registry.add(diskMetrics(broker));
-    registry.add(damageMetrics(runtime.clock, logManager));
+    registry.add(corruptionMetrics(runtime.clock, logManager));
     registry.add(page => broker.recordChecks.write(page));
     registry.add(page => broker.clientTelemetry.write(page));
   }

@@ -1,6 +1,6 @@
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
-import { DAMAGE_HOLDS, DamageWatch } from '../../healing/corruption/damage-watch.ts';
+import { CORRUPTION_HOLDS, CorruptionWatch } from '../../healing/corruption/corruption-watch.ts';
 import { LogChecker } from '../../healing/corruption/log-checker.ts';
 import { LogScrubber, type ScrubConfig } from '../../healing/corruption/log-scrubber.ts';
 import { DELAY_HOLD, attachDelay } from '../../delay/log-delay.ts';
@@ -17,13 +17,13 @@ import { isRestoring, RESTORE_HOLDS, RESTORE_LIMIT } from '../../replication/par
 export interface BrokerLogManagerOptions extends LogManagerOptions {
   /** The remote part of a log; `undefined` until the tier is open. Until then nothing counts as copied. */
   readonly remoteOf?: (log: UnifiedLog) => RemoteLog | undefined;
-  /** Returns the current `healing.scrub.*`. Default: only readers find damage. */
+  /** Returns the current `healing.scrub.*`. Default: only readers find corruption. */
   readonly scrubConfig?: () => ScrubConfig;
 }
 
 /** The one place where the checks for corruption, the delay, the restore and the tier join the logs of a broker. */
 export class BrokerLogManager extends LogManager {
-  readonly damage: DamageWatch;
+  readonly corruption: CorruptionWatch;
   /** One for each log directory that was online at the start. */
   readonly scrubbers: LogScrubber[] = [];
   private readonly scrubConfig: (() => ScrubConfig) | undefined;
@@ -31,9 +31,9 @@ export class BrokerLogManager extends LogManager {
 
   constructor(runtime: Runtime, logger: Logger, options: BrokerLogManagerOptions) {
     super(runtime, logger, options);
-    this.damage = new DamageWatch(runtime.timers);
+    this.corruption = new CorruptionWatch(runtime.timers);
     this.scrubConfig = options.scrubConfig;
-    this.holds.push(DELAY_HOLD, ...RESTORE_HOLDS, ...DAMAGE_HOLDS);
+    this.holds.push(DELAY_HOLD, ...RESTORE_HOLDS, ...CORRUPTION_HOLDS);
     if (!this.hasTier) return;
     this.tier = { reads: new RemoteReads(runtime), remoteOf: log => options.remoteOf?.(log) };
     this.holds.push(uncopiedHold(this.tier.remoteOf));
@@ -41,7 +41,7 @@ export class BrokerLogManager extends LogManager {
   }
 
   protected override attach(log: UnifiedLog): void {
-    log.damage.checker ??= new LogChecker(this.damage, log);
+    log.corruption.checker ??= new LogChecker(this.corruption, log);
     log.remotePart ??= this.tier && new LogTier(this.tier, log);
     if (isRestoring(log)) {
       log.readers.readLimit?.stop();
@@ -67,7 +67,7 @@ export class BrokerLogManager extends LogManager {
 
   protected override async stopWork(): Promise<void> {
     this.tier?.reads.close();
-    this.damage.stop();
+    this.corruption.stop();
     await Promise.all([super.stopWork(), ...this.scrubbers.map(scrubber => scrubber.stop())]);
   }
 

@@ -90,7 +90,7 @@ export class CatalogCursor implements CatalogPosition, StoredPosition {
     return undefined;
   }
 
-  /** Throws `MalformedError` for a damaged batch, and stays before it. */
+  /** Throws `MalformedError` for a corrupt batch, and stays before it. */
   apply(batch: RecordBatch): void {
     if (batch.nextOffset <= this.offset) return;
     if (!batch.isValid()) throw new MalformedError(`the batch at offset ${batch.baseOffset} is corrupt`);

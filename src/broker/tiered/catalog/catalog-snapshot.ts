@@ -68,7 +68,7 @@ export async function writeCatalogSnapshot(
   await disk.syncDirectory(dirname(path));
 }
 
-/** Returns `undefined` if there is no file. Throws `MalformedError` for a damaged one. */
+/** Returns `undefined` if there is no file. Throws `MalformedError` for a corrupt one. */
 export async function readCatalogSnapshot(
   disk: Disk,
   path: string,

@@ -15,7 +15,7 @@ import {
 import { CompressedLogReader } from './compressed-log.ts';
 import { findLostSegments, type ListedObjects } from './lost-segments.ts';
 import {
-  damagedObject,
+  corruptObject,
   type ListedSegment,
   listSegments,
   parseObject,
@@ -82,7 +82,7 @@ export class AivenLayout implements SegmentStore {
     const manifest = await this.manifestAt(stem);
     const { sizeInBytes, chunks } = manifest;
     if (sizeInBytes !== segment.sizeInBytes || (manifest.segment?.id ?? segment.id) !== segment.id) {
-      throw damagedObject(
+      throw corruptObject(
         objects,
         stem + MANIFEST,
         'it describes another segment than __remote_log_metadata does',
@@ -103,7 +103,7 @@ export class AivenLayout implements SegmentStore {
       readIndex: async (kind, target, position) => {
         const place = manifest.indexes.get(kind);
         if (place === undefined)
-          throw damagedObject(objects, stem + MANIFEST, `it names no ${INDEX_NAMES.get(kind)} index`);
+          throw corruptObject(objects, stem + MANIFEST, `it names no ${INDEX_NAMES.get(kind)} index`);
         await objects.readRange(stem + INDEXES, place.position + position, target);
       },
     };
@@ -134,7 +134,7 @@ export class AivenLayout implements SegmentStore {
     return this.objects.removeAll(this.prefix + folderOf(partition));
   }
 
-  list(...[partition, known, onDamaged]: Parameters<SegmentStore['list']>): Promise<RemoteSegment[]> {
+  list(...[partition, known, onCorrupt]: Parameters<SegmentStore['list']>): Promise<RemoteSegment[]> {
     const describe = async (listed: ListedSegment): Promise<RemoteSegment | undefined> => {
       if (!listed.sizes.has(MANIFEST)) return undefined;
       const missing = [LOG, INDEXES].find(ending => !listed.sizes.has(ending));
@@ -143,7 +143,7 @@ export class AivenLayout implements SegmentStore {
       const segment = known(listed.id) ?? (await this.describe(partition, listed));
       return { ...segment, state: SegmentState.COPY_FINISHED };
     };
-    return listSegments(this.objects, this.prefix + folderOf(partition), describe, onDamaged);
+    return listSegments(this.objects, this.prefix + folderOf(partition), describe, onCorrupt);
   }
 
   private async describe(
@@ -158,18 +158,18 @@ export class AivenLayout implements SegmentStore {
       segment.startOffset !== startOffset ||
       segment.partition.topicId !== partition.topicId
     ) {
-      throw damagedObject(objects, stem + MANIFEST, 'it does not describe the segment of its name');
+      throw corruptObject(objects, stem + MANIFEST, 'it does not describe the segment of its name');
     }
     if (hasChecksums) {
       const last = [...indexes.values()].at(-1)!;
       const stored = Buffer.alloc(CHECKSUM_BYTES);
       await objects.readRange(stem + INDEXES, last.position + last.size + CHECKSUM_BYTES, stored);
       if (stored.readUInt32BE() !== checksum)
-        throw damagedObject(objects, stem + MANIFEST, 'its checksum is wrong');
+        throw corruptObject(objects, stem + MANIFEST, 'its checksum is wrong');
     }
     const objectBytes = chunks?.positions.at(-1) ?? sizeInBytes;
     if (sizes.get(LOG) !== objectBytes) {
-      throw damagedObject(
+      throw corruptObject(
         objects,
         stem + LOG,
         `it has ${sizes.get(LOG)} bytes, and was stored with ${objectBytes}`,
@@ -192,7 +192,7 @@ export class AivenLayout implements SegmentStore {
     const manifest = parseObject(objects, key, () => decodeManifest(bytes));
     if (manifest === 'encrypted') {
       const reason = "Aiven's plug-in has encrypted it, and its encryption is not supported";
-      throw new StoreError('damaged', `Cannot read ${objects.name}/${stem}${LOG}: ${reason}`);
+      throw new StoreError('corrupt', `Cannot read ${objects.name}/${stem}${LOG}: ${reason}`);
     }
     const places = [...manifest.indexes.values()];
     const hasGaps = (gap: number): boolean =>
@@ -202,7 +202,7 @@ export class AivenLayout implements SegmentStore {
       });
     const hasChecksums = hasGaps(CHECKSUM_BYTES);
     if (!hasChecksums && !hasGaps(0))
-      throw damagedObject(objects, key, 'its indexes do not follow each other');
+      throw corruptObject(objects, key, 'its indexes do not follow each other');
     return { ...manifest, hasChecksums, checksum: crc32c(bytes) };
   }
 
@@ -223,7 +223,7 @@ export class AivenLayout implements SegmentStore {
       const piece = bytes.subarray(0, size);
       checksum = continueCrc32c(checksum, piece);
       if (endsWithChecksum && bytes.readUInt32BE(size) !== checksum)
-        throw damagedObject(this.objects, key, `the checksum of its ${INDEX_NAMES.get(kind)} index is wrong`);
+        throw corruptObject(this.objects, key, `the checksum of its ${INDEX_NAMES.get(kind)} index is wrong`);
       yield piece;
     }
   }
@@ -236,7 +236,7 @@ export class AivenLayout implements SegmentStore {
     );
     const stem = (fields.get(PREFIX_TAG) ?? this.prefix) + (fields.get(KEY_TAG) ?? main);
     if (stem.endsWith(segment.id) && !/(^|\/)\.\.?\//.test(stem)) return stem;
-    throw damagedObject(
+    throw corruptObject(
       this.objects,
       this.prefix + main + LOG,
       'its custom metadata names the key of another object',

@@ -2,7 +2,7 @@ import { decompress } from '../../../common/compression/codecs.ts';
 import { CompressionType } from '../../../common/compression/compression-type.ts';
 import type { ObjectStore } from '../store/object-store.ts';
 import type { CompressedChunks } from './aiven-manifest.ts';
-import { damagedObject, parseObject } from './segment-objects.ts';
+import { corruptObject, parseObject } from './segment-objects.ts';
 
 const CACHE_BYTES = 32 * 1024 * 1024;
 
@@ -32,7 +32,7 @@ export class CompressedLogReader {
 
   async read(log: CompressedLog, target: Buffer, position: number): Promise<void> {
     const end = position + target.length;
-    if (end > log.sizeInBytes) throw damagedObject(this.objects, log.key, `it has fewer than ${end} bytes`);
+    if (end > log.sizeInBytes) throw corruptObject(this.objects, log.key, `it has fewer than ${end} bytes`);
     for (let next = position; next < end; ) {
       const chunk = Math.floor(next / log.chunkBytes);
       next += (await this.chunkOf(log, chunk)).copy(target, next - position, next - chunk * log.chunkBytes);
@@ -44,7 +44,7 @@ export class CompressedLogReader {
     const known = this.cache.get(name);
     this.forget(name);
     const size = Math.min(log.chunkBytes, log.sizeInBytes - chunk * log.chunkBytes);
-    // A segment is opened again after damage was found in it, and then must be downloaded again.
+    // A segment is opened again after corruption was found in it, and then must be downloaded again.
     const entry = known?.log === log ? known : { log, size, bytes: this.download(log, chunk, size) };
     if (entry !== known) entry.bytes.catch(() => this.cache.get(name) === entry && this.forget(name));
     for (const oldest of this.cache.keys()) {
@@ -67,6 +67,6 @@ export class CompressedLogReader {
     await objects.readRange(key, positions[chunk]!, packed);
     const bytes = parseObject(objects, key, () => decompress(CompressionType.ZSTD, packed, size));
     if (bytes.length === size) return bytes;
-    throw damagedObject(objects, key, `chunk ${chunk} has ${bytes.length} of ${size} bytes`);
+    throw corruptObject(objects, key, `chunk ${chunk} has ${bytes.length} of ${size} bytes`);
   }
 }

@@ -12,7 +12,7 @@ import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remo
 import { type ObjectSource, type ObjectStore, StoreError } from '../store/object-store.ts';
 import { findLostSegments, type ListedObjects } from './lost-segments.ts';
 import {
-  damagedObject,
+  corruptObject,
   INDEX_MAX_BYTES,
   type ListedSegment,
   listSegments,
@@ -102,7 +102,7 @@ export class LocalTieredLayout implements SegmentStore {
     return this.objects.removeAll(this.folderOf(partition));
   }
 
-  list(...[partition, known, onDamaged]: Parameters<SegmentStore['list']>): Promise<RemoteSegment[]> {
+  list(...[partition, known, onCorrupt]: Parameters<SegmentStore['list']>): Promise<RemoteSegment[]> {
     const describe = async (listed: ListedSegment): Promise<RemoteSegment | undefined> => {
       if (!listed.sizes.has(ENDINGS.leaderEpochs)) return undefined;
       if (!listed.sizes.has(LOG))
@@ -110,7 +110,7 @@ export class LocalTieredLayout implements SegmentStore {
       const segment = known(listed.id) ?? (await this.describe(partition, listed));
       return segment && { ...segment, state: SegmentState.COPY_FINISHED };
     };
-    return listSegments(this.objects, this.folderOf(partition), describe, onDamaged);
+    return listSegments(this.objects, this.folderOf(partition), describe, onCorrupt);
   }
 
   /** Derives the description from the files. Returns `undefined` for a segment without records. */
@@ -162,7 +162,7 @@ export class LocalTieredLayout implements SegmentStore {
       await this.objects.readRange(key, position, header);
       const batchBytes = LOG_OVERHEAD + header.readInt32BE(BATCH_LENGTH_POSITION);
       if (batchBytes < RECORD_BATCH_OVERHEAD || position + batchBytes > size) {
-        throw damagedObject(this.objects, key, `the batch at byte ${position} does not fit into the file`);
+        throw corruptObject(this.objects, key, `the batch at byte ${position} does not fit into the file`);
       }
       maxTimestamp = max64(maxTimestamp, readInt64(header, MAX_TIMESTAMP_POSITION));
       position += batchBytes;
@@ -179,7 +179,7 @@ export class LocalTieredLayout implements SegmentStore {
     try {
       return parseEpochs(content, key);
     } catch {
-      throw damagedObject(this.objects, key, 'it is not a checkpoint of leader epochs');
+      throw corruptObject(this.objects, key, 'it is not a checkpoint of leader epochs');
     }
   }
 

@@ -2,7 +2,7 @@ import { mapLimited } from '../../../common/base/slots.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { RemoteSegment } from '../remote-segment.ts';
 import { type ObjectStore, StoreError } from '../store/object-store.ts';
-import { damagedObject } from './segment-objects.ts';
+import { corruptObject } from './segment-objects.ts';
 
 const INSPECTIONS_AT_ONCE = 16;
 
@@ -30,7 +30,7 @@ export class ListedObjects {
   checkSize(ending: string, expected: number): void {
     const size = this.sizeOf(ending);
     if (size === expected) return;
-    throw damagedObject(
+    throw corruptObject(
       this.objects,
       this.stem + ending,
       `it has ${size} bytes, and was stored with ${expected}`,
@@ -40,7 +40,7 @@ export class ListedObjects {
 
 /**
  * See `SegmentStore.findLost`. Each folder takes one list, of the keys that begin as all wanted keys do. `inspect`
- * throws a `StoreError` for a missing or damaged object.
+ * throws a `StoreError` for a missing or corrupt object.
  */
 export async function findLostSegments(
   objects: ObjectStore,
@@ -63,7 +63,7 @@ export async function findLostSegments(
       try {
         await inspect(segment, new ListedObjects(objects, sizes, stem));
       } catch (error) {
-        if (!(error instanceof StoreError) || !['damaged', 'not-found'].includes(error.failure)) throw error;
+        if (!(error instanceof StoreError) || !['corrupt', 'not-found'].includes(error.failure)) throw error;
         lost.set(segment.id, error.message);
       }
     });

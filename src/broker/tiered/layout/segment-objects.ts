@@ -27,13 +27,13 @@ export function segmentName({ startOffset, id }: RemoteSegment): string {
 
 /**
  * Lists the segments in `folder`, by start offset. `describe` returns `undefined` for an unfinished upload. A segment
- * with a damaged or missing object is reported and left out. Any other failure of the store fails the whole list.
+ * with a corrupt or missing object is reported and left out. Any other failure of the store fails the whole list.
  */
 export async function listSegments(
   objects: ObjectStore,
   folder: string,
   describe: (listed: ListedSegment) => Promise<RemoteSegment | undefined>,
-  onDamaged: (message: string) => void,
+  onCorrupt: (message: string) => void,
 ): Promise<RemoteSegment[]> {
   const listed = new Map<string, ListedSegment & { sizes: Map<string, number> }>();
   for (const { key, sizeInBytes } of await objects.list(folder)) {
@@ -47,23 +47,23 @@ export async function listSegments(
   }
   const segments = await mapLimited([...listed.values()], DESCRIPTIONS_AT_ONCE, each =>
     describe(each).catch((error: unknown) => {
-      if (!(error instanceof StoreError) || !['damaged', 'not-found'].includes(error.failure)) throw error;
-      onDamaged(error.message);
+      if (!(error instanceof StoreError) || !['corrupt', 'not-found'].includes(error.failure)) throw error;
+      onCorrupt(error.message);
       return undefined;
     }),
   );
   return segments.filter(each => each !== undefined).sort((a, b) => compare64(a.startOffset, b.startOffset));
 }
 
-export function damagedObject(objects: ObjectStore, key: string, reason: string): StoreError {
-  return new StoreError('damaged', `${objects.name}/${key} is corrupt: ${reason}`);
+export function corruptObject(objects: ObjectStore, key: string, reason: string): StoreError {
+  return new StoreError('corrupt', `${objects.name}/${key} is corrupt: ${reason}`);
 }
 
-/** Runs a parser of the object `key`, and reports its `MalformedError` as damage to that object. */
+/** Runs a parser of the object `key`, and reports its `MalformedError` as corruption to that object. */
 export function parseObject<T>(objects: ObjectStore, key: string, parse: () => T): T {
   try {
     return parse();
   } catch (error) {
-    throw error instanceof MalformedError ? damagedObject(objects, key, error.message) : error;
+    throw error instanceof MalformedError ? corruptObject(objects, key, error.message) : error;
   }
 }

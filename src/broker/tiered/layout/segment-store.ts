@@ -41,11 +41,11 @@ export interface SegmentStore {
   removePartition(partition: TopicIdPartition): Promise<void>;
   /**
    * The completely uploaded segments of a partition, from the store alone, in the state COPY_FINISHED. `known` returns
-   * a segment whose description need not be downloaded. `onDamaged` gets a message for each one that is left out.
+   * a segment whose description need not be downloaded. `onCorrupt` gets a message for each one that is left out.
    */
   list(
     partition: TopicIdPartition,
     known: (id: RemoteSegment['id']) => RemoteSegment | undefined,
-    onDamaged: (message: string) => void,
+    onCorrupt: (message: string) => void,
   ): Promise<RemoteSegment[]>;
 }

@@ -6,7 +6,7 @@ import type { SegmentStore } from './segment-store.ts';
 /** The number of partitions whose segments are looked for. One segment may be missing for another reason. */
 const SAMPLED_PARTITIONS = 8;
 
-/** Whether the store has at least one of `segments`, sound or damaged. */
+/** Whether the store has at least one of `segments`, sound or corrupt. */
 export async function hasAnySegment(
   store: SegmentStore,
   segments: Iterable<RemoteSegment>,
@@ -17,7 +17,7 @@ export async function hasAnySegment(
       return true;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      if (error.failure === 'damaged') return true;
+      if (error.failure === 'corrupt') return true;
       if (error.failure !== 'not-found') throw error;
     }
   }

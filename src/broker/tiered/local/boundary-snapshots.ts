@@ -11,7 +11,7 @@ export function logChangedError(): KafkaError {
 }
 
 /**
- * Returns the producer snapshot at `offset`, the base offset of a segment. A missing or damaged snapshot is replayed
+ * Returns the producer snapshot at `offset`, the base offset of a segment. A missing or corrupt snapshot is replayed
  * from the batches and written. Rejects with a `DiskError` or with {@link logChangedError}.
  */
 export async function snapshotAt(log: UnifiedLog, offset: Offset): Promise<Buffer> {

@@ -15,18 +15,18 @@ export async function checkBeforeCopy(
   isGone: () => boolean,
 ): Promise<void> {
   const { indexes } = segment;
-  refuseDamage(log, segment);
+  refuseCorruption(log, segment);
   let fitsEpochs = true;
   const steps = segment.readSteps({
     endOffset: log.segments.endOf(segment, log.stagedEndOffset),
     take(batch) {
       fitsEpochs &&= hasRecordedEpoch(log, batch);
-      return !log.damage.doubtsEpochOf(batch, segment);
+      return !log.corruption.doubtsEpochOf(batch, segment);
     },
   });
   const { position } = await runInTurns(steps, 0);
   if (isGone()) return;
-  refuseDamage(log, segment, position < segment.writtenBytes ? position : undefined);
+  refuseCorruption(log, segment, position < segment.writtenBytes ? position : undefined);
   if (!fitsEpochs)
     throw new KafkaError(
       Errors.CORRUPT_MESSAGE,
@@ -37,24 +37,24 @@ export async function checkBeforeCopy(
   indexes.proveMaxTimestamp();
   await runInTurns(indexes.prepareSteps(), 0);
   if (isGone()) return;
-  refuseDamage(log, segment);
+  refuseCorruption(log, segment);
   refuseHiddenTransactions(log, segment);
 }
 
 /** A copy keeps the recorded epochs for good, and its readers compare them with each batch. Old formats have -1. */
-function hasRecordedEpoch({ damage }: UnifiedLog, batch: RecordBatch): boolean {
+function hasRecordedEpoch({ corruption }: UnifiedLog, batch: RecordBatch): boolean {
   const epoch = batch.partitionLeaderEpoch;
-  return epoch === -1 || (epoch >= 0 && epoch === (damage.epochAt(batch.baseOffset) ?? epoch));
+  return epoch === -1 || (epoch >= 0 && epoch === (corruption.epochAt(batch.baseOffset) ?? epoch));
 }
 
 /** `position` is that of a bad batch which the log may not know yet. */
-function refuseDamage(
-  { damage }: UnifiedLog,
+function refuseCorruption(
+  { corruption }: UnifiedLog,
   segment: LogSegment,
-  position = segment.damage[0]?.position,
+  position = segment.corruption[0]?.position,
 ): void {
   if (position === undefined) return;
-  damage.suspect(segment, position, 'upload');
+  corruption.suspect(segment, position, 'upload');
   throw new KafkaError(
     Errors.CORRUPT_MESSAGE,
     `${segment.log.path} is corrupt at position ${position}, so it is not copied: let another replica lead the ` +
@@ -63,10 +63,10 @@ function refuseDamage(
 }
 
 /** Behind skipped bytes, the transaction indexes and producer snapshots may be wrong. */
-function refuseHiddenTransactions({ damage }: UnifiedLog, { baseOffset }: LogSegment): void {
-  const hiding = [...damage.all, ...damage.suspected].find(
+function refuseHiddenTransactions({ corruption }: UnifiedLog, { baseOffset }: LogSegment): void {
+  const hiding = [...corruption.all, ...corruption.suspected].find(
     ({ segment }) =>
-      segment.baseOffset <= baseOffset && !segment.deleted && damage.hasMisledTransactions(segment),
+      segment.baseOffset <= baseOffset && !segment.deleted && corruption.hasMisledTransactions(segment),
   );
   if (hiding === undefined) return;
   throw new KafkaError(

@@ -36,7 +36,7 @@ export interface RemoteRead {
  * epochs of that replica count.
  *
  * Promises reject with `KafkaError`: REPLICA_NOT_AVAILABLE until {@link isLoaded}; KAFKA_STORAGE_ERROR if the store
- * fails, or an object is missing or damaged; OFFSET_OUT_OF_RANGE if the log start has passed the offset meanwhile.
+ * fails, or an object is missing or corrupt; OFFSET_OUT_OF_RANGE if the log start has passed the offset meanwhile.
  */
 export interface RemoteLog {
   /** Whether the broker knows the remote segments of the partition. Until then nothing counts as copied. */

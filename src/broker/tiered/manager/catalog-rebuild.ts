@@ -14,8 +14,8 @@ import type { TierContext } from './tier-context.ts';
 export interface Unlisted {
   /** Complete, by start offset, and in the state COPY_FINISHED. */
   readonly segments: readonly RemoteSegment[];
-  /** The message about the first segment that is left out as damaged. */
-  readonly damage: string | undefined;
+  /** The message about the first segment that is left out as corrupt. */
+  readonly corruption: string | undefined;
 }
 
 export interface Adoption {
@@ -48,15 +48,15 @@ export class CatalogRebuild {
   async findUnlisted({ remote }: ReplicaTerm, listed: readonly RemoteSegment[]): Promise<Unlisted> {
     const settled = listed.filter(({ state }) => state !== SegmentState.COPY_STARTED);
     const known = new Map(settled.map(each => [each.id, each]));
-    let damage: string | undefined;
-    const onDamaged = (message: string): void => {
-      damage ??= message;
+    let corruption: string | undefined;
+    const onCorrupt = (message: string): void => {
+      corruption ??= message;
     };
-    const stored = await this.context.store.list(remote.partition, id => known.get(id), onDamaged);
+    const stored = await this.context.store.list(remote.partition, id => known.get(id), onCorrupt);
     const unknown = stored.filter(({ id }) => !known.has(id));
-    if (unknown.length === 0) return { segments: [], damage };
+    if (unknown.length === 0) return { segments: [], corruption };
     const isDeleted = await this.context.readDeletions();
-    return { segments: unknown.filter(each => !isDeleted(each)), damage };
+    return { segments: unknown.filter(each => !isDeleted(each)), corruption };
   }
 
   async adopt(
@@ -141,7 +141,7 @@ export class CatalogRebuild {
         return `they have different records at offset ${min64(a?.offset ?? to, b?.offset ?? to)}`;
       }
     } catch (error) {
-      if (!(error instanceof StoreError) || error.failure !== 'damaged') throw error;
+      if (!(error instanceof StoreError) || error.failure !== 'corrupt') throw error;
       return error.message;
     }
   }

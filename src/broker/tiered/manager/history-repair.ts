@@ -44,7 +44,7 @@ export class HistoryRepair {
   reportLostLineage({ log, remote, name, isLeader, isCurrent, leaderEpoch }: ReplicaTerm): void {
     const { catalog, logger } = this.context;
     // The repair of a corrupt range may bring their epochs back.
-    if (!isLeader || !isCurrent || log.damage.all.length > 0) return;
+    if (!isLeader || !isCurrent || log.corruption.all.length > 0) return;
     const history = { epochs: log.epochEntries, logEndOffset: log.logEndOffset };
     const lost = (catalog.of(remote.partition)?.segments ?? []).filter(
       each =>
@@ -103,7 +103,7 @@ export class HistoryRepair {
     const isUnmatched = start > logStartOffset && listed.some(isBelow);
     const isUnexplained =
       isUnmatched ||
-      (start > logStartOffset && (unlisted.damage !== undefined || unlisted.segments.some(isBelow)));
+      (start > logStartOffset && (unlisted.corruption !== undefined || unlisted.segments.some(isBelow)));
     term.check();
     if (log.life !== life || log.logStartOffset !== logStartOffset) throw new Superseded();
     if (!isUnexplained) {
@@ -122,7 +122,10 @@ export class HistoryRepair {
     const problem =
       conflict === undefined && (isUnmatched || !tierOf(log).hasAllEpochs)
         ? unmatchedProblem(term, start, isUnmatched && unlisted.segments.length === 0)
-        : gapProblem(term, conflict ?? (unlisted.damage && `${unlisted.damage}. Put that object back.`));
+        : gapProblem(
+            term,
+            conflict ?? (unlisted.corruption && `${unlisted.corruption}. Put that object back.`),
+          );
     if (problem !== undefined && problem !== term.problems.history)
       logCause(logger, subject, problem, fields, 'error');
     term.problems.history = problem;

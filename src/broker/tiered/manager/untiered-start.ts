@@ -29,15 +29,15 @@ export class UntieredStart {
     if (runtime.clock.monotonicMs() < (this.nextLookMs.get(log) ?? 0)) return;
     this.nextLookMs.set(log, runtime.clock.monotonicMs() + surveyMs(context));
     try {
-      let isDamaged = false;
-      const onDamaged = (): void => {
-        isDamaged = true;
+      let isCorrupt = false;
+      const onCorrupt = (): void => {
+        isCorrupt = true;
       };
-      const stored = await store.list(partition, () => undefined, onDamaged);
+      const stored = await store.list(partition, () => undefined, onCorrupt);
       const older = stored.filter(
         each => each.startOffset < localLogStartOffset && each.endOffset >= logStartOffset,
       );
-      if (isDamaged || (older.length > 0 && !older.every(await context.readDeletions()))) {
+      if (isCorrupt || (older.length > 0 && !older.every(await context.readDeletions()))) {
         logger.warn(
           'the store has older records of a topic that is not tiered: set remote.storage.enable=true to serve them',
           { ...log.topicPartition },

@@ -29,7 +29,7 @@ export interface OwnerMarks {
 
 /** The claim that decides for a cluster. */
 export interface RulingClaim extends Mark {
-  /** `undefined` if the object is damaged, so that nobody knows which clusters it concerns. */
+  /** `undefined` if the object is corrupt, so that nobody knows which clusters it concerns. */
   readonly topicIds: ReadonlySet<string> | undefined;
 }
 
@@ -75,7 +75,7 @@ export class OwnerRecords {
     return { claims, chains };
   }
 
-  /** The highest of `claims` that has one of a cluster's topic ids, or that is damaged. */
+  /** The highest of `claims` that has one of a cluster's topic ids, or that is corrupt. */
   async ruling(
     claims: readonly Mark[],
     ownTopicIds: () => Iterable<string>,
@@ -113,9 +113,9 @@ export class OwnerRecords {
       const topicIds: unknown = JSON.parse(String(await this.objects.get(key, CLAIM_MAX_BYTES)))?.topicIds;
       if (Array.isArray(topicIds)) this.topicsByClaim.set(key, new Set(topicIds));
     } catch (error) {
-      const isDamaged =
-        error instanceof StoreError ? error.failure === 'damaged' : error instanceof SyntaxError;
-      if (!isDamaged) throw error;
+      const isCorrupt =
+        error instanceof StoreError ? error.failure === 'corrupt' : error instanceof SyntaxError;
+      if (!isCorrupt) throw error;
     }
     return this.topicsByClaim.get(key);
   }

@@ -57,7 +57,7 @@ export class StoreOwnership {
   private marks: OwnerMarks = { claims: [], chains: new Map() };
   private strangers = new Map<string, Stranger>();
   /** The findings of the latest look, as sentences. */
-  private found: Partial<Record<'claim' | 'token' | 'stranger' | 'damage', string | undefined>> = {};
+  private found: Partial<Record<'claim' | 'token' | 'stranger' | 'corruption', string | undefined>> = {};
   private hasOwnClaim = false;
   /** The start of the latest look that has succeeded. The times are on the monotonic clock. */
   private lookedMs = Number.NEGATIVE_INFINITY;
@@ -89,7 +89,7 @@ export class StoreOwnership {
 
   /** Why the broker is fenced or cannot tell the owner, as a sentence without its full stop. */
   get problem(): string | undefined {
-    return this.fence ?? this.found.damage;
+    return this.fence ?? this.found.corruption;
   }
 
   /** Whether no other owner is known that could delete the remote copies of local segments. */
@@ -157,7 +157,7 @@ export class StoreOwnership {
       if (!this.isClosed) await new Promise<void>(resolve => this.waiting.push(resolve));
     }
     if (change === 'write') return;
-    if (this.found.damage !== undefined) throw refusal('denied', this.found.damage);
+    if (this.found.corruption !== undefined) throw refusal('denied', this.found.corruption);
     if (!this.hasLease)
       throw refusal('unavailable', `the store takes over ${LEASE_MS / 1000} s to name its owner`);
   }
@@ -231,7 +231,7 @@ export class StoreOwnership {
     const other = this.hasOwnClaim ? undefined : claim;
     this.found = {
       claim: other?.topicIds && `the cluster ${other.holder} has taken the store over`,
-      damage:
+      corruption:
         other !== undefined && other.topicIds === undefined
           ? `the owner of the store is not known, because ${records.placeOf(other)} is corrupt`
           : undefined,

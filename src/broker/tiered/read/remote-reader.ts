@@ -123,8 +123,8 @@ export class RemoteReader implements IndexPages {
       this.counts.errors++;
       this.lastError = error.message;
       this.lastErrorMs = this.runtime.clock.monotonicMs();
-      // An absent store fails all partitions alike. Each damaged or missing object is worth a line of its own.
-      const isOfObject = error.failure === 'damaged' || error.failure === 'not-found';
+      // An absent store fails all partitions alike. Each corrupt or missing object is worth a line of its own.
+      const isOfObject = error.failure === 'corrupt' || error.failure === 'not-found';
       const key = isOfObject ? `${error.failure} ${topic}-${partition}` : error.failure;
       const fields = { topic, partition, reason: error.message };
       if (!this.isClosed)
@@ -180,7 +180,7 @@ export class RemoteReader implements IndexPages {
     ): Promise<Part> =>
       this.indexes.get(`${segment.id} ${kind} ${name}`, async () => {
         const part = await this.withOpen(segment, read);
-        if (part === undefined) throw await this.damaged(segment, `its index of ${kind} does not fit it`);
+        if (part === undefined) throw await this.corrupt(segment, `its index of ${kind} does not fit it`);
         return part;
       });
     const outline = await cached('outline', open =>
@@ -194,14 +194,14 @@ export class RemoteReader implements IndexPages {
   }
 
   /**
-   * Returns the error that names a damaged segment, and forgets the segment, so that the next read downloads it again.
+   * Returns the error that names a corrupt segment, and forgets the segment, so that the next read downloads it again.
    */
-  async damaged(segment: RemoteSegment, problem: string): Promise<StoreError> {
+  async corrupt(segment: RemoteSegment, problem: string): Promise<StoreError> {
     const { name } = await this.open(segment);
     this.forget(segment);
     const { startOffset, endOffset } = segment;
     return new StoreError(
-      'damaged',
+      'corrupt',
       `${name}, with the offsets ${startOffset} to ${endOffset}, is corrupt and is not served: ${problem}. ` +
         `Put back a good copy of its objects, or let consumers continue at offset ${add64(endOffset, 1)}`,
     );
@@ -216,7 +216,7 @@ export class RemoteReader implements IndexPages {
     this.forget({ id: '' });
   }
 
-  /** After a failure the segment is opened anew: its manifest may have been damaged on the way. */
+  /** After a failure the segment is opened anew: its manifest may have been corrupted on the way. */
   private async withOpen<Result>(
     segment: RemoteSegment,
     use: (open: OpenSegment) => Promise<Result>,

@@ -102,15 +102,15 @@ export class ReplicaRemoteLog implements RemoteLog {
 
   /** {@link soundLineage}, with the epochs of the remote segments where the replica has lost its own. */
   get repairLineage(): Lineage | undefined {
-    const { damage, manifest, epochEntries, logEndOffset } = this.log;
-    const ranges = damage.all.filter(each => manifest.hasLostEpochsOf(each));
+    const { corruption, manifest, epochEntries, logEndOffset } = this.log;
+    const ranges = corruption.all.filter(each => manifest.hasLostEpochsOf(each));
     const segments = this.catalog.of(this.partition)?.segments;
     if (segments === undefined || ranges.length === 0) return this.soundLineage;
     const isHidden = ({ epoch, startOffset }: EpochEntry): boolean => {
       const end = ranges.find(
         each => each.firstOffset <= startOffset && startOffset < each.endOffset,
       )?.endOffset;
-      return end !== undefined && (end >= logEndOffset || epoch <= (damage.epochAt(end) ?? epoch));
+      return end !== undefined && (end >= logEndOffset || epoch <= (corruption.epochAt(end) ?? epoch));
     };
     const epochs = mergeEpochs([...epochEntries, ...segments.flatMap(each => each.epochs.filter(isHidden))]);
     return this.withoutLost(segments, { epochs, logEndOffset });
@@ -357,7 +357,7 @@ export class ReplicaRemoteLog implements RemoteLog {
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
     }
-    throw await this.reader.damaged(segment, 'its file of leader epochs does not fit it');
+    throw await this.reader.corrupt(segment, 'its file of leader epochs does not fit it');
   }
 
   /** A failure after the log start has passed `offset` comes from the deletion of the segment. */
@@ -366,7 +366,7 @@ export class ReplicaRemoteLog implements RemoteLog {
       read().catch((error: unknown) => {
         if (offset === undefined) throw error;
         if (offset >= this.log.logStartOffset) {
-          const isOfObject = error instanceof StoreError && ['not-found', 'damaged'].includes(error.failure);
+          const isOfObject = error instanceof StoreError && ['not-found', 'corrupt'].includes(error.failure);
           const [segment] = this.soundLineage?.holdersOf(offset, add64(offset, 1)) ?? [];
           if (isOfObject && segment !== undefined) this.evidence.suspect(segment);
           throw error;

@@ -16,7 +16,7 @@ import { StoreError } from '../store/object-store.ts';
 import { positionBelow } from './remote-indexes.ts';
 import type { RemoteReader } from './remote-reader.ts';
 
-/** A larger length counts as damage, so that a flipped bit allocates no gigabyte. */
+/** A larger length counts as corruption, so that a flipped bit allocates no gigabyte. */
 const BATCH_BYTES_MAX = 256 * 1024 * 1024;
 
 /** Fewer bytes are not worth a request of their own. An offset can be this far behind its index entry. */
@@ -39,8 +39,8 @@ export interface CheckedBatches {
   readonly batches: readonly RecordBatch[];
 }
 
-/** Provides the bytes of a segment, and the error that names it as damaged. */
-type SegmentSource = Pick<RemoteReader, 'bytesOf' | 'damaged'>;
+/** Provides the bytes of a segment, and the error that names it as corrupt. */
+type SegmentSource = Pick<RemoteReader, 'bytesOf' | 'corrupt'>;
 
 /** Reads the batches of one remote segment in order, and checks each. Methods reject with `StoreError`. */
 export class SegmentCursor {
@@ -72,14 +72,14 @@ export class SegmentCursor {
       if (cursor.place.offset <= offset) return cursor;
       reader.forget(segment);
     } catch (error) {
-      if (!(error instanceof StoreError) || error.failure !== 'damaged') throw error;
+      if (!(error instanceof StoreError) || error.failure !== 'corrupt') throw error;
     }
     return new SegmentCursor(reader, segment);
   }
 
   /**
    * Returns the whole batches among the next `bytes`, or else the next batch; `undefined` at the end of the segment. If
-   * one is damaged, it returns those before it, and the next call rejects.
+   * one is corrupt, it returns those before it, and the next call rejects.
    */
   async next(bytes: number): Promise<CheckedBatches | undefined> {
     const { reader, segment } = this;
@@ -100,7 +100,7 @@ export class SegmentCursor {
       } catch (error) {
         if (!(error instanceof MalformedError)) throw error;
         if (batches.length === 0)
-          throw await reader.damaged(segment, `at position ${position}, ${error.message}`);
+          throw await reader.corrupt(segment, `at position ${position}, ${error.message}`);
       }
       const last = batches.at(-1);
       if (last !== undefined) {
@@ -111,7 +111,7 @@ export class SegmentCursor {
     }
   }
 
-  /** Adds the batches of `bytes` to `checked`. Throws `MalformedError` at the first damaged one. */
+  /** Adds the batches of `bytes` to `checked`. Throws `MalformedError` at the first corrupt one. */
   private check(bytes: Buffer, isToEnd: boolean, checked: RecordBatch[]): void {
     const { endOffset, epochs } = this.segment;
     const end = isToEnd ? bytes.length : bytes.length - HEADER_SIZE_UP_TO_MAGIC;

@@ -117,7 +117,7 @@ export class DirectoryStore implements ObjectStore {
         size += count;
         if (count < length && size <= maxBytes) return bytes.subarray(0, size);
       }
-      throw this.damaged(key, `it has more than ${maxBytes} bytes`);
+      throw this.corrupt(key, `it has more than ${maxBytes} bytes`);
     });
   }
 
@@ -129,7 +129,7 @@ export class DirectoryStore implements ObjectStore {
       for (let done = 0; done < target.length; done += PIECE_BYTES) {
         const length = Math.min(PIECE_BYTES, target.length - done);
         const count = await file.read(memory, 0, length, position + done);
-        if (count < length) throw this.damaged(key, `it has fewer than ${position + target.length} bytes`);
+        if (count < length) throw this.corrupt(key, `it has fewer than ${position + target.length} bytes`);
         proceed();
         memory.copy(target, done, 0, length);
       }
@@ -313,7 +313,7 @@ export class DirectoryStore implements ObjectStore {
       ['', '.', '..', UPLOADS].includes(name) || /[\\\0]/.test(name) || name.endsWith(CONTINUED);
     if (names.some(isUnsafe)) {
       throw new StoreError(
-        'damaged',
+        'corrupt',
         `${JSON.stringify(key)} cannot be the name of a file below ${this.name}`,
       );
     }
@@ -324,8 +324,8 @@ export class DirectoryStore implements ObjectStore {
     return join(this.name, ...names.flatMap(cut));
   }
 
-  private damaged(key: string, reason: string): StoreError {
-    return new StoreError('damaged', `${join(this.name, key)} is corrupt: ${reason}`);
+  private corrupt(key: string, reason: string): StoreError {
+    return new StoreError('corrupt', `${join(this.name, key)} is corrupt: ${reason}`);
   }
 
   private async call<T>(

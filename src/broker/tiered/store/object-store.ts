@@ -1,5 +1,5 @@
 /** Why an operation of a store has failed. */
-export type StoreFailure = 'not-found' | 'no-bucket' | 'credentials' | 'denied' | 'damaged' | 'unavailable';
+export type StoreFailure = 'not-found' | 'no-bucket' | 'credentials' | 'denied' | 'corrupt' | 'unavailable';
 
 export const STORE_FULL =
   'the store is full. Give it more space, or delete a large topic. With a backup, then run odradek cluster purge-topic';
@@ -43,7 +43,7 @@ export interface ObjectStore {
   readonly name: string;
   /** Creates or replaces an object. The caller must not change a `Buffer` afterwards. */
   put(key: string, content: Buffer | ObjectSource): Promise<void>;
-  /** Returns a whole object. An object with more than `maxBytes` counts as damaged. */
+  /** Returns a whole object. An object with more than `maxBytes` counts as corrupt. */
   get(key: string, maxBytes: number): Promise<Buffer>;
   /** Fills `target` with the bytes from `position` on, and never writes to it after the promise has settled. */
   readRange(key: string, position: number, target: Buffer): Promise<void>;

@@ -168,7 +168,7 @@ export class S3Client {
     const lasting = { failure: 'unavailable', code: '', isPassing: false } as const;
     if (this.closing.signal.aborted) return { ...lasting, reason: 'the store is closed' };
     if (code === 'EMSGSIZE' && maxBytes !== undefined) {
-      return { ...lasting, failure: 'damaged', reason: `it has more than ${maxBytes} bytes` };
+      return { ...lasting, failure: 'corrupt', reason: `it has more than ${maxBytes} bytes` };
     }
     if (code === 'EMSGSIZE' && target !== undefined)
       return { ...lasting, reason: 'the store ignores the header Range' };

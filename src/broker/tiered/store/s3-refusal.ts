@@ -62,7 +62,7 @@ export function refusalOf({ status, headers, body }: HttpAnswer, context: Refusa
   if (code === 'NoSuchKey') return refusal('not-found', 'there is no such object');
   if (code === 'NoSuchBucket')
     return refusal('no-bucket', `there is no bucket ${context.bucket}. Create it, or correct its name`);
-  if (status === 416) return refusal('damaged', 'the object is shorter than it was stored');
+  if (status === 416) return refusal('corrupt', 'the object is shorter than it was stored');
   if (status === 507 || (status !== 429 && FULL_CODE.test(code))) return refusal('unavailable', STORE_FULL);
   if ((status >= 500 && status !== 501) || status === 408 || status === 429 || PASSING_CODES.includes(code)) {
     return refusal('unavailable', 'the store has failed or is overloaded', true);

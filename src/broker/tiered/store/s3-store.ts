@@ -71,7 +71,7 @@ export class S3Store implements ObjectStore {
     const { body } = await this.client.send({ ...READ, method: 'GET', key, maxBytes });
     if (body.length <= maxBytes) return body;
     throw new StoreError(
-      'damaged',
+      'corrupt',
       this.client.problem({ ...READ, key }, `it has more than ${maxBytes} bytes`),
     );
   }
@@ -91,7 +91,7 @@ export class S3Store implements ObjectStore {
     }
     if (body.length < target.length) {
       throw new StoreError(
-        'damaged',
+        'corrupt',
         this.client.problem(request, `it has fewer than ${position + target.length} bytes`),
       );
     }

@@ -53,7 +53,7 @@ async function readBack(objects: ObjectStore, key: string): Promise<void> {
   const read = Buffer.alloc(CONTENT.length - 2);
   await objects.readRange(key, 1, read);
   if (read.equals(CONTENT.subarray(1, -1))) return;
-  throw new StoreError('damaged', `${objects.name}/${key} was written, and came back with other bytes`);
+  throw new StoreError('corrupt', `${objects.name}/${key} was written, and came back with other bytes`);
 }
 
 async function readMissing(objects: ObjectStore, key: string): Promise<void> {

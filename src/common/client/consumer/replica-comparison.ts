@@ -26,7 +26,7 @@ export interface ReplicaBatch {
 export type ReplicaFinding = { readonly partition: string } & (
   | { readonly kind: 'offset' | 'checksum'; readonly first: ReplicaBatch; readonly other: ReplicaBatch }
   /** The batch does not match its own checksum. */
-  | { readonly kind: 'damaged'; readonly batch: ReplicaBatch }
+  | { readonly kind: 'corrupt'; readonly batch: ReplicaBatch }
   | { readonly kind: 'unreadable'; readonly replica: number; readonly reason: string }
 );
 
@@ -177,7 +177,7 @@ function* compare(progress: Progress): Generator<ReplicaFinding> {
       const batch = lists[at]![index]!;
       const other = { replica, lastOffset: batch.lastOffset, crc: batch.crc };
       first ??= other;
-      if (!batch.isValid()) yield { kind: 'damaged', partition, batch: other };
+      if (!batch.isValid()) yield { kind: 'corrupt', partition, batch: other };
       if (other.lastOffset !== first.lastOffset) return yield { kind: 'offset', partition, first, other };
       if (other.crc !== first.crc) yield { kind: 'checksum', partition, first, other };
     }

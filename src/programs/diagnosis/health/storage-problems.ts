@@ -88,11 +88,11 @@ const HEALING_EFFECTS = {
 /** Routine healing, such as a resync, is no problem of its own: its partitions show as under-replicated. */
 function kindOfHealing({ act, state, details }: ToldHealing): keyof typeof HEALING_EFFECTS | undefined {
   if (state === 'done') return undefined;
-  const isDamage = act === 'repair' || act === 'damage';
+  const isCorruption = act === 'repair' || act === 'damage';
   // A repair has reasons once an attempt has failed.
-  if (isDamage && (state === 'blocked' || 'reasons' in details)) return 'corruption';
+  if (isCorruption && (state === 'blocked' || 'reasons' in details)) return 'corruption';
   if (state === 'blocked') return 'healing-blocked';
-  return isDamage || act === 'handover' ? 'healing' : undefined;
+  return isCorruption || act === 'handover' ? 'healing' : undefined;
 }
 
 const TIER_EFFECTS = {

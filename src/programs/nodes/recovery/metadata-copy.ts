@@ -33,7 +33,7 @@ export function endOf({ start, batches }: MetadataCopy): OffsetAndEpoch {
   return last === undefined ? start : { offset: last.nextOffset, epoch: last.partitionLeaderEpoch };
 }
 
-/** Reads the folder of a metadata log, and changes nothing. Throws {@link ToolError} for damaged or missing records. */
+/** Reads the folder of a metadata log, and changes nothing. Throws {@link ToolError} for corrupt or missing records. */
 export function readMetadataCopy(disk: Disk, folder: string): MetadataCopy {
   const entries = disk.statSync(folder) === undefined ? [] : disk.readDirectorySync(folder);
   const names = entries.map(({ name }) => name).sort();

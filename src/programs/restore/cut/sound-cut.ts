@@ -1,4 +1,4 @@
-import { isDamage, isNewer } from '../../../broker/backup/format/backup-folder.ts';
+import { isCorruption, isNewer } from '../../../broker/backup/format/backup-folder.ts';
 import {
   decodeManifest,
   entryKey,
@@ -160,7 +160,7 @@ async function entriesOf({ folder }: RestoreSource, key: string): Promise<readon
     const { entries } = await decodeManifest(await folder.store.get(key, OBJECT_MAX_BYTES), async () => {});
     return entries.filter(realEntry);
   } catch (error) {
-    if (isDamage(error)) return [];
+    if (isCorruption(error)) return [];
     throw error;
   }
 }

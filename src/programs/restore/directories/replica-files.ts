@@ -54,7 +54,7 @@ export class ReplicaFiles {
       this.segment.sizeInBytes >= SEGMENT_BYTES ||
       isTooFar(this.segment.baseOffset)
     ) {
-      // Recovery takes a hole between two segments for damage, so a hole goes into the next segment if it can.
+      // Recovery takes a hole between two segments for corruption, so a hole goes into the next segment if it can.
       const first = firstOffsetOf(batch);
       this.segment = {
         baseOffset: isTooFar(this.nextOffset) ? first : min64(first, this.nextOffset),

@@ -61,7 +61,7 @@ export async function writeRestoredLog(
     onBytes(piece.sizeInBytes);
   }
   if (files.nextOffset < plan.endOffset) {
-    // The last records were compacted or are damaged. Their offsets must not be given to new records.
+    // The last records were compacted or are corrupt. Their offsets must not be given to new records.
     const lastOffset = add64(plan.endOffset, -1);
     files.append(
       added(emptyBatch({}, 0, timeMs)),

@@ -1,4 +1,4 @@
-import { isDamage } from '../../../broker/backup/format/backup-folder.ts';
+import { isCorruption } from '../../../broker/backup/format/backup-folder.ts';
 import { add64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import { mapLimited } from '../../../common/base/slots.ts';
 import { CorruptCheckpointError } from '../../../broker/log/disk/checkpoint-file.ts';
@@ -49,7 +49,7 @@ export async function verifySegments(
 ): Promise<Verification> {
   const note = async (name: string, segment: RemoteSegment, problem: string): Promise<void> => {
     if (await options.hasExpired?.(segment)) return;
-    source.damaged.add(problem);
+    source.corrupt.add(problem);
     source.lost.push({ partition: name, from: segment.startOffset, to: add64(segment.endOffset, 1) });
   };
   const tiered = plans.filter(({ segments }) => segments.length > 0);
@@ -66,7 +66,7 @@ export async function verifySegments(
     try {
       await readSegment(source.segments, segment);
     } catch (error) {
-      if (!isDamage(error)) throw error;
+      if (!isCorruption(error)) throw error;
       await note(name, segment, error.message);
     }
     doneBytes += segment.sizeInBytes;
@@ -95,7 +95,7 @@ function sampleOf<Item extends { readonly segment: RemoteSegment }>(left: Item[]
 async function readSegment(store: SegmentStore, segment: RemoteSegment): Promise<void> {
   const open = await store.open(segment);
   const wrong = (kind: IndexKind): StoreError =>
-    new StoreError('damaged', `the index '${kind}' of ${open.name} is corrupt: it does not fit the records`);
+    new StoreError('corrupt', `the index '${kind}' of ${open.name} is corrupt: it does not fit the records`);
   const read = async (kind: IndexKind, parse?: (index: Buffer) => unknown): Promise<Buffer> => {
     const index = (await open.index(kind)) ?? NO_INDEX;
     if (!isPlausibleIndex(kind, index, segment)) throw wrong(kind);

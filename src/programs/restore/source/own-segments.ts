@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { isDamage } from '../../../broker/backup/format/backup-folder.ts';
+import { isCorruption } from '../../../broker/backup/format/backup-folder.ts';
 import { entryKey, type PartitionEntry } from '../../../broker/backup/format/backup-format.ts';
 import { SKIPPED_LEADER_EPOCHS } from '../../../broker/backup/format/named-segments.ts';
 import { add64, compare64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
@@ -48,7 +48,7 @@ export class OwnSegments {
             segments.filter(each => !contested.has(each)),
             logStartOffset,
             baseOffset,
-            problem => source.damaged.add(problem),
+            problem => source.corrupt.add(problem),
           )
         : segments.filter(({ id }) => ids.has(id));
     const covered = new Lineage(own, history);
@@ -57,7 +57,7 @@ export class OwnSegments {
       min64(add64(each.endOffset, 1), baseOffset);
     const left = [...contested].find(fillsGap);
     if (left !== undefined) {
-      source.damaged.add(
+      source.corrupt.add(
         `the remote segment ${left.id} of ${topicPartitionKey(left.partition)} at offset ${left.startOffset} may be that ` +
           "of another restored cluster, and the backup does not say which are its own. Move that cluster's segments and " +
           'its backup out of the store, and run this again',
@@ -151,8 +151,8 @@ export class OwnSegments {
       try {
         byDigest.set(await this.digestOf(rival, startOffset, next), rival);
       } catch (error) {
-        if (!isDamage(error)) throw error;
-        // The damaged segment may be the cluster's own, so no other one can stand in for it.
+        if (!isCorruption(error)) throw error;
+        // The corrupt segment may be the cluster's own, so no other one can stand in for it.
         onProblem(error.message);
         return undefined;
       }

@@ -1,4 +1,4 @@
-import { isDamage } from '../../../broker/backup/format/backup-folder.ts';
+import { isCorruption } from '../../../broker/backup/format/backup-folder.ts';
 import {
   entryKey,
   type PartitionEntry,
@@ -143,7 +143,7 @@ export async function planPartition(
   };
 }
 
-/** The whole segments of all clusters, by start offset. Notes the damaged ones that the entry may need. */
+/** The whole segments of all clusters, by start offset. Notes the corrupt ones that the entry may need. */
 async function listSegments(
   source: RestoreSource,
   partition: TopicIdPartition,
@@ -151,11 +151,11 @@ async function listSegments(
 ): Promise<RemoteSegment[]> {
   const hasRemotePart = entry !== undefined && !entry.isLeftOut && entry.baseOffset > entry.logStartOffset;
   if (!hasRemotePart && !isTieredTopic(source.image.configs.topic(partition.topic))) return [];
-  const onDamaged = (message: string): void => {
+  const onCorrupt = (message: string): void => {
     // The message has the key of the object, and so the id of its segment.
-    if (entry?.segmentIds?.some(id => message.includes(id)) ?? true) source.damaged.add(message);
+    if (entry?.segmentIds?.some(id => message.includes(id)) ?? true) source.corrupt.add(message);
   };
-  const listed = await source.segments.list(partition, () => undefined, onDamaged);
+  const listed = await source.segments.list(partition, () => undefined, onCorrupt);
   return listed.toSorted((a, b) => compare64(a.startOffset, b.startOffset) || (a.id < b.id ? -1 : 1));
 }
 
@@ -213,7 +213,7 @@ async function segmentsAlone(
     .byEpoch(all)
     .filter(({ changedMs }) => !source.isEarlier || changedMs <= source.newestMs);
   const newest = newestOf(candidates);
-  return newest && (await chainTo(source, judge, candidates, newest, 0, each => source.damaged.add(each)));
+  return newest && (await chainTo(source, judge, candidates, newest, 0, each => source.corrupt.add(each)));
 }
 
 function newestOf(segments: readonly RemoteSegment[]): RemoteSegment | undefined {
@@ -255,9 +255,9 @@ async function producersAfter(source: RestoreSource, segment: RemoteSegment): Pr
   return (await readIndex(source, segment, 'producerSnapshot', ProducerSnapshotFile.parse)) ?? [];
 }
 
-/** Returns `undefined` for an index that is missing or damaged, and notes the damage. */
+/** Returns `undefined` for an index that is missing or corrupt, and notes the corruption. */
 async function readIndex<Content>(
-  { segments, damaged }: RestoreSource,
+  { segments, corrupt }: RestoreSource,
   segment: RemoteSegment,
   kind: IndexKind,
   parse: (content: Buffer) => Content,
@@ -267,13 +267,17 @@ async function readIndex<Content>(
     return content === undefined || content.length === 0 ? undefined : parse(content);
   } catch (error) {
     if (
-      !(error instanceof CorruptSnapshotError || error instanceof CorruptCheckpointError || isDamage(error))
+      !(
+        error instanceof CorruptSnapshotError ||
+        error instanceof CorruptCheckpointError ||
+        isCorruption(error)
+      )
     )
       throw error;
     const name = topicPartitionKey(segment.partition);
     const effect =
       kind === 'producerSnapshot' ? '. Transactions that were open at its end may be half there' : '';
-    damaged.add(
+    corrupt.add(
       `an index of the remote segment of ${name} at offset ${segment.startOffset} cannot be read: ${error.message}${effect}`,
     );
     return undefined;

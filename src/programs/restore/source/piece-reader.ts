@@ -1,4 +1,4 @@
-import { isDamage } from '../../../broker/backup/format/backup-folder.ts';
+import { isCorruption } from '../../../broker/backup/format/backup-folder.ts';
 import { OBJECT_MAX_BYTES, type Piece, SEALED } from '../../../broker/backup/format/backup-format.ts';
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
@@ -21,9 +21,9 @@ export class PieceReader {
     this.skipsDamaged = skipsDamaged;
   }
 
-  /** The result must not be changed. It is empty for a damaged piece that is skipped. Throws {@link ToolError}. */
+  /** The result must not be changed. It is empty for a corrupt piece that is skipped. Throws {@link ToolError}. */
   async read(partition: string, piece: Piece, isInTransaction = false): Promise<Buffer> {
-    const { folder, damaged, lost } = this.source;
+    const { folder, corrupt, lost } = this.source;
     const key = folder.objectKey(piece.object);
     try {
       const object = await (piece.level === SEALED ? this.download(key) : this.cached(key));
@@ -31,7 +31,7 @@ export class PieceReader {
       if (crc32c(bytes) !== piece.crc) throw new MalformedError('a checksum is wrong');
       return bytes;
     } catch (error) {
-      if (!isDamage(error)) throw error;
+      if (!isCorruption(error)) throw error;
       const problem =
         `${folder.placeOf(key)} cannot be read: ${error.message}. It has the offsets ${piece.startOffset} to ` +
         `${add64(piece.endOffset, -1)} of ${partition}`;
@@ -41,7 +41,7 @@ export class PieceReader {
             '--skip-damaged. Transactions that had records or markers among them may then be wrong',
         );
       }
-      damaged.add(problem);
+      corrupt.add(problem);
       lost.push({ partition, from: piece.startOffset, to: piece.endOffset, isInTransaction });
       return Buffer.alloc(0);
     }

@@ -3,7 +3,7 @@ import {
   type BackupSurvey,
   BackupFolder,
   backupRootOf,
-  isDamage,
+  isCorruption,
   listBackups,
 } from '../../../broker/backup/format/backup-folder.ts';
 import { entryKey, type Manifest, OBJECT_MAX_BYTES } from '../../../broker/backup/format/backup-format.ts';
@@ -46,9 +46,9 @@ export interface RestoreSource {
   readonly newestMs: number;
   /** Whether an earlier state than the newest is wanted. */
   readonly isEarlier: boolean;
-  /** A sentence for each damaged object that the restore does without. The restore adds to it. */
-  readonly damaged: Set<string>;
-  /** The records that only damaged objects have. The restore adds to it. */
+  /** A sentence for each corrupt object that the restore does without. The restore adds to it. */
+  readonly corrupt: Set<string>;
+  /** The records that only corrupt objects have. The restore adds to it. */
   readonly lost: LostRange[];
   /** For each partition that is too new to have an entry, a time until which it had no records, by `entryKey`. */
   readonly emptyUntil: ReadonlyMap<string, number>;
@@ -76,7 +76,7 @@ export interface SourceChoice {
   /** The start of the backup's name. It is needed if the store has several. */
   readonly from?: string | undefined;
   readonly untilMs?: number | undefined;
-  /** Whether older metadata may replace a damaged copy even if it lacks partitions of the backup. */
+  /** Whether older metadata may replace a corrupt copy even if it lacks partitions of the backup. */
   readonly skipsDamaged: boolean;
 }
 
@@ -115,7 +115,7 @@ export async function readSource(
   if (survey.manifests.length === 0) {
     const first = Math.min(...(await folder.listManifests()).map(({ capturedMs }) => capturedMs!));
     throw new ToolError(
-      survey.damaged.join('\n') || `the backup ${name} goes back only to ${formatTime(first)}`,
+      survey.corrupt.join('\n') || `the backup ${name} goes back only to ${formatTime(first)}`,
     );
   }
   const metadata = await readMetadata(folder, survey, key, skipsDamaged);
@@ -155,13 +155,13 @@ export async function readMetadata(
   state: BackupState,
   key: BackupKey,
   skipsDamaged: boolean,
-): Promise<Pick<RestoreSource, 'image' | 'lost' | 'damaged' | 'emptyUntil'>> {
-  const damaged = new Set(state.damaged);
-  const metadata = await readImage(folder, state, key, damaged, skipsDamaged);
+): Promise<Pick<RestoreSource, 'image' | 'lost' | 'corrupt' | 'emptyUntil'>> {
+  const corrupt = new Set(state.corrupt);
+  const metadata = await readImage(folder, state, key, corrupt, skipsDamaged);
   const imageOf = ({ metadataObject }: Manifest): Promise<MetadataImage | undefined> =>
     decrypt(folder, metadataObject, key).then(result => (result instanceof Error ? undefined : result));
   const emptyUntil = await findNewPartitions(state, metadata, imageOf);
-  return { image: withoutIncompleteTopics(metadata.image), lost: metadata.lost, damaged, emptyUntil };
+  return { image: withoutIncompleteTopics(metadata.image), lost: metadata.lost, corrupt, emptyUntil };
 }
 
 /**
@@ -205,7 +205,7 @@ async function readImage(
   folder: BackupFolder,
   { manifests }: BackupState,
   key: BackupKey,
-  damaged: Set<string>,
+  corrupt: Set<string>,
   skipsDamaged: boolean,
 ): Promise<{ image: MetadataImage; capturedMs: number; lost: LostRange[] }> {
   const newestFirst = manifests.toSorted(
@@ -216,7 +216,7 @@ async function readImage(
     const image = await decrypt(folder, metadataObject, key);
     if (image instanceof Error) {
       if (image instanceof WrongKeyError) withOtherKey.push(object.brokerId);
-      damaged.add(`${folder.placeOf(folder.objectKey(metadataObject))} cannot be read: ${image.message}`);
+      corrupt.add(`${folder.placeOf(folder.objectKey(metadataObject))} cannot be read: ${image.message}`);
       continue;
     }
     if (index === 0) return { image, capturedMs, lost: [] };
@@ -234,17 +234,17 @@ async function readImage(
       }),
     );
     const lacks = lost.length > 0 ? `, and lacks ${lost.length} newer partitions` : '';
-    damaged.add(`the newest metadata that can be read is from ${formatTime(capturedMs)}${lacks}`);
+    corrupt.add(`the newest metadata that can be read is from ${formatTime(capturedMs)}${lacks}`);
     if (lost.length === 0 || skipsDamaged) return { image, capturedMs, lost };
     const remedy =
       withOtherKey.length > 0
         ? `Give the backup.key.file of broker ${withOtherKey[0]}`
         : 'Put a good copy of the object there';
     throw new ToolError(
-      `${[...damaged].join('\n')}.\n${remedy} and run this again, or restore without these partitions: --skip-damaged`,
+      `${[...corrupt].join('\n')}.\n${remedy} and run this again, or restore without these partitions: --skip-damaged`,
     );
   }
-  const problems = [...damaged].join('\n');
+  const problems = [...corrupt].join('\n');
   throw new ToolError(
     withOtherKey.length > 0
       ? `the key is wrong: ${problems}.\nGive the backup.key.file that the original cluster had`
@@ -252,7 +252,7 @@ async function readImage(
   );
 }
 
-/** Returns the error if the object is damaged or missing, or has another key. */
+/** Returns the error if the object is corrupt or missing, or has another key. */
 export async function decrypt(
   folder: BackupFolder,
   name: string,
@@ -261,7 +261,7 @@ export async function decrypt(
   try {
     return key.decrypt(await folder.store.get(folder.objectKey(name), OBJECT_MAX_BYTES));
   } catch (error) {
-    if (error instanceof WrongKeyError || isDamage(error)) return error;
+    if (error instanceof WrongKeyError || isCorruption(error)) return error;
     throw error;
   }
 }

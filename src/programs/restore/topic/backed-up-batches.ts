@@ -1,4 +1,4 @@
-import { isDamage } from '../../../broker/backup/format/backup-folder.ts';
+import { isCorruption } from '../../../broker/backup/format/backup-folder.ts';
 import { add64, max64, type Offset } from '../../../common/base/int64.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
@@ -10,10 +10,10 @@ import { checkedBatchesOf } from '../source/segment-batches.ts';
 
 /**
  * Downloads the batches of a partition that end at or after `from`, in order: those of its remote segments, which can
- * overlap, and then those of its pieces. Throws {@link ToolError} at a damaged object, unless such are skipped.
+ * overlap, and then those of its pieces. Throws {@link ToolError} at a corrupt object, unless such are skipped.
  */
 export async function* backedUpBatches(
-  { segments, damaged, lost }: RestoreSource,
+  { segments, corrupt, lost }: RestoreSource,
   reader: PieceReader,
   plan: PartitionPlan,
   from: Offset,
@@ -28,7 +28,7 @@ export async function* backedUpBatches(
         yield batch;
       }
     } catch (error) {
-      if (!isDamage(error)) throw error;
+      if (!isCorruption(error)) throw error;
       const first = max64(next, segment.startOffset);
       if (!reader.skipsDamaged) {
         throw new ToolError(
@@ -36,7 +36,7 @@ export async function* backedUpBatches(
             'there, or restore without these records: --skip-damaged. Transactions that had markers among them may then be wrong',
         );
       }
-      damaged.add(error.message);
+      corrupt.add(error.message);
       lost.push({ partition: plan.name, from: first, to: add64(segment.endOffset, 1) });
     }
   }

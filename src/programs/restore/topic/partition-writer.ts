@@ -116,7 +116,7 @@ export class PartitionWriter {
     this.resumedAt = offset;
     this.count([], offset);
     if (!this.topic.reader.skipsDamaged || offset === 0) return;
-    // The report must also name the damaged objects that an earlier run has skipped.
+    // The report must also name the corrupt objects that an earlier run has skipped.
     for await (const batch of this.batchesFrom(0)) if (batch.nextOffset >= offset) break;
   }
 

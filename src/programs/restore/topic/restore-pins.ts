@@ -2,7 +2,7 @@ import { BackupFolder } from '../../../broker/backup/format/backup-folder.ts';
 import { pinState } from '../../../broker/backup/points/restore-points.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { type BackupStore, withBackupStore } from '../source/restore-source.ts';
-import { DamagedPointError } from '../../../broker/backup/points/backup-history.ts';
+import { CorruptPointError } from '../../../broker/backup/points/backup-history.ts';
 
 /**
  * Keeps the restore point of one new topic from expiring while its restore is incomplete. A restore needs only to read
@@ -56,7 +56,7 @@ export class RestorePins {
     try {
       return await withBackupStore(runtime, [node], inFolder, { isWritable: true });
     } catch (error) {
-      if (!(error instanceof ToolError || error instanceof DamagedPointError)) throw error;
+      if (!(error instanceof ToolError || error instanceof CorruptPointError)) throw error;
       this.warn(`${failure}: ${error.message}`);
       return undefined;
     }

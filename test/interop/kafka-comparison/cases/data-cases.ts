@@ -320,9 +320,9 @@ export const dataCases: readonly DifferentialCase[] = [
       const two = Buffer.concat([oldMessage(0, 0, 'k', 'v'), oldMessage(0, 1, null, 'w')]);
       await produce(session, 'v0', target, two);
       if (session.version === 2) await produce(session, 'v1', target, oldMessage(1, 0, 'k', 'v'));
-      const damaged = oldMessage(0, 0, 'k', 'v');
-      damaged[damaged.length - 1] = 0;
-      await produce(session, 'a wrong CRC', target, damaged);
+      const corrupt = oldMessage(0, 0, 'k', 'v');
+      corrupt[corrupt.length - 1] = 0;
+      await produce(session, 'a wrong CRC', target, corrupt);
       await produce(session, 'cut', target, two.subarray(0, 40));
       await produce(session, 'unknown topic', { name: session.name('none'), topicId: UNKNOWN_ID }, two);
     },

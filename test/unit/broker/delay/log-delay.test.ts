@@ -196,7 +196,7 @@ describe('a log with a delay', () => {
     ]);
   });
 
-  it('does not believe the timestamp of a damaged batch', async () => {
+  it('does not believe the timestamp of a corrupt batch', async () => {
     const opened = await openLog(delayed(1_000));
     const { log } = opened;
     append(opened);

@@ -83,7 +83,7 @@ describe('a deletion of segments logs its reason at INFO', () => {
 });
 
 describe('a start after a crash', () => {
-  it('does not take the gaps of compaction for damage when the cleaner checkpoint is corrupt', async () => {
+  it('does not take the gaps of compaction for corruption when the cleaner checkpoint is corrupt', async () => {
     const opened = await openCompacted({ segmentBytes: 200 });
     for (let at = 0; at < 12; at++) appendKeyed(opened, [[at % 2 === 0 ? `key ${at}` : 'same', 'v']]);
     await opened.runtime.pass(1_000);

@@ -43,7 +43,7 @@ describe.each<[string, (disk: MemoryDisk) => void]>([
 
   it('leaves the old or the repaired segment, at each step of a repair', async () => {
     const other = await filled();
-    const damaged = async (): Promise<Replica> => {
+    const corrupt = async (): Promise<Replica> => {
       const own = await filled();
       own.flip(1);
       await own.scrub();
@@ -55,8 +55,8 @@ describe.each<[string, (disk: MemoryDisk) => void]>([
       return own.runtime.pass(1);
     };
     const found = new Set<string>();
-    for await (const disk of failures(damaged, repair)) found.add((await start(disk)).bytes.toString('hex'));
-    expect([...found]).toEqual([await damaged(), other].map(({ bytes }) => bytes.toString('hex')));
+    for await (const disk of failures(corrupt, repair)) found.add((await start(disk)).bytes.toString('hex'));
+    expect([...found]).toEqual([await corrupt(), other].map(({ bytes }) => bytes.toString('hex')));
   });
 
   it('keeps the records below the cut, at each step of a truncation that copies the segment', async () => {

@@ -304,9 +304,9 @@ describe('durability', () => {
     const path = `${DIRECTORY}/00000000000000000000.log`;
     const content = Buffer.from(opened.runtime.disk.contentOf(path));
     await closeManager(opened);
-    const damaged = Buffer.from(content);
-    damaged[content.length / 2 + 16] = 9;
-    opened.runtime.disk.setContent(path, damaged);
+    const corrupt = Buffer.from(content);
+    corrupt[content.length / 2 + 16] = 9;
+    opened.runtime.disk.setContent(path, corrupt);
     const { log, runtime } = await openLog({}, opened.runtime, { tailCacheBytes: 0 });
     // The manifest has the end of the log, so the corrupt batch stays.
     expect(log.logEndOffset).toBe(2);
@@ -320,7 +320,7 @@ describe('durability', () => {
     expect(log.isOffline).toBe(true);
   });
 
-  it('does not read on behind a damaged batch that seems to end before the offset', async () => {
+  it('does not read on behind a corrupt batch that seems to end before the offset', async () => {
     const { log, runtime } = await openLog({}, new ManualRuntime(), { tailCacheBytes: 0 });
     for (let i = 0; i < 2; i++) log.appendAsLeader(batchOf({ count: 3 }), 0);
     runtime.turn();
@@ -346,7 +346,7 @@ describe('durability', () => {
     }
   });
 
-  it('does not take a segment for shorter than it is because its end was damaged for a while', async () => {
+  it('does not take a segment for shorter than it is because its end was corrupted for a while', async () => {
     const { log, runtime } = await openLog({ segmentBytes: 250 }, new ManualRuntime(), { tailCacheBytes: 0 });
     for (let i = 0; i < 3; i++) log.appendAsLeader(batchOf({ count: 3 }), 0);
     runtime.turn();
@@ -354,13 +354,13 @@ describe('durability', () => {
     const content = runtime.disk.contentOf(`${DIRECTORY}/00000000000000000000.log`);
     const right = Buffer.from(content);
     const half = content.length / 2;
-    const damages = [
+    const corruptions = [
       () => content.writeInt32BE(0, half + 23),
       () => content.copyWithin(half, 0, half),
       () => content.fill(0, half),
     ];
-    for (const damage of damages) {
-      damage();
+    for (const corrupt of corruptions) {
+      corrupt();
       await expect(bytesOf(log.read(4, 1000, 'logEnd', true))).rejects.toMatchObject({
         code: Errors.CORRUPT_MESSAGE,
       });

@@ -21,7 +21,7 @@ beforeAll(async () => {
   whole = Buffer.concat(old.segments.map(({ bytes }) => bytes));
 });
 
-/** Opens the old log without indexes and after a crash. `change` may damage its last segment. */
+/** Opens the old log without indexes and after a crash. `change` may corrupt its last segment. */
 async function openOld(
   config: Partial<LogConfig> = {},
   change = (bytes: Buffer) => bytes,
@@ -73,7 +73,7 @@ describe('a log with messages of the formats v0 and v1', () => {
 
   it.each([
     ['incomplete', (bytes: Buffer) => bytes.subarray(0, -1)],
-    ['damaged', (bytes: Buffer) => bytes.fill(7, bytes.length - 3)],
+    ['corrupt', (bytes: Buffer) => bytes.fill(7, bytes.length - 3)],
   ])('is cut before a last message that is %s', async (_, change) => {
     const { log } = await openOld({}, change);
     expect(recordsIn(await bytesFrom(log, 0))).toEqual(old.records.slice(0, 42));
@@ -130,8 +130,8 @@ describe('a log with messages of the formats v0 and v1', () => {
 
   it('is refused by a follower if a checksum is wrong', async () => {
     const { log } = await openLog();
-    const damaged = Buffer.from(whole).fill(7, 24, 25);
-    expect(() => log.appendAsFollower(damaged)).toThrow(
+    const corrupt = Buffer.from(whole).fill(7, 24, 25);
+    expect(() => log.appendAsFollower(corrupt)).toThrow(
       expect.objectContaining({ code: Errors.CORRUPT_MESSAGE }),
     );
   });
@@ -165,8 +165,8 @@ describe('a log with messages of the formats v0 and v1', () => {
     ]);
   });
 
-  it.each([0, 1])('does not take a v2 batch whose magic is damaged to %i for a message', magic => {
-    const damaged = batchOf().fill(magic, MAGIC_POSITION, MAGIC_POSITION + 1);
-    expect(() => [...storedBatchesOf(damaged)]).toThrow();
+  it.each([0, 1])('does not take a v2 batch whose magic is corrupt to %i for a message', magic => {
+    const corrupt = batchOf().fill(magic, MAGIC_POSITION, MAGIC_POSITION + 1);
+    expect(() => [...storedBatchesOf(corrupt)]).toThrow();
   });
 });

@@ -144,7 +144,7 @@ describe('a file that is created when it is first needed', () => {
   });
 });
 
-describe('a damaged transaction index', () => {
+describe('a corrupt transaction index', () => {
   it('is whole after a power failure that follows its rebuild', async () => {
     for (const seed of seeds(20)) {
       const first = await openLog();

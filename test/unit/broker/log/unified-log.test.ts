@@ -317,7 +317,7 @@ describe('UnifiedLog', () => {
     }
   });
 
-  it('takes what a leader sends as it is, but no part of a batch, no damage, no old offsets', async () => {
+  it('takes what a leader sends as it is, but no part of a batch, no corruption, no old offsets', async () => {
     const { log, runtime } = await openLog();
     const records = Buffer.concat([
       batchOf({ baseOffset: 10, count: 2, partitionLeaderEpoch: 3 }),
@@ -332,9 +332,9 @@ describe('UnifiedLog', () => {
     expect(
       (await bytesOf(log.read(13, 10_000, 'logEnd', true))).equals(records.subarray(records.length / 2)),
     ).toBe(true);
-    const damaged = batchOf({ baseOffset: 17 });
-    damaged[damaged.length - 1]! ^= 1;
-    expect(codeOf(() => log.appendAsFollower(damaged))).toBe(Errors.CORRUPT_MESSAGE);
+    const corrupt = batchOf({ baseOffset: 17 });
+    corrupt[corrupt.length - 1]! ^= 1;
+    expect(codeOf(() => log.appendAsFollower(corrupt))).toBe(Errors.CORRUPT_MESSAGE);
     expect(codeOf(() => log.appendAsFollower(batchOf({ baseOffset: 16 })))).toBe(Errors.INVALID_RECORD);
   });
 

@@ -102,13 +102,13 @@ describe('a log directory that was in use and is empty at a start', () => {
 
 test.each([
   ['is formatted', false],
-  ['is left alone if damage hides the directories that it has used', true],
-])('a path that is new in log.dirs of a broker that has run %s', async (_, isDamaged) => {
+  ['is left alone if corruption hides the directories that it has used', true],
+])('a path that is new in log.dirs of a broker that has run %s', async (_, isCorrupt) => {
   const { first, second } = twoDirectories();
   const broker = await TestBroker.start({ properties: { 'log.dirs': first } });
   onTestFinished(() => broker.close());
   await broker.stop();
-  if (isDamaged)
+  if (isCorrupt)
     writeFileSync(join(first, '__cluster_metadata-0', `${'0'.repeat(20)}.log`), Buffer.alloc(99, 0xff), {
       flag: 'r+',
     });
@@ -125,5 +125,5 @@ test.each([
     hostName: 'localhost',
   });
   const { directoryIds } = loadIdentity(new NodeRuntime(), new MemoryLogger(), config);
-  expect([...directoryIds.keys()]).toEqual(isDamaged ? [first] : [first, second]);
+  expect([...directoryIds.keys()]).toEqual(isCorrupt ? [first] : [first, second]);
 });

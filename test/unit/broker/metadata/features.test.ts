@@ -73,7 +73,7 @@ describe('feature levels', () => {
 });
 
 describe('bootstrap.checkpoint', () => {
-  it('is refused where it is damaged', () => {
+  it('is refused where it is corrupt', () => {
     const bytes = Buffer.from(KAFKA_FILE, 'hex');
     for (let i = 0; i < bytes.length; i += 7) {
       expect(() => decodeBootstrapRecords(bytes.subarray(0, i))).toThrow();

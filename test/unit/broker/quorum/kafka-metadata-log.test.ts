@@ -231,8 +231,8 @@ describe('KafkaMetadataLog', () => {
     await log.close();
   });
 
-  describe('with a damaged snapshot', () => {
-    const damage = (id: OffsetAndEpoch): string => {
+  describe('with a corrupt snapshot', () => {
+    const corrupt = (id: OffsetAndEpoch): string => {
       const path = join(partition, snapshotFileName(id));
       const bytes = readFileSync(path);
       bytes[bytes.length - 20]! ^= 0xff;
@@ -252,7 +252,7 @@ describe('KafkaMetadataLog', () => {
       const log = written();
       snapshot(log, { offset: 2, epoch: 1 });
       await log.close();
-      const path = damage({ offset: 2, epoch: 1 });
+      const path = corrupt({ offset: 2, epoch: 1 });
       const again = open();
       expect(again.latestSnapshotId()).toBeUndefined();
       expect(await values(again)).toEqual(['a', 'b', 'c', 'd']);
@@ -267,7 +267,7 @@ describe('KafkaMetadataLog', () => {
       log.deleteBeforeSnapshot({ offset: 2, epoch: 1 });
       snapshot(log, { offset: 3, epoch: 1 });
       await log.close();
-      damage({ offset: 3, epoch: 1 });
+      corrupt({ offset: 3, epoch: 1 });
       const again = open();
       expect(again.latestSnapshotId()).toEqual({ offset: 2, epoch: 1 });
       expect([again.startOffset, again.endOffset]).toEqual([2, 4]);
@@ -279,7 +279,7 @@ describe('KafkaMetadataLog', () => {
       snapshot(log, { offset: 3, epoch: 1 });
       log.deleteBeforeSnapshot({ offset: 3, epoch: 1 });
       await log.close();
-      const path = damage({ offset: 3, epoch: 1 });
+      const path = corrupt({ offset: 3, epoch: 1 });
       expect(() => open()).toThrow(`${path} is corrupt`);
       expect(() => open()).toThrow('Copy the newest .checkpoint file');
       expect(existsSync(path)).toBe(true);
@@ -293,7 +293,7 @@ describe('KafkaMetadataLog', () => {
       snapshot(log, { offset: 3, epoch: 1 });
       log.deleteBeforeSnapshot({ offset: 3, epoch: 1 });
       await log.close();
-      damage({ offset: 3, epoch: 1 });
+      corrupt({ offset: 3, epoch: 1 });
       const again = open({ isObserver: true });
       expect([again.startOffset, again.endOffset, again.lastFetchedEpoch]).toEqual([0, 0, 0]);
       append(again, 2, 'a');

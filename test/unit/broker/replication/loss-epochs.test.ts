@@ -67,7 +67,7 @@ describe('the leader epochs that may have begun with lost records', () => {
     expect(cluster.broker(1).log.local.lossEpochs).toEqual(expected);
   });
 
-  it('count as none if their file is damaged', async () => {
+  it('count as none if their file is corrupt', async () => {
     await restartWith(FILE, 'nonsense', 1);
     expect(lossEpochs()).toEqual([[], []]);
   });

@@ -139,8 +139,8 @@ describe('copies in dead letters', () => {
     expect(values()).toEqual(['a']);
   });
 
-  it('are left out only for records that are deleted or damaged, with a warning', async () => {
-    for (const value of ['deleted', 'a', 'damaged', 'b']) world.log.append([value]);
+  it('are left out only for records that are deleted or corrupt, with a warning', async () => {
+    for (const value of ['deleted', 'a', 'corrupt', 'b']) world.log.append([value]);
     await ann.fetch();
     world.log.startOffset = 1;
     world.log.batches[2]!.bytes.fill(0, 66);

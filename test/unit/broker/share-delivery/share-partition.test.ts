@@ -289,7 +289,7 @@ describe('a fetch that acquires a part of a batch', () => {
     expect((await fetch({ isStrict: true, maxRecords: 90 })).sent).toHaveLength(100);
   });
 
-  it('gets a damaged batch unchanged, so that the consumer finds the damage', async () => {
+  it('gets a corrupt batch unchanged, so that the consumer finds the corruption', async () => {
     world.config.set('share.key.order.enable', 'true');
     world.log.append([`x=${VALUE}`, `x=${VALUE}`]);
     const { bytes } = world.log.batches[0]!;

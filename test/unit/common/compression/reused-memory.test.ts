@@ -43,8 +43,8 @@ const text = fc
   })
   .map(runs => Buffer.from(runs.map(([word, count]) => word.repeat(count)).join('')));
 
-/** A function that damages compressed bytes, or leaves them as they are. */
-const damage = fc.oneof(
+/** A function that corruptions compressed bytes, or leaves them as they are. */
+const corruption = fc.oneof(
   fc.constant((bytes: Buffer) => bytes),
   fc.constant((bytes: Buffer) => Buffer.concat([bytes, bytes])),
   fc.nat().map(at => (bytes: Buffer) => bytes.subarray(0, at % bytes.length)),
@@ -56,12 +56,12 @@ const damage = fc.oneof(
 );
 
 describe.each(PAIRS)('%s in reused memory', (_name, codec, reference) => {
-  test('gives the same bytes or the same refusal as in new memory, for whole and damaged input', () => {
+  test('gives the same bytes or the same refusal as in new memory, for whole and corrupt input', () => {
     const scratch = Buffer.alloc(SCRATCH_BYTES);
     const slack = fc.constantFrom(-1, 0, 1, LIMIT);
     fc.assert(
-      fc.property(text, damage, slack, fc.nat(255), (plain, damaged, slackBytes, stale) => {
-        const input = damaged(Buffer.from(codec.compress(plain)));
+      fc.property(text, corruption, slack, fc.nat(255), (plain, corrupt, slackBytes, stale) => {
+        const input = corrupt(Buffer.from(codec.compress(plain)));
         const limit = Math.max(0, plain.length + slackBytes);
         const expected = outcome(() => reference.decompress(input, limit));
         expect(outcome(() => codec.decompress(input, limit, scratch.fill(stale)))).toBe(expected);

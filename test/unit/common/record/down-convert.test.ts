@@ -58,11 +58,11 @@ describe('downConvert', () => {
     expect(offsetsIn(downConverted(Buffer.concat([one({ baseOffset: 0 }), zstd]), 1, 0))).toEqual([0]);
   });
 
-  it('gives what stands before a damaged batch, and refuses that when it comes first', () => {
-    const damaged = one({ baseOffset: 1, compression: 1 });
-    damaged.fill(0, 61);
-    expect(() => downConverted(damaged, 1, 1)).toThrow();
-    expect(offsetsIn(downConverted(Buffer.concat([one({ baseOffset: 0 }), damaged]), 1, 0))).toEqual([0]);
+  it('gives what stands before a corrupt batch, and refuses that when it comes first', () => {
+    const corrupt = one({ baseOffset: 1, compression: 1 });
+    corrupt.fill(0, 61);
+    expect(() => downConverted(corrupt, 1, 1)).toThrow();
+    expect(offsetsIn(downConverted(Buffer.concat([one({ baseOffset: 0 }), corrupt]), 1, 0))).toEqual([0]);
   });
 
   it('stops when it has enough, after one batch at least', () => {

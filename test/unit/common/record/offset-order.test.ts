@@ -29,7 +29,7 @@ describe('the order of offsets', () => {
     fc.assert(fc.property(shapes(GAPS), shape => verdicts(layOut(shape)).every(Boolean)));
   });
 
-  it('refuses exactly the damaged batch of a log without gaps', () => {
+  it('refuses exactly the corrupt batch of a log without gaps', () => {
     fc.assert(
       fc.property(shapes(fc.constant(0)), fc.nat(), shift, (shape, slot, by) => {
         const log = layOut(shape);
@@ -40,7 +40,7 @@ describe('the order of offsets', () => {
     );
   });
 
-  it('refuses a damaged batch that overlaps a neighbour, and at most one neighbour with it', () => {
+  it('refuses a corrupt batch that overlaps a neighbour, and at most one neighbour with it', () => {
     fc.assert(
       fc.property(shapes(GAPS), fc.nat(), shift, (shape, slot, by) => {
         const log = layOut(shape);

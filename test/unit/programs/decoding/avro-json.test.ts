@@ -70,15 +70,15 @@ test('records are decoded to the values that avsc has encoded', () => {
   );
 });
 
-test('damaged records give JSON or a MalformedError', () => {
+test('corrupt records give JSON or a MalformedError', () => {
   const type = parseAvroSchema(JSON.stringify(ORDER), new Map());
   const samples = fc.sample(orders, 10).map(order => oracle.toBuffer(order));
   fc.assert(
     fc.property(fc.constantFrom(...samples), fc.nat(), fc.nat(255), (sample, at, byte) => {
-      const damaged = Buffer.from(sample);
-      damaged[at % damaged.length] = byte;
+      const corrupt = Buffer.from(sample);
+      corrupt[at % corrupt.length] = byte;
       try {
-        JSON.parse(avroJson(type, damaged));
+        JSON.parse(avroJson(type, corrupt));
       } catch (error) {
         expect(error).toBeInstanceOf(MalformedError);
       }
@@ -87,7 +87,7 @@ test('damaged records give JSON or a MalformedError', () => {
   );
 });
 
-test('damaged schemas give a type or a MalformedError', () => {
+test('corrupt schemas give a type or a MalformedError', () => {
   const text = JSON.stringify(ORDER);
   const words = [...text.matchAll(/"[\w.]+"(?!:)|3/g)];
   for (const { index, 0: word } of words) {

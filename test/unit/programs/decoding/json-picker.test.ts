@@ -37,9 +37,9 @@ test('only the wanted fields are built', () => {
   expect(pick('{"z":1,"ä":{"b":2,"c":3}}')).toEqual(new Map([['ä', new Map([['b', 2]])]]));
 });
 
-test('damaged JSON is accepted exactly if the parser accepts it, and has its fields', () => {
+test('corrupt JSON is accepted exactly if the parser accepts it, and has its fields', () => {
   const byte = fc.constantFrom(...Buffer.from('{}[]",:\\ 01-.eEu+tn\n\0'), 0xff, 0xc3);
-  const damages = fc.tuple(
+  const corruptions = fc.tuple(
     fc.constantFrom(...SAMPLES),
     fc.nat(),
     fc.nat(2),
@@ -47,7 +47,7 @@ test('damaged JSON is accepted exactly if the parser accepts it, and has its fie
     fc.nat(9),
   );
   fc.assert(
-    fc.property(damages, ([json, place, removed, added, cut]) => {
+    fc.property(corruptions, ([json, place, removed, added, cut]) => {
       const whole = Buffer.from(json);
       const at = 1 + (place % whole.length);
       const rest = cut === 0 ? [] : [whole.subarray(at + removed)];

@@ -192,7 +192,7 @@ test('deep nesting is refused', () => {
   expect(() => protobufJson(undefined, Buffer.alloc(100_000, 0x0b))).toThrow('more than 100 levels');
 });
 
-test('damaged messages and schemas give JSON or a MalformedError', () => {
+test('corrupt messages and schemas give JSON or a MalformedError', () => {
   const message = messageOf(ORDER);
   const survives = (run: () => string): void => {
     try {
@@ -203,10 +203,10 @@ test('damaged messages and schemas give JSON or a MalformedError', () => {
   };
   fc.assert(
     fc.property(fc.nat(fullBytes.length - 1), fc.nat(255), (at, byte) => {
-      const damaged = Buffer.from(fullBytes);
-      damaged[at] = byte;
-      survives(() => protobufJson(message, damaged));
-      survives(() => protobufJson(undefined, damaged));
+      const corrupt = Buffer.from(fullBytes);
+      corrupt[at] = byte;
+      survives(() => protobufJson(message, corrupt));
+      survives(() => protobufJson(undefined, corrupt));
     }),
     { numRuns: 300 },
   );

@@ -12,7 +12,7 @@ import { protobufBytes } from '../../../../src/programs/decoding/protobuf-bytes.
 import { protobufJson } from '../../../../src/programs/decoding/protobuf-json.ts';
 import { checkerOf } from '../../common/schemas/check/bytes-checks.ts';
 
-/* The checks of bytes take all that the encoders write, and agree with the decoders on damaged bytes. */
+/* The checks of bytes take all that the encoders write, and agree with the decoders on corrupt bytes. */
 
 interface Typed {
   /** Gets a function that makes a new name. */
@@ -124,7 +124,7 @@ function protobufMessages(depth: number): fc.Arbitrary<Typed> {
   }));
 }
 
-const damages = fc.array(
+const corruptions = fc.array(
   fc.record({
     at: fc.nat(),
     removed: fc.constantFrom(0, 1, 1, 1, 1000),
@@ -143,7 +143,7 @@ function compare(
     decode(bytes: Buffer): string;
   },
 ): void {
-  const cases = types.chain(typed => fc.tuple(fc.constant(typed), typed.values, damages));
+  const cases = types.chain(typed => fc.tuple(fc.constant(typed), typed.values, corruptions));
   const counts = { taken: 0, refused: 0 };
   fc.assert(
     fc.property(cases, ([typed, value, changes]) => {

@@ -253,10 +253,10 @@ describe('with schemas', () => {
     expect((await old('\0\0\0\0\x01\x02\x04a')).errorCode).toBe(Errors.INVALID_RECORD);
   });
 
-  test('a damaged batch keeps the error of the validator', async () => {
-    const damaged = batchOf([framed(1)]);
-    damaged[damaged.length - 2]! ^= 1;
-    expect((await admin.produce(broker, 'orders', damaged)).errorCode).toBe(Errors.CORRUPT_MESSAGE);
+  test('a corrupt batch keeps the error of the validator', async () => {
+    const corrupt = batchOf([framed(1)]);
+    corrupt[corrupt.length - 2]! ^= 1;
+    expect((await admin.produce(broker, 'orders', corrupt)).errorCode).toBe(Errors.CORRUPT_MESSAGE);
   });
 
   test('the dead letters of another broker are not checked', async () => {

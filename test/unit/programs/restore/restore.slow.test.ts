@@ -211,7 +211,7 @@ test('a missing first remote segment is named', async () => {
   expect(output).toMatch(/lacks these oldest offsets.*\n {2}events-0: 0 to 1\n/);
 });
 
-test('a damaged object stops the restore; the node does not start until a second run has finished', async () => {
+test('a corrupt object stops the restore; the node does not start until a second run has finished', async () => {
   const objects = filesIn(store).filter(path => path.includes('/objects/'));
   const contents = objects.map(path => readFileSync(path));
   // The records of the topic `state` are needed only after the directories were begun.

@@ -178,16 +178,16 @@ test('offsets beyond 2^53 stay exact', async () => {
   expect((await scan(bytes, { where: 'offset == 4611686018427387905' })).offsets).toEqual([2n ** 62n + 1n]);
 });
 
-test('a damaged batch and a batch that expands too far are reported, and the next one is read', async () => {
-  const damaged = batch([record('x'), record('x')]);
-  damaged[damaged.length - 2]!++;
+test('a corrupt batch and a batch that expands too far are reported, and the next one is read', async () => {
+  const corrupt = batch([record('x'), record('x')]);
+  corrupt[corrupt.length - 2]!++;
   const bomb = batch([record('x')], 2, CompressionType.GZIP).subarray(0, 61);
   const grown = Buffer.concat([bomb, ...Array<Buffer>(65).fill(gzipSync(Buffer.alloc(1024 * 1024)))]);
   grown.writeInt32BE(grown.length - 12, 8);
   new RecordBatch(grown).updateCrc();
   const cut = batch([record('x')], 4).subarray(0, 40);
   expect(
-    await scan(Buffer.concat([damaged, grown, batch([record('x')], 3), cut]), { text: 'x' }),
+    await scan(Buffer.concat([corrupt, grown, batch([record('x')], 3), cut]), { text: 'x' }),
   ).toMatchObject({
     offsets: [3],
     next: 4,
@@ -198,15 +198,15 @@ test('a damaged batch and a batch that expands too far are reported, and the nex
   });
 });
 
-test('batches with any damage under a right checksum are scanned or reported', async () => {
-  // The damage may name any codec.
+test('batches with any corruption under a right checksum are scanned or reported', async () => {
+  // The corruption may name any codec.
   await prepareCodecs();
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 21, max: MIXED.length - 1 }), fc.nat(255), async (at, byte) => {
-      const damaged = Buffer.from(MIXED);
-      damaged[at] = byte;
-      new RecordBatch(damaged).updateCrc();
-      const { offsets } = await scan(damaged, { text: 'e' });
+      const corrupt = Buffer.from(MIXED);
+      corrupt[at] = byte;
+      new RecordBatch(corrupt).updateCrc();
+      const { offsets } = await scan(corrupt, { text: 'e' });
       expect(offsets).toEqual([...new Set(offsets)].sort((a, b) => Number(a) - Number(b)));
     }),
     { numRuns: 200 },

@@ -6,7 +6,7 @@ import { HealthMonitor } from '../../../healing/health/health-monitor.ts';
 import { logEndsOf } from '../../../healing/health/log-ends.ts';
 import { CutOffBroker } from '../../../healing/health/cut-off-broker.ts';
 import { BrokerRepairer } from '../../../healing/repair/broker-repairer.ts';
-import { declareDamagedUnfit, scrubConfigOf } from '../../../healing/corruption/damaged-replicas.ts';
+import { declareCorruptUnfit, scrubConfigOf } from '../../../healing/corruption/corrupt-replicas.ts';
 import { probeBroker } from '../../../healing/health/probe-broker.ts';
 import type { BrokerFeature } from './broker-feature.ts';
 import { type BrokerContext, FETCH_FRAME_MAX_BYTES, type LoadedBroker } from '../broker-context.ts';
@@ -79,7 +79,7 @@ export class HealingFeature implements BrokerFeature {
       probe: (id, timeoutMs) => probeBroker(probes, nodeId, addressOf(id), timeoutMs),
       onChange: () => lifecycle.onHealthChanged(),
     });
-    declareDamagedUnfit(logManager, replicaManager.unfit);
+    declareCorruptUnfit(logManager, replicaManager.unfit);
   }
 
   start(): void {

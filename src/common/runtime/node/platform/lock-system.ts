@@ -96,7 +96,7 @@ export function isLocalClaim(lockPath: string, claim: Claim): boolean {
   return isSame && ours.fileSystem === 'local' && (theirs === undefined || theirs.fileSystem === 'local');
 }
 
-/** `undefined` if an earlier version made the claim, or a power loss has damaged the file. */
+/** `undefined` if an earlier version made the claim, or a power loss has corrupted the file. */
 function readSystem(path: string): LockSystem | undefined {
   const [, platform, fileSystem, machine, host] = SYSTEM_LINE.exec(readIfPresent(path) ?? '') ?? [];
   if (platform === undefined) return undefined;

@@ -24,7 +24,7 @@ export function* batchesInFile(file: DiskFile, start = 0): Generator<FileBatch, 
   while (position + HEADER_BYTES <= end) {
     if (file.readSync(header, 0, HEADER_BYTES, position) < HEADER_BYTES) return;
     const size = header.readInt32BE(BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
-    // An impossible length comes from a crash or from damage. Nothing after it can be read.
+    // An impossible length comes from a crash or from corruption. Nothing after it can be read.
     if (size < HEADER_BYTES || position + size > end) return;
     const bytes = Buffer.alloc(size);
     file.readSync(bytes, 0, size, position);

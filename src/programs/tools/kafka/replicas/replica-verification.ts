@@ -110,7 +110,7 @@ function textOf(finding: ReplicaFinding): string {
   const partition = `partition ${finding.partition}`;
   if (finding.kind === 'unreadable')
     return `${partition} is not compared while replica ${finding.replica} cannot be read: ${finding.reason}`;
-  if (finding.kind === 'damaged') {
+  if (finding.kind === 'corrupt') {
     const { replica, lastOffset } = finding.batch;
     return `${partition}: replica ${replica} has a corrupt batch at offset ${lastOffset}`;
   }

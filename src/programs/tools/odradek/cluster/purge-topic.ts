@@ -125,10 +125,10 @@ async function readUses(store: BackupStore, folder: BackupFolder, topic: string)
   const read = new Set<string>();
   let knownAt: Offset = -1;
   for (const object of await folder.listManifests()) {
-    const { manifests, damaged } = await folder.readState([object]);
+    const { manifests, corrupt } = await folder.readState([object]);
     // The brokers may have removed an expired manifest meanwhile.
-    if (damaged.length > 0 && (await folder.listManifests()).some(each => each.key === object.key))
-      throw new ToolError(`${damaged[0]}. It may need any object: put a good copy there, or remove it`);
+    if (corrupt.length > 0 && (await folder.listManifests()).some(each => each.key === object.key))
+      throw new ToolError(`${corrupt[0]}. It may need any object: put a good copy there, or remove it`);
     for (const { entries, metadataObject, metadataOffset } of manifests) {
       for (const { topicId, pieces } of entries)
         for (const piece of pieces)
@@ -213,7 +213,7 @@ async function refusePinned(
     // The last manifest of a broker that is down also has topics that were deleted before the pin.
     const mayHaveTopic = () =>
       readMetadata(backup, state, keyOf(store), false).then(
-        ({ image, damaged }) => damaged.size > 0 || ids.some(id => image.topics.topicById(id) !== undefined),
+        ({ image, corrupt }) => corrupt.size > 0 || ids.some(id => image.topics.topicById(id) !== undefined),
         () => true,
       );
     if (kept.some(id => ids.includes(id)) && (await mayHaveTopic()))

@@ -88,7 +88,7 @@ describe('the metadata', async () => {
     expect([...new BackupKey(SECRET).decrypt(object).records()]).toEqual([...image.records()]);
   });
 
-  test('tells a wrong key from damage', () => {
+  test('tells a wrong key from corruption', () => {
     expect(() => new BackupKey(`${SECRET}y`).decrypt(object)).toThrow(WrongKeyError);
     fc.assert(
       fc.property(

@@ -66,12 +66,12 @@ test('the pieces of a deleted topic go, also if a broker that is gone still name
   expect(has('2-1-0')).toBe(false);
 });
 
-test('a damaged manifest is named, the one before it is read, and no object goes', async () => {
+test('a corrupt manifest is named, the one before it is read, and no object goes', async () => {
   await cluster.run(HOUR, 20 * MINUTE);
   await cluster.publish(1);
-  world.store.damage(cluster.folder.manifestKey(`1-4-${world.nowMs}`), 20);
-  const { damaged, manifests } = await cluster.folder.survey(noPause);
-  expect(damaged).toEqual([
+  world.store.corrupt(cluster.folder.manifestKey(`1-4-${world.nowMs}`), 20);
+  const { corrupt, manifests } = await cluster.folder.survey(noPause);
+  expect(corrupt).toEqual([
     expect.stringMatching(/manifests\/1-4-\d+ cannot be read: its checksum is wrong/),
   ]);
   expect(manifests.map(({ object }) => object.round)).toEqual([3]);
@@ -80,16 +80,16 @@ test('a damaged manifest is named, the one before it is read, and no object goes
   expect(cluster.names('objects/')).toHaveLength(5);
 });
 
-test('a damaged point holds the sweep up only until it is too old', async () => {
+test('a corrupt point holds the sweep up only until it is too old', async () => {
   await cluster.run(2 * HOUR, 20 * MINUTE);
-  world.store.damage((await cluster.folder.listPoints()).points[1]!.key, 10);
+  world.store.corrupt((await cluster.folder.listPoints()).points[1]!.key, 10);
   cluster.restart();
   for (let step = 0; step < 4; step++) await cluster.run(1, 20 * MINUTE).catch(() => {});
   await cluster.run(1, 20 * MINUTE);
   expect(has('1-4-0')).toBe(false);
 });
 
-test('a store that fails is not taken for a damaged manifest', async () => {
+test('a store that fails is not taken for a corrupt manifest', async () => {
   await cluster.publish(1);
   world.store.fault = ({ operation }) => (operation === 'get' ? { fail: 'unavailable' } : undefined);
   await expect(cluster.folder.survey(noPause)).rejects.toThrow('unavailable');
@@ -166,8 +166,8 @@ test('a point whose manifest is missing is not offered, and no older manifest ta
   await cluster.run(3 * DAY, 4 * HOUR, publishBoth);
   const { timeMs } = (await listed()).points.find(({ kind }) => kind === 'daily')!;
   await world.store.remove(world.store.keys().filter(key => key.endsWith(`-${timeMs}`)));
-  const { manifests, damaged } = await cluster.folder.survey(noPause, timeMs);
-  expect([manifests.length, damaged]).toEqual([1, [expect.stringMatching(/manifests\/2-.* is missing/)]]);
+  const { manifests, corrupt } = await cluster.folder.survey(noPause, timeMs);
+  expect([manifests.length, corrupt]).toEqual([1, [expect.stringMatching(/manifests\/2-.* is missing/)]]);
   expect((await listed()).points.filter(each => each.timeMs === timeMs && !each.problem)).toEqual([]);
 });
 

@@ -64,7 +64,7 @@ test.each([
   ['__consumer_offsets', [1, 2]],
   ['__share_group_state', [1]],
   ['__transaction_state', [1]],
-])('a load of %s on the replicas %j gives up damage only when it is told to', async (topic, replicas) => {
+])('a load of %s on the replicas %j gives up corruption only when it is told to', async (topic, replicas) => {
   const cluster = new TestCluster(replicas);
   cluster.hasTailCache = false;
   await cluster.start({ replicas });
@@ -72,7 +72,7 @@ test.each([
   for (let count = 0; count < 3; count++) broker.append(batch());
   await cluster.run(1_000);
   const segment = broker.log.segments.active;
-  broker.disk.damage(segment.log.path, batch().length + 30, Buffer.from('spoilt'));
+  broker.disk.corrupt(segment.log.path, batch().length + 30, Buffer.from('spoilt'));
   let isTold = false;
   const replica = () => broker.partition();
   const manager = Object.assign(Object.create(broker.replicaManager), {

@@ -409,13 +409,13 @@ describe('a shard', () => {
     expect(h.now('a')).toBe('1');
   });
 
-  it('skips damage that is given up and a record that it cannot take, and says where they are', async () => {
+  it('skips corruption that is given up and a record that it cannot take, and says where they are', async () => {
     const h = new Harness();
-    const damaged = batchOf('a', '1');
-    damaged[damaged.length - 2]! ^= 1;
-    const batches = [batchOf('a', '0'), damaged, batchOf('b', 'poison'), batchOf('c', '3')];
+    const corrupt = batchOf('a', '1');
+    corrupt[corrupt.length - 2]! ^= 1;
+    const batches = [batchOf('a', '0'), corrupt, batchOf('b', 'poison'), batchOf('c', '3')];
     for (const batch of batches) h.partitions.append({ topic: 'state', partition: 0 }, 0, batch);
-    Object.assign(h.partitions, { afterDamage: async () => 2 });
+    Object.assign(h.partitions, { afterCorruption: async () => 2 });
     const load = h.runtime.load(0, 1);
     await h.clock.settle();
     await load;
@@ -455,23 +455,23 @@ describe('a shard', () => {
   });
 
   it.each([
-    ['waits for the repair of damage', 1, '1'],
-    ['goes on behind damage that is not repaired', 2, '0'],
+    ['waits for the repair of corruption', 1, '1'],
+    ['goes on behind corruption that is not repaired', 2, '0'],
   ])('%s', async (_, nextOffset, value) => {
     const h = new Harness();
     for (const batch of [batchOf('a', '0'), batchOf('a', '1'), batchOf('c', '3')])
       h.partitions.append({ topic: 'state', partition: 0 }, 0, batch);
     const read = h.partitions.read.bind(h.partitions);
-    let isDamaged = true;
+    let isCorrupt = true;
     h.partitions.read = async (partition, offset) => {
-      if (offset === 1 && isDamaged) throw new KafkaError(Errors.CORRUPT_MESSAGE);
+      if (offset === 1 && isCorrupt) throw new KafkaError(Errors.CORRUPT_MESSAGE);
       return read(partition, offset, 1);
     };
-    const afterDamage = async (): Promise<number> => {
-      isDamaged = false;
+    const afterCorruption = async (): Promise<number> => {
+      isCorrupt = false;
       return nextOffset;
     };
-    Object.assign(h.partitions, { afterDamage });
+    Object.assign(h.partitions, { afterCorruption });
     const load = h.runtime.load(0, 1);
     await h.clock.settle();
     await load;
@@ -509,7 +509,7 @@ describe('a shard', () => {
       if (offset === 3) throw new KafkaError(Errors.CORRUPT_MESSAGE);
       return read(partition, offset, 1);
     };
-    Object.assign(h.partitions, { afterDamage: async () => 5 });
+    Object.assign(h.partitions, { afterCorruption: async () => 5 });
     const load = h.runtime.load(0, 1);
     await h.clock.settle();
     await load;

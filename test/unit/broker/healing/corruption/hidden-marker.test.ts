@@ -4,7 +4,7 @@ import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
 import { bytesOf, markerOf, readAll } from '../../log/log-fixture.ts';
 import { Replica, SCRUBBED } from '../repair/repair-fixture.ts';
-import { rangesOf } from './damage-fixture.ts';
+import { rangesOf } from './corruption-fixture.ts';
 
 const CONFIG = { segmentBytes: 1e6, segmentMs: Number.MAX_SAFE_INTEGER };
 /** The markers are at the offsets 1, 3, 5, 7 and 9. */
@@ -25,7 +25,7 @@ async function sync(replica: Replica): Promise<void> {
   await replica.runtime.pass(60_000);
 }
 
-async function killedWithDamage(...offsets: number[]): Promise<Replica> {
+async function killedWithCorruption(...offsets: number[]): Promise<Replica> {
   const before = await filled();
   for (const offset of offsets) before.flip(offset, 69, 0x03);
   return before.restart('kill', undefined, CONFIG, SCRUBBED);
@@ -39,9 +39,9 @@ async function committedFrom({ log }: Replica, offset: number): Promise<unknown[
 describe.each([
   ['a commit before an abort', 3],
   ['an abort before a commit', 5],
-])('a crash with damage in the marker of %s', (_, marker) => {
+])('a crash with corruption in the marker of %s', (_, marker) => {
   test('cuts nothing, and stops read_committed only at that transaction', async () => {
-    const own = await killedWithDamage(marker);
+    const own = await killedWithCorruption(marker);
     expect([own.log.logEndOffset, rangesOf(own.log)]).toEqual([10, [`checksum ${marker}..${marker + 1}`]]);
     expect(await committedFrom(own, 0)).toHaveLength(marker - 1);
     await expect(committedFrom(own, marker - 1)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
@@ -53,7 +53,7 @@ describe.each([
   });
 
   test('keeps the transaction undecided over a clean restart, until a copy is there', async () => {
-    const [first, other] = await Promise.all([killedWithDamage(marker), filled()]);
+    const [first, other] = await Promise.all([killedWithCorruption(marker), filled()]);
     const own = await first.restart('stop', undefined, CONFIG, SCRUBBED);
     await expect(committedFrom(own, marker - 1)).rejects.toThrow();
     await own.pass(200);
@@ -80,7 +80,7 @@ test('a lost transaction index is not rebuilt from a corrupt marker', async () =
   expect(await readCommitted(own.log)).toEqual(await readCommitted(other.log));
 });
 
-test('a marker with a damaged length stays undecided when a clean start finds it again', async () => {
+test('a marker with a corrupt length stays undecided when a clean start finds it again', async () => {
   const [before, other] = await Promise.all([filled(), filled()]);
   before.flip(5, 9, 0x03);
   const first = await before.restart('kill', undefined, CONFIG, SCRUBBED);
@@ -91,9 +91,9 @@ test('a marker with a damaged length stays undecided when a clean start finds it
   expect(await readCommitted(own.log)).toEqual(await readCommitted(other.log));
 });
 
-test('three killed replicas with damage in three markers all end whole', async () => {
+test('three killed replicas with corruption in three markers all end whole', async () => {
   const whole = await filled();
-  const replicas = await Promise.all([1, 3, 5].map(marker => killedWithDamage(marker)));
+  const replicas = await Promise.all([1, 3, 5].map(marker => killedWithCorruption(marker)));
   for (const own of replicas) {
     await own.repairFrom(...replicas.filter(each => each !== own).map(({ source }) => source));
     expect(own.bytes).toEqual(whole.bytes);
@@ -101,14 +101,14 @@ test('three killed replicas with damage in three markers all end whole', async (
   }
 });
 
-test('a repaired record stays undecided while its marker is damaged', async () => {
-  const [own, other] = await Promise.all([killedWithDamage(2, 5), killedWithDamage(5)]);
+test('a repaired record stays undecided while its marker is corrupt', async () => {
+  const [own, other] = await Promise.all([killedWithCorruption(2, 5), killedWithCorruption(5)]);
   await own.repairFrom(other.source);
   expect(rangesOf(own.log)).toEqual(['checksum 5..6']);
   await expect(committedFrom(own, 4)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
 });
 
-test('a truncation over a damaged marker gives read_committed no aborted record', async () => {
+test('a truncation over a corrupt marker gives read_committed no aborted record', async () => {
   const own = await filled();
   own.flip(5, 69, 0x01);
   own.log.truncateTo(9);
@@ -116,7 +116,7 @@ test('a truncation over a damaged marker gives read_committed no aborted record'
 });
 
 test('the deletion of the records up to the lost marker ends the corruption', async () => {
-  const own = await killedWithDamage(5);
+  const own = await killedWithCorruption(5);
   own.log.maybeIncrementLogStartOffset(6, 'DeleteRecords');
   await own.repairFrom();
   expect([rangesOf(own.log), (await readAll(own.log)).length]).toEqual([[], 4]);
@@ -150,7 +150,7 @@ test('a log start beyond the segment of a lost marker leaves no transaction open
   expect(again.log.producerState.firstUndecidedOffset).toBeUndefined();
 });
 
-/** The last commit marker is damaged, and its segment is due. One record follows, at offset 11. */
+/** The last commit marker is corrupt, and its segment is due. One record follows, at offset 11. */
 async function withExpiredMarker(options: Parameters<Replica['restart']>[3] = {}): Promise<Replica> {
   const before = await filled();
   before.append([keyedBatch([['key', 'plain']])]);
@@ -182,7 +182,7 @@ test('retention without repairs warns of the open transaction, whose abort hides
   expect(await readCommitted(log)).toMatchObject([{ value: 'kept' }]);
 });
 
-test('known damage that a truncation has replayed stays undecided over a crash', async () => {
+test('known corruption that a truncation has replayed stays undecided over a crash', async () => {
   const before = await (await filled()).restart('stop', undefined, CONFIG, SCRUBBED);
   before.flip(5, 69, 0x03);
   await before.scrub();
@@ -195,7 +195,7 @@ test('known damage that a truncation has replayed stays undecided over a crash',
 });
 
 test('a transaction stays undecided if an earlier release has listed it in scrub-checkpoint', async () => {
-  const first = await killedWithDamage(5);
+  const first = await killedWithCorruption(5);
   const asEarlier = () => {
     first.runtime.disk.removeFileSync('/data/orders-0/.manifest.deleted');
     first.runtime.disk.setContent('/data/scrub-checkpoint', Buffer.from('0\nsuspect orders-0 0 start 4\n'));

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseScrubState } from '../../../../../src/broker/log/directories/scrub-checkpoint.ts';
 import { closeManager, DIRECTORY, LOG_DIR, openLog } from '../../log/log-fixture.ts';
-import { afterKill, filledLog, flip, pass, rangesOf } from './damage-fixture.ts';
+import { afterKill, filledLog, flip, pass, rangesOf } from './corruption-fixture.ts';
 
 const HOUR_MS = 3_600_000;
 const CHECKPOINT = `${LOG_DIR}/scrub-checkpoint`;
@@ -19,9 +19,9 @@ describe('the scrubber', () => {
     const { log, runtime, manager, size } = await scrubbed();
     flip(runtime, 70, 0, fileOf(18));
     await runtime.pass(59_000);
-    expect(manager.damage.checkedBytes).toBe(0);
+    expect(manager.corruption.checkedBytes).toBe(0);
     await pass(runtime, 5_000, 1_000);
-    expect(manager.damage.checkedBytes).toBe(5 * size);
+    expect(manager.corruption.checkedBytes).toBe(5 * size);
     await pass(runtime, 7_000, 1_000);
     expect(rangesOf(log)).toEqual(['checksum 18..20']);
   });
@@ -33,9 +33,9 @@ describe('the scrubber', () => {
     await pass(runtime, 12_000, 1_000);
     const { manager } = await afterKill(filled, options);
     await pass(runtime, HOUR_MS - 600_000, 600_000);
-    expect(manager.damage.checkedBytes).toBe(0);
+    expect(manager.corruption.checkedBytes).toBe(0);
     await runtime.pass(600_000);
-    expect(manager.damage.checkedBytes).toBeGreaterThan(0);
+    expect(manager.corruption.checkedBytes).toBeGreaterThan(0);
   });
 
   test('continues its pass after a restart', async () => {
@@ -48,11 +48,11 @@ describe('the scrubber', () => {
     const { manager } = await openLog(log.config, runtime, options);
     await runtime.pass(59_000);
     await pass(runtime, 12_000, 1_000);
-    expect(manager.damage.checkedBytes).toBe(3 * size);
+    expect(manager.corruption.checkedBytes).toBe(3 * size);
     expect(manager.scrubbers[0]!.completedMs).toBeDefined();
   });
 
-  test('has known damage checked at once after a restart, even if it is switched off', async () => {
+  test('has known corruption checked at once after a restart, even if it is switched off', async () => {
     const filled = await scrubbed();
     const { runtime, options, config } = filled;
     flip(runtime, 70, 0, fileOf(2));
@@ -62,18 +62,18 @@ describe('the scrubber', () => {
     config.isEnabled = false;
     const { log } = await openLog(filled.log.config, runtime, options);
     await pass(runtime, 100);
-    expect(log.damage.all).toMatchObject([{ firstOffset: 2, endOffset: 4, foundBy: 'scrub' }]);
+    expect(log.corruption.all).toMatchObject([{ firstOffset: 2, endOffset: 4, foundBy: 'scrub' }]);
   });
 
   test('reads nothing while it is switched off, and goes on when it is switched on', async () => {
     const { runtime, manager, config } = await scrubbed();
     config.isEnabled = false;
     await pass(runtime, 120_000, 60_000);
-    expect(manager.damage.checkedBytes).toBe(0);
+    expect(manager.corruption.checkedBytes).toBe(0);
     config.isEnabled = true;
     manager.onConfigChanged();
     await runtime.settle();
-    expect(manager.damage.checkedBytes).toBeGreaterThan(0);
+    expect(manager.corruption.checkedBytes).toBeGreaterThan(0);
   });
 
   test('names a segment that was removed by hand, and goes on with the log directory online', async () => {

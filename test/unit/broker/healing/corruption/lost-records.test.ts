@@ -8,7 +8,7 @@ import { NOW_MS } from '../../../../support/manual-runtime.ts';
 import { COMPACT, keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
 import { batchOf, DIRECTORY, LOG_DIR, markerOf, readAll } from '../../log/log-fixture.ts';
 import { Replica, SCRUBBED, uncheckedSource } from '../repair/repair-fixture.ts';
-import { rangesOf } from './damage-fixture.ts';
+import { rangesOf } from './corruption-fixture.ts';
 
 const SIZE = batchOf({ count: 2 }).length;
 const fileOf = (offset: number, suffix = '.log'): string => `${DIRECTORY}/${offsetPrefix(offset)}${suffix}`;
@@ -53,7 +53,7 @@ describe.each(['running', 'stop', 'kill'] as const)('a broker (%s) that loses', 
     await expect(readAll(own.log)).rejects.toThrow();
     await own.pass(200);
     expect(rangesOf(own.log)).toEqual([`missing ${first}..${end}`]);
-    expect(own.log.damage.overlapping(own.log.logStartOffset, own.log.logEndOffset)).toHaveLength(1);
+    expect(own.log.corruption.overlapping(own.log.logStartOffset, own.log.logEndOffset)).toHaveLength(1);
     expect(own.acts('damage')).toMatchObject([{ firstOffset: `${first}`, lastOffset: `${end - 1}` }]);
     await own.pass(3_000);
     expect(rangesOf(own.log)).toHaveLength(1);
@@ -183,7 +183,7 @@ test.each([12, 16])('a base offset that is raised to %i, into a gap, displaces n
   before.log.roll(20);
   const own = await before.restart('stop', () => {
     remove(before, /manifest/);
-    before.runtime.disk.damage(fileOf(0), SIZE + 7, Buffer.of(raised));
+    before.runtime.disk.corrupt(fileOf(0), SIZE + 7, Buffer.of(raised));
   });
   expect(own.filesLike(/\.bytes$/)).toEqual([]);
   expect(await readAll(own.log, 10)).toHaveLength(4);
@@ -299,7 +299,7 @@ async function replicasWithTransactions(): Promise<[Replica, Replica]> {
 }
 
 test.each(MISLEADING_BITS)(
-  'a truncation over unknown damage in %s leaves no transaction open',
+  'a truncation over unknown corruption in %s leaves no transaction open',
   async (_, offset, at, bits) => {
     const [own, other] = await replicasWithTransactions();
     own.flip(offset, at, bits);
@@ -323,7 +323,11 @@ test.each(MISLEADING_BITS)(
       let reads = 0;
       disk.fault = (operation, path) => {
         if (operation !== 'read' || path !== fileOf(0)) return undefined;
-        disk.damage(path, position, (++reads === wrongRead ? wrong : right).subarray(position, position + 1));
+        disk.corrupt(
+          path,
+          position,
+          (++reads === wrongRead ? wrong : right).subarray(position, position + 1),
+        );
         return undefined;
       };
       own.log.truncateTo(7);
@@ -346,7 +350,7 @@ test('retention does not take lost records for as old as the segment before them
   expect([own.log.deleteOldSegments(), own.log.logStartOffset]).toEqual([2, 30]);
 });
 
-describe('damage that nobody has found yet makes no segment older', () => {
+describe('corruption that nobody has found yet makes no segment older', () => {
   const config = { retentionMs: 600_000, segmentMs: Number.MAX_SAFE_INTEGER };
   /** Only the batch at `newSlot` of the first segment, and the second segment, are within the retention. */
   async function aged(newSlot: number): Promise<Replica> {
@@ -358,9 +362,9 @@ describe('damage that nobody has found yet makes no segment older', () => {
     return replica;
   }
   const lowerTimestamp = (own: Replica, slot: number): void =>
-    own.runtime.disk.damage(fileOf(0), slot * SIZE + 35, Buffer.alloc(8));
+    own.runtime.disk.corrupt(fileOf(0), slot * SIZE + 35, Buffer.alloc(8));
   const spoilLength = (own: Replica, slot: number): void =>
-    own.runtime.disk.damage(fileOf(0), slot * SIZE + 9, Buffer.of(8));
+    own.runtime.disk.corrupt(fileOf(0), slot * SIZE + 9, Buffer.of(8));
 
   test.each<[string, number, (own: Replica) => void]>([
     ['the length of the last batch', 4, own => spoilLength(own, 4)],
@@ -407,7 +411,7 @@ test('lost records can be given up', async () => {
   remove(own, /010\./);
   await own.repairFrom();
   own.log.maybeIncrementLogStartOffset(20, 'test');
-  expect([own.log.deleteOldSegments(), own.log.damage.all, own.log.isOffline]).toEqual([2, [], false]);
+  expect([own.log.deleteOldSegments(), own.log.corruption.all, own.log.isOffline]).toEqual([2, [], false]);
 });
 
 test.each([16, 18])(
@@ -417,7 +421,7 @@ test.each([16, 18])(
     const own = await before.restart('stop', () => cut(before, 10, 3));
     await own.scrub();
     own.log.truncateTo(offset);
-    expect([own.log.logEndOffset, own.log.damage.all]).toEqual([16, []]);
+    expect([own.log.logEndOffset, own.log.corruption.all]).toEqual([16, []]);
   },
 );
 

@@ -36,13 +36,13 @@ async function limitConsumers(rate: number | null): Promise<void> {
   await awaitPropagation(cluster.client);
 }
 
-/** Damages the second batch on broker 1, and waits for its repair. Returns the source that the broker names. */
-async function damageAndRepair(): Promise<unknown> {
+/** Corrupts the second batch on broker 1, and waits for its repair. Returns the source that the broker names. */
+async function corruptAndRepair(): Promise<unknown> {
   const path = join(cluster.nodes.brokers[0]!.directory, 'orders-0', '00000000000000000000.log');
   const whole = readFileSync(path);
-  const damaged = Buffer.from(whole);
-  damaged[whole.length >> 1]! ^= 1;
-  writeFileSync(path, damaged, { flag: 'r+' });
+  const corrupt = Buffer.from(whole);
+  corrupt[whole.length >> 1]! ^= 1;
+  writeFileSync(path, corrupt, { flag: 'r+' });
   const act = () => cluster.logger.entries.find(({ fields }) => fields.healing === 'repair');
   await expect.poll(act, { timeout: 30_000 }).toBeDefined();
   expect(readFileSync(path).equals(whole)).toBe(true);
@@ -56,7 +56,7 @@ test('a replica is repaired from another one, whatever the quota of consumers', 
   await cluster.create('orders', [1, 2], { 'remote.storage.enable': false });
   await write();
   await limitConsumers(1);
-  expect(await damageAndRepair()).toBe('broker 2');
+  expect(await corruptAndRepair()).toBe('broker 2');
 });
 
 test('a partition whose replicas all lack an unsynced batch continues at that offset', async () => {
@@ -82,7 +82,7 @@ test('the only replica is repaired from the tier', async () => {
   await write();
   await cluster.configure('orders', { 'segment.ms': 1 });
   await expect.poll(() => cluster.offsetAt('orders', -5), { timeout: 30_000 }).toBe(29);
-  expect(await damageAndRepair()).toBe('the tier');
+  expect(await corruptAndRepair()).toBe('the tier');
 });
 
 test('a source gives a repair the records that it has only in the tier', async () => {
@@ -106,7 +106,7 @@ test('the only replica is repaired from the backup', async () => {
   await cluster.create('orders', [1], { 'remote.storage.enable': false });
   await write();
   await awaitBackup(cluster.nodes.tierDirectory!, [1]);
-  expect(await damageAndRepair()).toBe('the backup');
+  expect(await corruptAndRepair()).toBe('the backup');
 });
 
 test.each([-2, 0])(

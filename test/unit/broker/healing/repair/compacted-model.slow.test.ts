@@ -58,7 +58,7 @@ test('a repair from a replica with other cleanings never changes the last value 
       const batches = [...batchesOf(whole)];
       const { baseOffset, sizeInBytes } = batches[place % (batches.length - 1)]!;
       const { path, position } = own.placeOf(baseOffset);
-      if (isZeroed) own.runtime.disk.damage(path, position, Buffer.alloc(sizeInBytes));
+      if (isZeroed) own.runtime.disk.corrupt(path, position, Buffer.alloc(sizeInBytes));
       else own.flip(baseOffset, 30);
 
       if (source === 'corrupt') {
@@ -67,9 +67,9 @@ test('a repair from a replica with other cleanings never changes the last value 
         await other.scrub();
       }
       await own.repairFrom(source === 'silent' ? uncheckedSource(other.bytes) : other.source);
-      if (source === 'corrupt' && own.log.damage.all.length > 0) return;
+      if (source === 'corrupt' && own.log.corruption.all.length > 0) return;
 
-      expect([own.reasons, own.log.damage.all]).toEqual(['', []]);
+      expect([own.reasons, own.log.corruption.all]).toEqual(['', []]);
       outcomes[own.bytes.equals(whole) ? 'same' : 'otherwise']++;
       // A follower derives its transactions from the batches alone.
       const follower = await Replica.open(COMPACT);

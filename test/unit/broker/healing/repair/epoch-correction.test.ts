@@ -7,7 +7,7 @@ import {
 import type { CopySource } from '../../../../../src/broker/healing/repair/copy-source.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { openCopy } from '../../../../../src/broker/tiered/local/segment-copies.ts';
-import { finished, rangesOf } from '../corruption/damage-fixture.ts';
+import { finished, rangesOf } from '../corruption/corruption-fixture.ts';
 import { batchOf, DIRECTORY, readAll } from '../../log/log-fixture.ts';
 import { Replica, uncheckedSource } from './repair-fixture.ts';
 
@@ -46,7 +46,7 @@ async function withStaleBatch(epoch: number): Promise<Replica> {
   stale.buffer[stale.end - 2]! ^= 1;
   stale.setPartitionLeaderEpoch(epoch);
   stale.updateCrc();
-  return before.restart('stop', () => before.runtime.disk.damage(path, position, stale.bytes));
+  return before.restart('stop', () => before.runtime.disk.corrupt(path, position, stale.bytes));
 }
 
 function uncommittedSource(bytes: Buffer): CopySource {
@@ -69,7 +69,7 @@ test('a start rebuilds a leader-epoch-checkpoint whose checksum is wrong', async
   const before = await filled();
   const { disk } = before.runtime;
   const own = await before.restart('stop', () =>
-    disk.damage(FILE, disk.contentOf(FILE).indexOf('4 12'), Buffer.from('4 13')),
+    disk.corrupt(FILE, disk.contentOf(FILE).indexOf('4 12'), Buffer.from('4 13')),
   );
   expect(own.log.epochEntries).toEqual(EPOCHS);
 });
@@ -78,9 +78,9 @@ test.each([
   ['alone', () => {}],
   ['behind a corrupt batch', (own: Replica) => own.flip(10)],
   ['before a corrupt length', (own: Replica) => own.flip(14, 9)],
-])('a source that agrees with a wrong entry replaces no sound batch %s', async (_, damage) => {
+])('a source that agrees with a wrong entry replaces no sound batch %s', async (_, corrupt) => {
   const [own, other] = await Promise.all([withEntry('4 12', '4 14'), filled()]);
-  damage(own);
+  corrupt(own);
   const diverged = other.bytes;
   const batch = new RecordBatch(diverged, 6 * SIZE);
   diverged[batch.end - 2]! ^= 1;
@@ -124,7 +124,7 @@ test.each<[string, (other: Replica) => CopySource]>([
   ['is down', other => ({ ...other.source, read: () => Promise.reject(new Error('it is not running')) })],
   ['is corrupt there', other => flippedAt16(other, 70)],
   ['has a corrupt epoch there', other => flippedAt16(other, 15)],
-])('a stale batch stays damaged while the other copy %s', async (_, sourceOf) => {
+])('a stale batch stays corrupt while the other copy %s', async (_, sourceOf) => {
   const other = await filled();
   const own = await withStaleBatch(1);
   await own.repairFrom(sourceOf(other));
@@ -134,12 +134,12 @@ test.each<[string, (other: Replica) => CopySource]>([
   expect([rangesOf(own.log), own.bytes]).toEqual([[], other.bytes]);
 });
 
-test('a batch whose epoch is damaged in both replicas stays as it is', async () => {
+test('a batch whose epoch is corrupt in both replicas stays as it is', async () => {
   const [own, other] = await Promise.all([filled(), filled()]);
   own.flip(16, 15, 0x20);
-  const damaged = own.bytes;
+  const corrupt = own.bytes;
   await own.repairFrom(flippedAt16(other, 15));
-  expect([rangesOf(own.log), own.bytes]).toEqual([['epoch 16..18'], damaged]);
+  expect([rangesOf(own.log), own.bytes]).toEqual([['epoch 16..18'], corrupt]);
 });
 
 describe.each([
@@ -152,10 +152,10 @@ describe.each([
   ['4 12', '4 02', 6],
   ['6 24', '7 24', 24],
   ['9 26', '9 36', 30],
-])('a leader-epoch-checkpoint with %s changed to %s', (right, wrong, damaged) => {
+])('a leader-epoch-checkpoint with %s changed to %s', (right, wrong, corrupt) => {
   test('costs no record, and blocks no repair once it is removed', async () => {
     const [before, other] = await Promise.all([withEntry(right, wrong), filled()]);
-    before.flip(damaged);
+    before.flip(corrupt);
     await before.repairFrom(other.source);
     const own = await before.restart('stop', () => before.runtime.disk.removeFileSync(FILE));
     await own.repairFrom(other.source);
@@ -181,12 +181,12 @@ test('a checkpoint that begins too late blocks no repair', async () => {
   expect([own.bytes, own.log.epochEntries]).toEqual([other.bytes, EPOCHS]);
 });
 
-test('damage that hides the start of an epoch from a recovery is repaired', async () => {
+test('corruption that hides the start of an epoch from a recovery is repaired', async () => {
   const [before, other] = await Promise.all([filled(1e6), filled(1e6)]);
   await before.until(before.opened.manager.checkpointHighWatermarks());
   const { path, position } = before.placeOf(24);
   const own = await before.restart('kill', () => {
-    before.runtime.disk.damage(path, position, Buffer.alloc(2 * SIZE, 0x5a));
+    before.runtime.disk.corrupt(path, position, Buffer.alloc(2 * SIZE, 0x5a));
   });
   expect(own.log.epochEntries).not.toEqual(EPOCHS);
   await own.repairFrom(other.source);
@@ -209,9 +209,9 @@ describe('the recorded epochs stay', () => {
   test('if the epoch of a batch of the only replica does not fit between its neighbours, and so does the batch', async () => {
     const own = await filled();
     own.flip(16, 15, 0x02);
-    const damaged = own.bytes;
+    const corrupt = own.bytes;
     await own.repairFrom();
-    expect([own.log.epochEntries, own.bytes]).toEqual([EPOCHS, damaged]);
+    expect([own.log.epochEntries, own.bytes]).toEqual([EPOCHS, corrupt]);
   });
 });
 

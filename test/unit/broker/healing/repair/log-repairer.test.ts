@@ -23,7 +23,7 @@ async function filled(batches = BATCHES): Promise<Replica> {
 
 const pair = (): Promise<[Replica, Replica]> => Promise.all([filled(), filled()]);
 
-describe('a damaged batch', () => {
+describe('a corrupt batch', () => {
   test.each([
     ['base offset', 7],
     ['length', 11],
@@ -34,15 +34,15 @@ describe('a damaged batch', () => {
   ])('with a flipped bit in its %s is repaired, and its bytes are set aside', async (_, at) => {
     const [own, other] = await pair();
     own.flip(10, at);
-    const damaged = own.bytes.subarray(5 * SIZE, 6 * SIZE);
+    const corrupt = own.bytes.subarray(5 * SIZE, 6 * SIZE);
 
     await own.repairFrom(other.source);
 
     expect(own.bytes).toEqual(other.bytes);
-    expect(own.log.damage.all).toEqual([]);
+    expect(own.log.corruption.all).toEqual([]);
     expect(await readAll(own.log)).toEqual(await readAll(other.log));
     const [aside] = own.filesLike(/aside-10-/);
-    expect(own.runtime.disk.contentOf(aside!).subarray(0, SIZE)).toEqual(damaged);
+    expect(own.runtime.disk.contentOf(aside!).subarray(0, SIZE)).toEqual(corrupt);
     const act = own.logger.entries.find(({ fields }) => fields.healing === 'repair');
     expect(act?.fields).toMatchObject({ firstOffset: 10, source: 'broker 2', setAside: aside });
   });
@@ -50,13 +50,13 @@ describe('a damaged batch', () => {
   test('stays in its file, and the log is stopped, if the repair breaks an invariant', async () => {
     const [own, other] = await pair();
     own.flip(10);
-    const damaged = own.bytes;
+    const corrupt = own.bytes;
     own.log.local.replaceLogFile = () => {
       throw new InvariantError('repair', 'injected');
     };
     await own.repairFrom(other.source);
     expect(own.log.isOffline).toBe(true);
-    expect(own.bytes).toEqual(damaged);
+    expect(own.bytes).toEqual(corrupt);
 
     const again = await own.restart('stop');
     await again.repairFrom(other.source);
@@ -99,7 +99,7 @@ describe('a damaged batch', () => {
   });
 });
 
-test('three replicas with damage in three places of one segment all end whole', async () => {
+test('three replicas with corruption in three places of one segment all end whole', async () => {
   const replicas = await Promise.all([filled(), filled(), filled()]);
   const whole = replicas[0].bytes;
   for (const [slot, replica] of replicas.entries()) {
@@ -115,7 +115,7 @@ test('a range of which no source has all is repaired in parts', async () => {
   const [own, first, second] = await Promise.all([filled(), filled(), filled()]);
   const whole = own.bytes;
   const { path, position } = own.placeOf(4);
-  own.runtime.disk.damage(path, position, Buffer.alloc(6 * SIZE));
+  own.runtime.disk.corrupt(path, position, Buffer.alloc(6 * SIZE));
   first.flip(12);
   second.flip(6);
   await own.repairFrom(uncheckedSource(first.bytes), uncheckedSource(second.bytes));
@@ -132,14 +132,18 @@ describe('a copy is refused, and the log stays as it is,', () => {
     ['with a wrong checksum', (bytes: Buffer) => flipped(bytes, 80), /is corrupt/],
     ['with a wrong base offset', (bytes: Buffer) => flipped(bytes, 6), /is corrupt/],
     ['of another leader epoch', (bytes: Buffer) => flipped(bytes, 15), /leader epoch 1, not 0/],
-    ['that ends below the damage', (bytes: Buffer) => bytes.subarray(0, 5 * SIZE), /does not have offset 10/],
+    [
+      'that ends below the corruption',
+      (bytes: Buffer) => bytes.subarray(0, 5 * SIZE),
+      /does not have offset 10/,
+    ],
   ])('%s', async (_, change, reason) => {
     const own = await filled();
     const whole = own.bytes;
     own.flip(10);
-    const damaged = own.bytes;
+    const corrupt = own.bytes;
     await own.repairFrom(uncheckedSource(change(whole), whole));
-    expect(own.bytes).toEqual(damaged);
+    expect(own.bytes).toEqual(corrupt);
     expect(own.reasons).toMatch(reason);
   });
 
@@ -147,9 +151,9 @@ describe('a copy is refused, and the log stays as it is,', () => {
     const [own, other] = await Promise.all([filled(), filled(BATCHES.with(5, batchOf({ count: 2 })))]);
     const without = Buffer.concat([own.bytes.subarray(0, 5 * SIZE), own.bytes.subarray(6 * SIZE)]);
     own.flip(10);
-    const damaged = own.bytes;
+    const corrupt = own.bytes;
     await own.repairFrom(uncheckedSource(without), other.source);
-    expect(own.bytes).toEqual(damaged);
+    expect(own.bytes).toEqual(corrupt);
     expect(own.reasons.match(/not those that were corrupt/g)).toHaveLength(2);
   });
 });
@@ -183,12 +187,12 @@ test('lost segments become a gap as far as every source has responded that it la
   });
   const away = { name: 'broker 2', read: () => Promise.reject(new Error('it is not running')) };
   await own.repairFrom(uncheckedSource(left), away);
-  expect(own.log.damage.all).toHaveLength(1);
+  expect(own.log.corruption.all).toHaveLength(1);
   own.sources.pop();
   await own.pass(10_000);
   const again = await own.restart('kill');
   await again.scrub();
-  expect([again.bytes.equals(left), again.log.damage.all]).toEqual([true, []]);
+  expect([again.bytes.equals(left), again.log.corruption.all]).toEqual([true, []]);
   expect(await readAll(again.log)).toHaveLength(2 * [...batchesOf(left)].length);
 });
 
@@ -285,19 +289,19 @@ test.each([12, 11])(
     own.flip(10, 11);
     own.log.maybeIncrementLogStartOffset(start, 'DeleteRecords');
     await own.repairFrom(...(start === 12 ? [] : [other.source]));
-    expect(own.log.damage.all).toEqual([]);
+    expect(own.log.corruption.all).toEqual([]);
     expect(await readAll(own.log)).toEqual(await readAll(other.log, start));
   },
 );
 
-describe.each([12, 11])('damage that is given up below offset %i', start => {
+describe.each([12, 11])('corruption that is given up below offset %i', start => {
   test('does not become a gap when a crash follows', async () => {
     const [own, other] = await pair();
     own.flip(8, 70);
     own.flip(10, 11);
     own.log.maybeIncrementLogStartOffset(start, 'DeleteRecords');
     await own.repairFrom(other.source);
-    expect(own.log.damage.all).toEqual([]);
+    expect(own.log.corruption.all).toEqual([]);
     own.runtime.die();
     own.runtime.disk.crash('lose');
     const again = await Replica.open({}, new ManualRuntime({ disk: own.runtime.disk }));
@@ -311,7 +315,7 @@ describe.each([12, 11])('damage that is given up below offset %i', start => {
     own.runtime.disk.fault = (operation, path) =>
       operation === 'write' && path.includes('log-start-offset') ? { code: 'ENOSPC' } : undefined;
     await own.repairFrom(other.source);
-    expect(own.log.damage.all).toHaveLength(1);
+    expect(own.log.corruption.all).toHaveLength(1);
   });
 });
 
@@ -324,7 +328,7 @@ describe('the advice holds:', () => {
   }
 
   test.each(['while the broker runs', 'while it is stopped'])(
-    'damaged bytes may be deleted %s',
+    'corrupt bytes may be deleted %s',
     async when => {
       const [first, other, path] = await repaired();
       expect(path).toMatch(/^\/data\/orders-0\/aside-10-1\.bytes$/);
@@ -338,7 +342,7 @@ describe('the advice holds:', () => {
     },
   );
 
-  test('damaged bytes outlast retention and a start, and go with their directory', async () => {
+  test('corrupt bytes outlast retention and a start, and go with their directory', async () => {
     const [first, , path] = await repaired();
     const own = await first.restart('kill', undefined, { retentionMs: 1 });
     own.log.updateHighWatermark(80);
@@ -358,7 +362,7 @@ describe('the advice holds:', () => {
     expect(await readAll(own.log, Number(/continue at offset (\d+)/.exec(advice)![1]))).toHaveLength(68);
     own.log.maybeIncrementLogStartOffset(Number(/records.sh with offset (\d+)/.exec(advice)![1]), 'test');
     await own.pass(3_000);
-    expect([own.log.damage.all, (await readAll(own.log)).length]).toEqual([[], 68]);
+    expect([own.log.corruption.all, (await readAll(own.log)).length]).toEqual([[], 68]);
   });
 });
 
@@ -387,7 +391,7 @@ test('a full disk postpones the repair, and leaves no copy', async () => {
   expect(own.filesLike(/aside-/)).toHaveLength(1);
 });
 
-test('a disk that damages each repair gets fewer and fewer of them, and the operator is told', async () => {
+test('a disk that corrupts each repair gets fewer and fewer of them, and the operator is told', async () => {
   const [own, other] = await pair();
   own.flip(10);
   const { disk } = own.runtime;
@@ -395,7 +399,7 @@ test('a disk that damages each repair gets fewer and fewer of them, and the oper
   disk.fault = (operation, path) => {
     if (operation !== 'sync' || !path.endsWith('.repair.deleted')) return undefined;
     copies++;
-    disk.damage(path, 5 * SIZE + 70, Buffer.of(1));
+    disk.corrupt(path, 5 * SIZE + 70, Buffer.of(1));
     return undefined;
   };
   await own.repairFrom(other.source);
@@ -459,7 +463,7 @@ describe.each<[string, CrashMode]>([
       own.flip(10);
       await own.scrub();
       await own.runtime.pass(60_000);
-      const damaged = own.bytes;
+      const corrupt = own.bytes;
       const { disk } = own.runtime;
       let left = steps;
       // From this step on the disk changes no more.
@@ -473,7 +477,7 @@ describe.each<[string, CrashMode]>([
 
       const again = await Replica.open({}, new ManualRuntime({ disk }));
       const isRepaired = again.bytes.equals(other.bytes);
-      expect(isRepaired || again.bytes.equals(damaged), `after ${steps} steps`).toBe(true);
+      expect(isRepaired || again.bytes.equals(corrupt), `after ${steps} steps`).toBe(true);
       expect(again.filesLike(/\.repair/)).toEqual([]);
       if (isRepaired) expect(await readAll(again.log)).toHaveLength(80);
       if (isRepaired) expect(disk.contentOf(again.filesLike(/aside-/)[0]!)).toHaveLength(SIZE);

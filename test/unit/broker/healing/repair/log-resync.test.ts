@@ -34,7 +34,7 @@ async function replicaOf(history: readonly Buffer[], cleanings: number): Promise
   return replica;
 }
 
-/** Damages the batch at `offset` of a replica, and lets it repair that from one with other cleanings. */
+/** Corrupts the batch at `offset` of a replica, and lets it repair that from one with other cleanings. */
 async function repaired(history: readonly Buffer[], offset: number, cleanings: [number, number], at = 62) {
   const [own, other] = await Promise.all([
     replicaOf(history, cleanings[0]),
@@ -66,7 +66,7 @@ test('a marker that a replay has missed is taken from a copy that has compacted 
   own.flip(2, 69, 0x03);
   own.log.truncateTo(7);
   await own.repairFrom(other.source);
-  expect([own.reasons, own.log.damage.all]).toEqual(['', []]);
+  expect([own.reasons, own.log.corruption.all]).toEqual(['', []]);
   const values = (await readCommitted(own.log)).slice(0, 2);
   expect(values).toMatchObject([
     { key: 'x', value: '1' },
@@ -100,7 +100,7 @@ describe('a batch that is compacted otherwise is taken, and the answers stay,', 
   ])('%s', async (_, history, offset, cleanings) => {
     const { own, answers } = await repaired(history, offset, cleanings);
     expect(own.reasons).toBe('');
-    expect(own.log.damage.all).toEqual([]);
+    expect(own.log.corruption.all).toEqual([]);
     expect(lastOf(await readCommitted(own.log))).toEqual(answers);
 
     own.opened.manager.startCleanup();
@@ -170,9 +170,9 @@ test('a source that is not whole gives no part, and everything is kept', async (
   own.flip(2, 62);
   other.flip(12, 62);
   await other.scrub();
-  const damaged = own.bytes;
+  const corrupt = own.bytes;
   await own.repairFrom(other.source);
-  expect(own.bytes).toEqual(damaged);
+  expect(own.bytes).toEqual(corrupt);
   expect(own.reasons).toContain('broker 2: KafkaError: the offsets 12');
   expect(own.runtime.disk.paths().filter(path => path.includes('-delete'))).toEqual([]);
 });
@@ -227,9 +227,9 @@ test('a follower of a log that was once compacted is repaired across its gaps', 
 test('a flipped bit stays without a source', async () => {
   const own = await replicaOf(THINNED, 2);
   own.flip(2, 62);
-  const damaged = own.bytes;
+  const corrupt = own.bytes;
   await own.repairFrom();
-  expect([own.bytes, own.reasons]).toEqual([damaged, expect.stringContaining('no other replica')]);
+  expect([own.bytes, own.reasons]).toEqual([corrupt, expect.stringContaining('no other replica')]);
 });
 
 test('a leader is repaired from an older backup, and keeps its later records and its epoch', async () => {
@@ -253,7 +253,7 @@ test('a power failure during the copy leaves the old log or a whole one', async 
     await own.runtime.pass(60_000);
     own.flip(2, 62);
     await own.scrub();
-    const { bytes: damaged, runtime } = own;
+    const { bytes: corrupt, runtime } = own;
     left = steps;
     runtime.disk.fault = operation => (operation !== 'read' && left-- <= 0 ? { code: 'EIO' } : undefined);
     own.sources = [other.source];
@@ -262,9 +262,9 @@ test('a power failure during the copy leaves the old log or a whole one', async 
     runtime.die();
     runtime.disk.crash('lose');
     const { bytes, log } = await Replica.open(COMPACT, new ManualRuntime({ disk: runtime.disk }));
-    outcomes.add(bytes.equals(damaged));
+    outcomes.add(bytes.equals(corrupt));
     log.updateHighWatermark(log.logEndOffset);
-    if (!bytes.equals(damaged)) expect(lastOf(await readCommitted(log))).toEqual(answers);
+    if (!bytes.equals(corrupt)) expect(lastOf(await readCommitted(log))).toEqual(answers);
   }
   expect(outcomes.size).toBe(2);
 });

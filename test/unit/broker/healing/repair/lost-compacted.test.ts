@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { COMPACT, keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
 import { LOG_DIR } from '../../log/log-fixture.ts';
-import { rangesOf } from '../corruption/damage-fixture.ts';
+import { rangesOf } from '../corruption/corruption-fixture.ts';
 import { Replica, uncheckedSource } from './repair-fixture.ts';
 
 const LARGE = 'v'.repeat(1100);
@@ -257,7 +257,7 @@ describe.each([/removal-|cleaner-offset/, /removal-|manifest/, /removal-|manifes
         name,
         read: offset => (offset < 2 ? read(offset) : Promise.reject(new Error('down'))),
       });
-      expect(own.log.damage.all).toHaveLength(1);
+      expect(own.log.corruption.all).toHaveLength(1);
       own.sources = [other.source];
       await own.pass(60_000);
       await expectDeleted(own);

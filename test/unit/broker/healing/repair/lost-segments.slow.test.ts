@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { COMPACT, keyedBatch, lastOf, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
 import { markerOf } from '../../log/log-fixture.ts';
-import { rangesOf } from '../corruption/damage-fixture.ts';
+import { rangesOf } from '../corruption/corruption-fixture.ts';
 import { Replica } from './repair-fixture.ts';
 
 /*

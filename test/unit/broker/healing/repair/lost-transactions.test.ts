@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { AbsentError } from '../../../../../src/broker/healing/repair/copy-source.ts';
 import { keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
 import { markerOf } from '../../log/log-fixture.ts';
-import { rangesOf } from '../corruption/damage-fixture.ts';
+import { rangesOf } from '../corruption/corruption-fixture.ts';
 import { Replica } from './repair-fixture.ts';
 
 const ONLY = { isOnlyReplica: () => true };

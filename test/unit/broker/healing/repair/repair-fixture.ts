@@ -41,7 +41,7 @@ export class Replica {
     this.opened = opened;
     this.logger = logger;
     this.repairer = new LogRepairer(manager.environment, {
-      damage: manager.damage,
+      corruption: manager.corruption,
       replacements: manager.replacements,
       onReplaced: log => Object.assign(opened, { log }),
       leaderOf: () => this.leader,
@@ -132,7 +132,7 @@ export class Replica {
     return this.runtime.disk.paths().filter(path => path.startsWith(`${DIRECTORY}/`) && pattern.test(path));
   }
 
-  /** The file and the position of the batch with `offset`. Ask before the file is damaged. */
+  /** The file and the position of the batch with `offset`. Ask before the file is corrupt. */
   placeOf(offset: Offset): { path: string; position: number } {
     const { path } = this.log.segments.floor(offset)!.log;
     const batch = [...batchesOf(this.runtime.disk.contentOf(path))].find(each => each.lastOffset >= offset);
@@ -143,7 +143,7 @@ export class Replica {
   flip(offset: Offset, at = 70, bits = 0x10): void {
     const { path, position } = this.placeOf(offset);
     const { disk } = this.runtime;
-    disk.damage(path, position + at, Buffer.of(disk.contentOf(path)[position + at]! ^ bits));
+    disk.corrupt(path, position + at, Buffer.of(disk.contentOf(path)[position + at]! ^ bits));
   }
 
   /** Checks all segments, as the scrubber does. */
@@ -161,7 +161,7 @@ export class Replica {
     return done;
   }
 
-  /** Finds the damage, and lets the repairer make its first attempts. */
+  /** Finds the corruption, and lets the repairer make its first attempts. */
   async repairFrom(...sources: CopySource[]): Promise<void> {
     this.sources = sources;
     await this.scrub();
@@ -179,7 +179,7 @@ export class Replica {
     return this.healing.open().filter(({ act }) => act === 'repair');
   }
 
-  /** The reasons that the operator was told for damage that stays. */
+  /** The reasons that the operator was told for corruption that stays. */
   get reasons(): string {
     return this.logger.entries.flatMap(({ fields }) => fields.reasons ?? []).join('\n');
   }
@@ -192,7 +192,7 @@ export class Replica {
       try {
         return { ...known, records: Buffer.from(await bytesOf(log.read(offset, 500, 'logEnd', true))) };
       } catch (error) {
-        const [range] = log.damage.overlapping(offset, Number(offset) + 1);
+        const [range] = log.corruption.overlapping(offset, Number(offset) + 1);
         const lostUpTo = range && range.position === range.endPosition ? range.endOffset : -1;
         throw new (offset < log.logEndOffset ? CorruptCopyError : NoCopyError)(String(error), lostUpTo);
       }

@@ -15,11 +15,11 @@ async function torn(count: number, from = 0, to = 0, laterEpochFrom = count): Pr
   if (laterEpochFrom < count) before.append(BATCHES.slice(laterEpochFrom, count), 1);
   const { path } = before.placeOf(0);
   return before.restart('kill', () =>
-    before.runtime.disk.damage(path, from * SIZE, Buffer.alloc((to - from) * SIZE)),
+    before.runtime.disk.corrupt(path, from * SIZE, Buffer.alloc((to - from) * SIZE)),
   );
 }
 
-const stateOf = ({ log }: Replica) => [log.logEndOffset, log.damage.unsyncedFrom];
+const stateOf = ({ log }: Replica) => [log.logEndOffset, log.corruption.unsyncedFrom];
 
 test('an unsynced range is filled from uncommitted records', async () => {
   const [own, other] = await Promise.all([torn(10, 3, 6), torn(8, 1, 2)]);
@@ -59,7 +59,7 @@ test.each([
   const before = await Replica.open();
   before.append(BATCHES);
   const { path } = before.placeOf(0);
-  const tear = () => before.runtime.disk.damage(path, 3 * SIZE, Buffer.alloc((holeEnd - 3) * SIZE, 0xff));
+  const tear = () => before.runtime.disk.corrupt(path, 3 * SIZE, Buffer.alloc((holeEnd - 3) * SIZE, 0xff));
   const own = await before.restart('kill', tear, undefined, { hasCopies: () => false });
   expect([own.log.logEndOffset, own.filesLike(/\.bytes$/)]).toEqual([3, [expect.stringMatching(name)]]);
 });
@@ -164,7 +164,7 @@ test.each([
   const [{ disk }, { path }] = [own.runtime, own.placeOf(0)];
   own.runtime.die();
   disk.crash('keep');
-  for (const offset of offsets) disk.damage(path, offset * SIZE, Buffer.alloc(20));
+  for (const offset of offsets) disk.corrupt(path, offset * SIZE, Buffer.alloc(20));
   disk.capacityBytes = 0;
   const manager = await openManager(new ManualRuntime({ disk }));
   expect([manager.getLog(TP)?.logEndOffset, own.bytes.length]).toEqual([end, (end ?? 10) * SIZE]);
@@ -199,12 +199,12 @@ test('torn bytes of deleted records raise no alert', async () => {
   await before.until(before.opened.manager.checkpointStartOffsets(new Set([before.log.logDirectory])));
   const { path } = before.placeOf(0);
   const own = await before.restart('kill', () =>
-    before.runtime.disk.damage(path, 2 * SIZE, Buffer.alloc(SIZE)),
+    before.runtime.disk.corrupt(path, 2 * SIZE, Buffer.alloc(SIZE)),
   );
   await own.repairFrom();
-  expect([...stateOf(own), own.log.damage.all]).toEqual([10, undefined, []]);
+  expect([...stateOf(own), own.log.corruption.all]).toEqual([10, undefined, []]);
   expect(Object.fromEntries(own.healing.counts)).toMatchObject({
-    damage: { routine: 1, faults: 0 },
+    corruption: { routine: 1, faults: 0 },
     repair: { routine: 1, faults: 0 },
   });
 });

@@ -94,7 +94,7 @@ describe('a compressed batch', () => {
     },
   );
 
-  test('that is damaged is left to the validator', () => {
+  test('that is corrupt is left to the validator', () => {
     const records = batch(CompressionType.ZSTD, 6 * MIB);
     records[70]! ^= 1;
     expect(scanBatch({ records, maxDecompressedBytes: 128 * MIB })).toBeUndefined();

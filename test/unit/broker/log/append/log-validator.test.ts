@@ -511,12 +511,12 @@ describe('validateReplicated', () => {
     }
   });
 
-  it('takes the good batches before a damaged one', () => {
+  it('takes the good batches before a corrupt one', () => {
     const good = batchOf({ baseOffset: 10 });
     const wrongChecksum = batchOf({ baseOffset: 20 });
     wrongChecksum[wrongChecksum.length - 1]! ^= 1;
-    for (const damage of [wrongChecksum, Buffer.alloc(100)]) {
-      const { records, batches } = validateReplicated(Buffer.concat([good, damage]), 10);
+    for (const corruption of [wrongChecksum, Buffer.alloc(100)]) {
+      const { records, batches } = validateReplicated(Buffer.concat([good, corruption]), 10);
       expect(records.equals(good)).toBe(true);
       expect(batches.length).toBe(1);
     }

@@ -330,7 +330,7 @@ describe('LogCleaner', () => {
     expect(opened.log.local.cleanerCheckpoint).toBeGreaterThan(0);
   });
 
-  it('leaves a log with a damaged segment as it is, says so once, and goes on with others', async () => {
+  it('leaves a log with a corrupt segment as it is, says so once, and goes on with others', async () => {
     const logger = new MemoryLogger();
     const opened = await openCompacted({}, new ManualRuntime(), {}, logger);
     const other = opened.manager.getOrCreateLog({ topic: 'other', partition: 0 });
@@ -338,7 +338,7 @@ describe('LogCleaner', () => {
     fill({ ...opened, log: other }, 40, 2);
     await opened.runtime.settle();
     const segment = `${DIRECTORY}/00000000000000000000.log`;
-    opened.runtime.disk.damage(segment, 300, Buffer.from([0xaa, 0xaa]));
+    opened.runtime.disk.corrupt(segment, 300, Buffer.from([0xaa, 0xaa]));
     const paths = logFiles(opened);
     const content = Buffer.from(opened.runtime.disk.contentOf(segment));
     await clean(opened);
@@ -362,7 +362,7 @@ describe('LogCleaner', () => {
     let last = 0;
     while (last + 12 + content.readInt32BE(last + 8) < content.length)
       last += 12 + content.readInt32BE(last + 8);
-    opened.runtime.disk.damage(segment, last + 7, Buffer.of(content[last + 7]! + 1));
+    opened.runtime.disk.corrupt(segment, last + 7, Buffer.of(content[last + 7]! + 1));
     await clean(opened);
     expect(opened.log.local.cleanerCheckpoint).toBe(0);
     expect(JSON.stringify(logger.entries)).toMatch(

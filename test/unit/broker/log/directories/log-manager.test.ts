@@ -341,7 +341,7 @@ describe('LogManager', () => {
   });
 
   it('starts with checkpoints that are missing or corrupt', async () => {
-    for (const damage of [
+    for (const corruption of [
       '',
       'x',
       '1\n0\n',
@@ -360,8 +360,8 @@ describe('LogManager', () => {
         'replication-offset-checkpoint',
         'log-start-offset-checkpoint',
       ]) {
-        if (damage === undefined) runtime.disk.removeFileSync(`/data/${name}`);
-        else runtime.disk.setContent(`/data/${name}`, Buffer.from(damage));
+        if (corruption === undefined) runtime.disk.removeFileSync(`/data/${name}`);
+        else runtime.disk.setContent(`/data/${name}`, Buffer.from(corruption));
       }
       const again = await openManager(runtime);
       expect([again.getLog(TP)?.logEndOffset, again.getLog(TP)?.highWatermark]).toEqual([5, 0]);

@@ -205,9 +205,9 @@ describe('ProducerStateManager', () => {
     const newer = '/p/00000000000000000002.snapshot';
     const content = Buffer.from(disk.contentOf(newer));
     for (let at = 0; at < content.length; at++) {
-      const damaged = Buffer.from(content);
-      damaged[at]! ^= 1;
-      disk.setContent(newer, at % 2 === 0 ? damaged : content.subarray(0, at));
+      const corrupt = Buffer.from(content);
+      corrupt[at]! ^= 1;
+      disk.setContent(newer, at % 2 === 0 ? corrupt : content.subarray(0, at));
       const again = managerOn(disk, [1, 2]);
       runNow(again.loadSteps(0, 2));
       expect([again.mapEndOffset, again.activeProducers.get(1)?.lastSequence, disk.statSync(newer)]).toEqual([

@@ -20,7 +20,7 @@ test.each(CASES)(
     }
     await closeManager(opened);
     const { disk } = opened.runtime;
-    disk.damage(`${STEM}.log`, corrupt * batchOf().length + MAX_TIMESTAMP_POSITION, Buffer.alloc(8));
+    disk.corrupt(`${STEM}.log`, corrupt * batchOf().length + MAX_TIMESTAMP_POSITION, Buffer.alloc(8));
     if (!hasIndex) disk.removeFileSync(`${STEM}.timeindex`);
     const { log } = await openLog(CONFIG, new ManualRuntime({ disk }));
     log.updateHighWatermark(log.logEndOffset);

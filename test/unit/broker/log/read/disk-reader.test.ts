@@ -8,7 +8,7 @@ const FIRST_SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
 const NO_CACHE = { tailCacheBytes: 0 };
 
 /** A log of single records, three in each segment but the last, whose first segment is `change`d before it is opened. */
-async function damagedLog(change: (content: Buffer, batchBytes: number) => Buffer) {
+async function corruptLog(change: (content: Buffer, batchBytes: number) => Buffer) {
   const batchBytes = batchOf({ text: 'r0' }).length;
   const options = { segmentBytes: 3 * batchBytes };
   const opened = await openLog(options, new ManualRuntime(), NO_CACHE);
@@ -24,11 +24,11 @@ async function damagedLog(change: (content: Buffer, batchBytes: number) => Buffe
   return openLog(options, opened.runtime, NO_CACHE);
 }
 
-describe('reading on behind damage', () => {
+describe('reading on behind corruption', () => {
   for (const strayBytes of [1, 11, 16, 17, 61, 500]) {
     for (const value of [0, 0xff]) {
       it(`reads the next segment behind ${strayBytes} stray bytes of ${value} at the end of a closed one`, async () => {
-        const { log } = await damagedLog(content =>
+        const { log } = await corruptLog(content =>
           Buffer.concat([content, Buffer.alloc(strayBytes, value)]),
         );
         const offsets = [0, 1, 2, 3, 4, 5, 6, 7];
@@ -42,7 +42,7 @@ describe('reading on behind damage', () => {
 
   for (const cutBytes of [1, 20, 70]) {
     it(`skips no record of a closed segment that lacks the last ${cutBytes} bytes of its last batch`, async () => {
-      const { log } = await damagedLog(content => content.subarray(0, content.length - cutBytes));
+      const { log } = await corruptLog(content => content.subarray(0, content.length - cutBytes));
       for (const maxBytes of [1, 150, 100_000]) {
         await expect(readAll(log, 0, maxBytes)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
         expect((await readAll(log, 3, maxBytes)).map(({ offset }) => offset)).toEqual([3, 4, 5, 6, 7]);
@@ -50,7 +50,7 @@ describe('reading on behind damage', () => {
     });
   }
 
-  it('names the aborted transactions of what it reads behind the damage (T5)', async () => {
+  it('names the aborted transactions of what it reads behind the corruption (T5)', async () => {
     // The second is so long that it could be a batch: a read has to begin there to find out.
     for (const strayBytes of [1, 100]) await abortedBehind(strayBytes);
   });
@@ -80,8 +80,8 @@ describe('reading on behind damage', () => {
     expect(info.abortedTransactions).toEqual([{ producerId: 7, firstOffset: 1 }]);
   }
 
-  it('gives all good batches before a damaged one, and then the error', async () => {
-    const { log } = await damagedLog((content, batchBytes) => content.fill(0, 2 * batchBytes));
+  it('gives all good batches before a corrupt one, and then the error', async () => {
+    const { log } = await corruptLog((content, batchBytes) => content.fill(0, 2 * batchBytes));
     const first = await bytesOf(log.read(0, 100_000, 'logEnd', true));
     expect(first).toHaveLength(2 * batchOf({ text: 'r0' }).length);
     await expect(bytesOf(log.read(2, 100_000, 'logEnd', true))).rejects.toMatchObject({
@@ -91,7 +91,7 @@ describe('reading on behind damage', () => {
   });
 });
 
-describe('a damaged base offset in a segment whose index is rebuilt', () => {
+describe('a corrupt base offset in a segment whose index is rebuilt', () => {
   it.each([
     ['too low', 1n],
     ['too high', 7n],
@@ -126,10 +126,10 @@ describe('a base offset that is too high, and below the end of the log', () => {
     ['first', 0],
     ['second', 1],
     ['last', 2],
-  ])('in the %s batch of a segment: no consumer skips records', async (_, damaged) => {
+  ])('in the %s batch of a segment: no consumer skips records', async (_, corrupt) => {
     for (const maxBytes of [1, batchBytes, 2 * batchBytes, 2 * batchBytes + 20, 100_000]) {
-      const { log } = await damagedLog(content => {
-        content.writeBigInt64BE(6n, damaged * batchBytes);
+      const { log } = await corruptLog(content => {
+        content.writeBigInt64BE(6n, corrupt * batchBytes);
         return content;
       });
       const seen: number[] = [];
@@ -140,7 +140,7 @@ describe('a base offset that is too high, and below the end of the log', () => {
         }
       };
       await expect(consume()).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
-      expect(seen).toEqual([0, 1].slice(0, damaged));
+      expect(seen).toEqual([0, 1].slice(0, corrupt));
       expect((await readAll(log, 3)).map(({ offset }) => offset)).toEqual([3, 4, 5, 6, 7]);
     }
   });
@@ -154,9 +154,9 @@ describe('a header whose offsets reach beyond the end of the log', () => {
     { field: 'base offset', position: 6 },
     { field: 'last offset', position: LAST_OFFSET_DELTA_POSITION + 2 },
   ])('by a bit in the $field: the reader gets an error, and does not wait', async ({ position }) => {
-    for (const damaged of [0, 1, 2]) {
-      const { log } = await damagedLog((content, batchBytes) => {
-        content[damaged * batchBytes + position] = 1;
+    for (const corrupt of [0, 1, 2]) {
+      const { log } = await corruptLog((content, batchBytes) => {
+        content[corrupt * batchBytes + position] = 1;
         return content;
       });
       for (const maxBytes of [1, 100_000])
@@ -170,15 +170,15 @@ describe('a truncation behind a base offset that is too high', () => {
   const batchBytes = batchOf({ text: 'r0' }).length;
 
   it.each([
-    { damaged: 0, baseOffset: 6n, offset: 2 },
-    { damaged: 0, baseOffset: 6n, offset: 1 },
-    { damaged: 1, baseOffset: 6n, offset: 2 },
-    { damaged: 1, baseOffset: 1n << 56n, offset: 2 },
-    { damaged: 1, baseOffset: 6n, offset: 1 },
-    { damaged: 2, baseOffset: 6n, offset: 2 },
-  ])('to $offset, with $baseOffset in batch $damaged: no gap hides the damage', async each => {
-    const { log, runtime } = await damagedLog(content => {
-      content.writeBigInt64BE(each.baseOffset, each.damaged * batchBytes);
+    { corrupt: 0, baseOffset: 6n, offset: 2 },
+    { corrupt: 0, baseOffset: 6n, offset: 1 },
+    { corrupt: 1, baseOffset: 6n, offset: 2 },
+    { corrupt: 1, baseOffset: 1n << 56n, offset: 2 },
+    { corrupt: 1, baseOffset: 6n, offset: 1 },
+    { corrupt: 2, baseOffset: 6n, offset: 2 },
+  ])('to $offset, with $baseOffset in batch $corrupt: no gap hides the corruption', async each => {
+    const { log, runtime } = await corruptLog(content => {
+      content.writeBigInt64BE(each.baseOffset, each.corrupt * batchBytes);
       return content;
     });
     log.truncateTo(each.offset);
@@ -190,7 +190,7 @@ describe('a truncation behind a base offset that is too high', () => {
     await runtime.settle();
     log.roll();
     const reading = readAll(log, 0).then(records => records.map(({ offset }) => offset));
-    if (each.damaged < each.offset)
+    if (each.corrupt < each.offset)
       await expect(reading).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
     else expect(await reading).toEqual([0, 1, 2].slice(0, each.offset + 1));
   });

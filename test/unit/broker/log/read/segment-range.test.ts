@@ -14,7 +14,7 @@ const NO_TAIL = { tailCacheBytes: 0 };
 const LARGE = Array.from({ length: 12 }, () => 20 * KIB);
 
 /** A log whose first segment is closed, and has a batch of two records for each size. */
-async function logOf(sizes: readonly number[], damage?: (content: Buffer, positions: number[]) => void) {
+async function logOf(sizes: readonly number[], corruption?: (content: Buffer, positions: number[]) => void) {
   const first = await openLog({}, new ManualRuntime(), NO_TAIL);
   const positions: number[] = [];
   for (const [index, size] of sizes.entries()) {
@@ -27,7 +27,7 @@ async function logOf(sizes: readonly number[], damage?: (content: Buffer, positi
   first.runtime.turn();
   await closeManager(first);
   const content = Buffer.from(first.runtime.disk.contentOf(FIRST_SEGMENT));
-  damage?.(content, positions);
+  corruption?.(content, positions);
   first.runtime.disk.setContent(FIRST_SEGMENT, content);
   const opened = await openLog({}, first.runtime, NO_TAIL);
   opened.log.updateHighWatermark(opened.log.logEndOffset);
@@ -53,7 +53,7 @@ async function bytesOfRange(range: FileRange): Promise<Buffer> {
 }
 
 describe('batches that are left in their file', () => {
-  test('are those that a read into memory returns, for any limits and with damaged headers', async () => {
+  test('are those that a read into memory returns, for any limits and with corrupt headers', async () => {
     const sizes = fc.array(fc.constantFrom(100, 3 * KIB, 17 * KIB, 40 * KIB), {
       minLength: 8,
       maxLength: 20,
@@ -122,7 +122,7 @@ describe('batches that are left in their file', () => {
     await range.read(Buffer.alloc(10), 1);
     expect(range.send(3, 11)).toBe(1);
     await runtime.pass(SEND_WITHIN_MS + 1);
-    runtime.disk.damage(FIRST_SEGMENT, 200 * KIB, Buffer.from('spoilt'));
+    runtime.disk.corrupt(FIRST_SEGMENT, 200 * KIB, Buffer.from('spoilt'));
     await expect(range.read(Buffer.alloc(10), 12)).rejects.toThrow(/corrupt: a batch has changed/);
     expect(range.send(3, 12)).toBe(0);
   });
@@ -140,7 +140,7 @@ describe('batches that are left in their file', () => {
     }
   });
 
-  test('are reported as damaged if their file has become shorter', async () => {
+  test('are reported as corrupt if their file has become shorter', async () => {
     const { log, runtime } = await logOf(LARGE);
     const range = await rangeAt(log, 0);
     log.segments.first!.log.open().truncateSync(100 * KIB);

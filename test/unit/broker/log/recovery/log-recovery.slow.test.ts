@@ -154,9 +154,9 @@ describe('recovery', () => {
       base: Number(batch.baseOffset),
     }));
     for (let at = 0; at < content.length; at++) {
-      const damaged = Buffer.from(content);
-      damaged[at]! ^= 1 << (at % 8);
-      runtime.disk.setContent(SEGMENT, damaged);
+      const corrupt = Buffer.from(content);
+      corrupt[at]! ^= 1 << (at % 8);
+      runtime.disk.setContent(SEGMENT, corrupt);
       const loaded = recoverFast(runtime.disk);
       const hit = batches.find(batch => at < batch.end)!;
       const field = at - hit.position;
@@ -187,7 +187,7 @@ describe('recovery', () => {
     runtime.turn();
     runtime.die();
     runtime.disk.crash('keep');
-    // Damage in front of the recovery point is not looked at: that is for the reader to find.
+    // Corruption in front of the recovery point is not looked at: that is for the reader to find.
     const content = Buffer.from(runtime.disk.contentOf(SEGMENT));
     content[100]! ^= 1;
     runtime.disk.setContent(SEGMENT, content);
@@ -197,7 +197,7 @@ describe('recovery', () => {
     expect((await readAll(again.log, 100)).length).toBe(120);
   });
 
-  it('gives the same answers with any auxiliary file missing or damaged (S3, S7, S11)', async () => {
+  it('gives the same answers with any auxiliary file missing or corrupt (S3, S7, S11)', async () => {
     const config = { segmentBytes: 4000, indexIntervalBytes: 300 };
     const batches: Buffer[] = [];
     for (let i = 0; i < 60; i++) {
@@ -237,7 +237,7 @@ describe('recovery', () => {
         .paths()
         .filter(path => path.startsWith(DIRECTORY) && !path.endsWith('.log'));
       expect(auxiliary.length).toBeGreaterThan(clean ? 8 : 5);
-      const damages: Record<string, (content: Buffer) => Buffer | undefined> = {
+      const corruptions: Record<string, (content: Buffer) => Buffer | undefined> = {
         missing: () => undefined,
         empty: () => Buffer.alloc(0),
         cut: content => content.subarray(0, Math.floor(content.length / 2)),
@@ -251,13 +251,13 @@ describe('recovery', () => {
         garbage: content => Buffer.alloc(content.length, 0x41),
       };
       for (const path of auxiliary) {
-        for (const [name, damage] of Object.entries(damages)) {
+        for (const [name, corrupt] of Object.entries(corruptions)) {
           // What cannot be told without reading all, in Kafka as here: aborted transactions that leave no
           // trace.
           if (clean && path.endsWith('.txnindex') && name !== 'cut by a byte') continue;
           if (clean && path.endsWith('.timeindex') && name === 'flipped') continue;
           const disk = runtime.disk.clone();
-          const content = damage(Buffer.from(disk.contentOf(path)));
+          const content = corrupt(Buffer.from(disk.contentOf(path)));
           if (content === undefined) disk.removeFileSync(path);
           else disk.setContent(path, content);
           const { log } = await openLog(config, new ManualRuntime({ disk }));

@@ -34,7 +34,7 @@ test.each(['', '-12-34.5'])('a roll mark with "%s" behind its size shows a lost 
 test('the lost end of a segment is copied from another replica', async () => {
   const { whole, disk } = await shortened();
   const own = await Replica.open(CONFIG, new ManualRuntime({ disk }));
-  expect(own.log.damage.unsyncedFrom).toBe(1);
+  expect(own.log.corruption.unsyncedFrom).toBe(1);
   await own.repairFrom(whole.source);
   expect(own.bytes).toEqual(whole.bytes);
 });
@@ -51,5 +51,5 @@ test('the mark that an earlier copy of a folder has left beside a compacted segm
     for (const path of disk.paths())
       if (/offset-checkpoint|cleanshutdown/.test(path)) disk.removeFileSync(path);
   });
-  expect([copied.log.logEndOffset, copied.log.damage.all]).toEqual([4, []]);
+  expect([copied.log.logEndOffset, copied.log.corruption.all]).toEqual([4, []]);
 });

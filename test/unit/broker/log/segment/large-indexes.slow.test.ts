@@ -91,7 +91,7 @@ async function expectRightAt(opened: OpenedLog, offset: number): Promise<void> {
 /** Overwrites the middle third of a file. */
 function garble(disk: MemoryDisk, suffix: string): void {
   const third = Math.floor(disk.contentOf(STEM + suffix).length / 3);
-  disk.damage(STEM + suffix, third, Buffer.alloc(third, 0x55));
+  disk.corrupt(STEM + suffix, third, Buffer.alloc(third, 0x55));
 }
 
 describe('a segment with long indexes', () => {
@@ -163,7 +163,7 @@ describe('a segment with long indexes', () => {
           content.writeInt32BE(content.readInt32BE(at) + shift, at);
         const opened = await reopen(disk => disk.setContent(STEM + suffix, content));
         for (let offset = middle - 6; offset <= middle + 6; offset += 2) await expectRightAt(opened, offset);
-        expect(opened.log.damage.suspected).toEqual([]);
+        expect(opened.log.corruption.suspected).toEqual([]);
       }),
       { numRuns: 40 },
     );
@@ -189,7 +189,7 @@ describe('a segment with long indexes', () => {
   it('gives right answers if its last entry points behind the log', async () => {
     const path = `${STEM}.index`;
     const opened = await reopen(disk =>
-      disk.damage(path, stored.contentOf(path).length - 4, Buffer.of(0x7f)),
+      disk.corrupt(path, stored.contentOf(path).length - 4, Buffer.of(0x7f)),
     );
     expect(opened.log.logEndOffset).toBe(END);
     await expectRightAt(opened, END - 2);
@@ -239,14 +239,14 @@ describe('a segment with long indexes', () => {
     async left => {
       const path = `${STEM}.txnindex`;
       const at = stored.contentOf(path).length - (left + 1) * 34;
-      await expectRightAt(await reopen(disk => disk.damage(path, at, Buffer.alloc(34))), END / 2);
+      await expectRightAt(await reopen(disk => disk.corrupt(path, at, Buffer.alloc(34))), END / 2);
     },
   );
 
-  it('does not rebuild its transaction index from only the batches before damage', async () => {
+  it('does not rebuild its transaction index from only the batches before corruption', async () => {
     const opened = await reopen(disk => {
       garble(disk, '.txnindex');
-      disk.damage(`${STEM}.log`, 10_000, Buffer.alloc(2_000));
+      disk.corrupt(`${STEM}.log`, 10_000, Buffer.alloc(2_000));
     });
     await expect(opened.log.queries.collectAbortedTxns(END / 2, END)).rejects.toThrow(
       'checked for corruption',
@@ -273,7 +273,7 @@ describe('a transaction index that looks sound', () => {
     'is removed': disk => disk.removeFileSync(path),
     'is emptied': disk => disk.setContent(path, Buffer.alloc(0)),
     'is shortened': disk => disk.setContent(path, disk.contentOf(path).subarray(0, 34 * 100)),
-    'has a lowered first offset': disk => disk.damage(path, 34 * slot + 17, Buffer.of(0)),
+    'has a lowered first offset': disk => disk.corrupt(path, 34 * slot + 17, Buffer.of(0)),
     'is removed with the other indexes and the manifest': disk => {
       for (const each of disk.paths())
         if (each.endsWith('index') || each.endsWith(MANIFEST)) disk.removeFileSync(each);
@@ -329,12 +329,12 @@ describe('a shortened time index of a segment that ends with late records', () =
 
   it.each([
     ['its file has an old time', 1_000, 0],
-    ['damage hides the new record', NOW_MS, 20_000],
-    ['damage hides the new record of a file with an old time', 1_000, 20_000],
-  ])('does not let retention delete the segment if %s', async (_name, modifiedMs, damagedBytes) => {
+    ['corruption hides the new record', NOW_MS, 20_000],
+    ['corruption hides the new record of a file with an old time', 1_000, 20_000],
+  ])('does not let retention delete the segment if %s', async (_name, modifiedMs, corruptBytes) => {
     const opened = await shortened(30, modifiedMs);
     const { log, manager, runtime } = opened;
-    runtime.disk.damage(`${STEM}.log`, 200_000, Buffer.alloc(damagedBytes));
+    runtime.disk.corrupt(`${STEM}.log`, 200_000, Buffer.alloc(corruptBytes));
     log.updateConfig({ ...log.config, retentionMs: 60_000 });
     await finished(opened, manager.cleanupLogs());
     expect(log.logStartOffset).toBe(0);

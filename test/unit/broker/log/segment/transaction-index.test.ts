@@ -29,7 +29,7 @@ type Change = (disk: MemoryDisk, path: string) => void;
 const set =
   (position: number, value: number): Change =>
   (disk, path) =>
-    disk.damage(path, position, Buffer.of(value));
+    disk.corrupt(path, position, Buffer.of(value));
 const CHANGES: [string, Change][] = [
   ['is deleted', (disk, path) => disk.removeFileSync(path)],
   ['is cut between two entries', (disk, path) => disk.openSync(path, 'write').truncateSync(34)],

@@ -202,7 +202,7 @@ describe('on one broker', () => {
     expect(own.states(partition)).toEqual(['0:0']);
   });
 
-  test('a start goes on from the snapshot, and reads the topic if the snapshot is damaged', async () => {
+  test('a start goes on from the snapshot, and reads the topic if the snapshot is corrupt', async () => {
     const partition = await newPartition();
     const first = new OpenCatalog(broker.services);
     await first.copy(partition, 0);

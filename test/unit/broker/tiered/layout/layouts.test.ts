@@ -58,14 +58,14 @@ async function written(open: (objects: MemoryStore) => SegmentStore, segment = S
 }
 
 async function listed(store: SegmentStore) {
-  const damaged: string[] = [];
+  const corrupt: string[] = [];
   return {
     segments: await store.list(
       PARTITION,
       () => undefined,
-      message => damaged.push(message),
+      message => corrupt.push(message),
     ),
-    damaged,
+    corrupt,
   };
 }
 
@@ -82,7 +82,7 @@ describe.each([
     await opened.read(range, 20);
     expect(range).toEqual(LOG.subarray(20, 70));
     for (const kind of KINDS) expect(await opened.index(kind), kind).toEqual(INDEXES[kind]);
-    expect(await listed(store)).toEqual({ segments: [SEGMENT], damaged: [] });
+    expect(await listed(store)).toEqual({ segments: [SEGMENT], corrupt: [] });
   });
 
   test('returns an index in pieces, and any part of it', async () => {
@@ -114,7 +114,7 @@ describe.each([
       objects.fault = ({ operation }) =>
         operation === 'put' && objects.count('put') === failing ? { fail: 'unavailable' } : undefined;
       await failureOf(open(objects).write(SEGMENT, sourceOf(LOG), INDEXES));
-      expect(await listed(open(objects))).toEqual({ segments: [], damaged: [] });
+      expect(await listed(open(objects))).toEqual({ segments: [], corrupt: [] });
       await open(objects).remove(SEGMENT);
       expect(objects.keys()).toEqual([]);
     }
@@ -136,12 +136,12 @@ describe.each([
     objects.objects.set(key, LOG.subarray(0, -1));
     expect(await listed(store)).toEqual({
       segments: [],
-      damaged: [expect.stringContaining(`${key} is corrupt`)],
+      corrupt: [expect.stringContaining(`${key} is corrupt`)],
     });
     objects.objects.delete(key);
     expect(await listed(store)).toEqual({
       segments: [],
-      damaged: [expect.stringContaining(`${key} is missing`)],
+      corrupt: [expect.stringContaining(`${key} is missing`)],
     });
   });
 
@@ -233,9 +233,9 @@ describe("Aiven's objects", () => {
       const bytes = objects.objects.get(STEM + ending)!;
       for (let position = 0; position < bytes.length; position++) {
         bytes[position]! ^= 1;
-        const isListed = (await listed(store)).damaged.length === 0;
+        const isListed = (await listed(store)).corrupt.length === 0;
         const readAll = store.open(SEGMENT).then(opened => Promise.all(KINDS.map(opened.index)));
-        if (isListed) expect(await failureOf(readAll), `${ending} at ${position}`).toMatch(/^damaged/);
+        if (isListed) expect(await failureOf(readAll), `${ending} at ${position}`).toMatch(/^corrupt/);
         else
           await readAll.then(
             indexes => expect(indexes).toEqual(Object.values(INDEXES)),
@@ -274,16 +274,16 @@ describe("Aiven's objects", () => {
         }),
       );
       expect(objects.count('readRange')).toBe(Math.ceil(1000 / chunkBytes));
-      expect(await failureOf(opened.read(Buffer.alloc(2), 999))).toMatch(/^damaged/);
+      expect(await failureOf(opened.read(Buffer.alloc(2), 999))).toMatch(/^corrupt/);
     },
   );
 
-  test('with a damaged chunk fail, and are read again after their repair', async () => {
+  test('with a corrupt chunk fail, and are read again after their repair', async () => {
     const { objects, open } = ofPlugIn(LOG, 100);
     const opened = await open();
-    objects.damage(`${STEM}.log`, 0);
-    expect(await failureOf(opened.read(Buffer.alloc(1), 0))).toMatch(/^damaged: .*\.log is corrupt/);
-    objects.damage(`${STEM}.log`, 0);
+    objects.corrupt(`${STEM}.log`, 0);
+    expect(await failureOf(opened.read(Buffer.alloc(1), 0))).toMatch(/^corrupt: .*\.log is corrupt/);
+    objects.corrupt(`${STEM}.log`, 0);
     await opened.read(Buffer.alloc(1), 0);
   });
 
@@ -303,7 +303,7 @@ describe("Aiven's objects", () => {
     expect((await open({ customMetadata })).name).toBe(`memory://bucket/old/moved-${ID}.log`);
     for (const wrong of [metadata('old/', 'other'), metadata('../', ID), customMetadata.subarray(0, -1)]) {
       expect(await failureOf(aiven(objects).remove({ ...SEGMENT, customMetadata: wrong }))).toMatch(
-        /^damaged/,
+        /^corrupt/,
       );
     }
     await aiven(objects).remove({ ...SEGMENT, customMetadata });

@@ -3,7 +3,7 @@ import { tierOf } from '../../../../../src/broker/tiered/local/log-tier.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { NOW_MS } from '../../../../support/manual-runtime.ts';
 import type { MemoryDisk } from '../../../../support/memory-disk.ts';
-import { finished, rangesOf } from '../../healing/corruption/damage-fixture.ts';
+import { finished, rangesOf } from '../../healing/corruption/corruption-fixture.ts';
 import { batchOf, DIRECTORY, markerOf } from '../../log/log-fixture.ts';
 import { Replica } from '../../healing/repair/repair-fixture.ts';
 import { FakeTier } from './fake-tier.ts';
@@ -42,9 +42,9 @@ test.each([
 describe.each(['is local', 'is only in the tier'])('if the segment before %s, a transaction index', place => {
   const changes: [string, (disk: MemoryDisk) => void][] = [
     ['is missing', disk => disk.removeFileSync(INDEX)],
-    ['has another producer', disk => disk.damage(INDEX, 9, Buffer.of(6))],
-    ['has a first offset that is too high', disk => disk.damage(INDEX, 17, Buffer.of(3))],
-    ['has a first offset that is too low', disk => disk.damage(INDEX, 17, Buffer.of(0))],
+    ['has another producer', disk => disk.corrupt(INDEX, 9, Buffer.of(6))],
+    ['has a first offset that is too high', disk => disk.corrupt(INDEX, 17, Buffer.of(3))],
+    ['has a first offset that is too low', disk => disk.corrupt(INDEX, 17, Buffer.of(0))],
   ];
 
   test.each(changes)('that %s is put right before its copy', async (_, change) => {
@@ -70,6 +70,6 @@ test('an index that cannot be read is rebuilt for its copy, also with repairs sw
   const { disk } = before.runtime;
   const right = Buffer.from(disk.contentOf(INDEX));
   const options = { hasTier: true, mayRepair: () => false };
-  const own = await before.restart('stop', () => disk.damage(INDEX, 0, Buffer.of(9)), CONFIG, options);
+  const own = await before.restart('stop', () => disk.corrupt(INDEX, 0, Buffer.of(9)), CONFIG, options);
   expect((await copyOf(own, 3))!.indexes.transactions).toEqual(right);
 });

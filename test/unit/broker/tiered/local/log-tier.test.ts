@@ -110,7 +110,7 @@ describe('local retention', () => {
     expect([first, others]).toEqual([64, 69]);
   });
 
-  it('waits for the repair of damage that may hide a marker, and so does read_committed in the tier', async () => {
+  it('waits for the repair of corruption that may hide a marker, and so does read_committed in the tier', async () => {
     const { log, manager, runtime, tier } = await filled({}, () => ({ isTransactional: true }));
     log.appendAsLeader(markerOf(7, 0, true), 3, { origin: 'coordinator' });
     await runtime.settle();
@@ -118,8 +118,8 @@ describe('local retention', () => {
     await tier.copy(log);
     const segment = log.segments.floor(4)!;
     segment.noteUndecided(0);
-    runtime.disk.damage(segment.log.path, 30, Buffer.from('spoilt'));
-    log.damage.suspect(segment, 0, 'start');
+    runtime.disk.corrupt(segment.log.path, 30, Buffer.from('spoilt'));
+    log.corruption.suspect(segment, 0, 'start');
     await manager.cleanupLogs();
     expect(starts(log)).toEqual([0, 4]);
     expect(() => log.read(0, 10_000, 'txnCommitted', true)).toThrow('may hide the end of the transaction');
@@ -127,12 +127,12 @@ describe('local retention', () => {
     await expect(tierOf(log).openCopy(6)).rejects.toThrow('no later segment is copied');
   });
 
-  it('waits for the repair of any damage that a start has skipped, which may begin a transaction', async () => {
+  it('waits for the repair of any corruption that a start has skipped, which may begin a transaction', async () => {
     const { log, manager, runtime, tier } = await filled();
     await tier.copy(log, 6);
     const segment = log.segments.floor(4)!;
-    runtime.disk.damage(segment.log.path, 30, Buffer.from('spoilt'));
-    log.damage.suspect(segment, 0, 'start');
+    runtime.disk.corrupt(segment.log.path, 30, Buffer.from('spoilt'));
+    log.corruption.suspect(segment, 0, 'start');
     await manager.cleanupLogs();
     expect(starts(log)).toEqual([0, 4]);
     log.roll();
@@ -275,11 +275,11 @@ describe('the log start of a tiered log', () => {
         disk.removeFileSync(STARTS);
       },
     ],
-  ])('stays low, and nothing is skipped, if %s', async (_name, damage) => {
+  ])('stays low, and nothing is skipped, if %s', async (_name, corrupt) => {
     const before = await tiered();
     const { disk } = before.runtime;
     await closeManager(before);
-    damage(disk);
+    corrupt(disk);
     const { log, runtime } = await open(before.tier, {}, disk);
     expect([...starts(log), tierOf(log).hasAllEpochs]).toEqual([0, 6, false]);
     const refused = expect(readFrom(log, 0)).rejects.toMatchObject({ code: Errors.REPLICA_NOT_AVAILABLE });
@@ -343,13 +343,13 @@ describe('a copy of a segment', () => {
     copy.close();
   });
 
-  it('gets a producer snapshot that is replayed if it is missing or damaged', async () => {
+  it('gets a producer snapshot that is replayed if it is missing or corrupt', async () => {
     const before = await filled();
     const { disk } = before.runtime;
     const expected = Buffer.from(disk.contentOf(snapshotPath(4)));
     await closeManager(before);
     disk.removeFileSync(snapshotPath(4));
-    disk.damage(snapshotPath(2), 12, Buffer.of(0xff));
+    disk.corrupt(snapshotPath(2), 12, Buffer.of(0xff));
     const { log } = await open(before.tier, {}, disk);
     const { producerSnapshot } = (await tierOf(log).openCopy(2))!.indexes;
     expect(ProducerSnapshotFile.parse(producerSnapshot)[0]!.lastSequence).toBe(3);
@@ -357,12 +357,12 @@ describe('a copy of a segment', () => {
   });
 
   it.each([70, 6])(
-    'is refused if the disk has damaged byte %i of a batch, until its records are deleted',
+    'is refused if the disk has corrupted byte %i of a batch, until its records are deleted',
     async at => {
       const before = await filled();
       const { disk } = before.runtime;
       await closeManager(before);
-      disk.damage(snapshotPath(0).replace('snapshot', 'log'), at, Buffer.of(0xff));
+      disk.corrupt(snapshotPath(0).replace('snapshot', 'log'), at, Buffer.of(0xff));
       const { log } = await open(before.tier, {}, disk);
       await expect(tierOf(log).openCopy(0)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
       log.maybeIncrementLogStartOffset(2, 'DeleteRecords');
@@ -434,7 +434,7 @@ describe('a log that starts after a remote segment', () => {
     expect([log.logEndOffset, log.epochEntries]).toEqual([1, [{ epoch: 9, startOffset: 0 }]]);
   });
 
-  it('refuses a damaged producer snapshot before it changes anything', async () => {
+  it('refuses a corrupt producer snapshot before it changes anything', async () => {
     const { log } = await filled();
     const state = { nextOffset: 20, epochs: HISTORY, producerSnapshot: Buffer.alloc(56, 1) };
     await expect(tierOf(log).startAfter(state, 0, () => true)).rejects.toThrow(
@@ -446,7 +446,7 @@ describe('a log that starts after a remote segment', () => {
 
 it('local corruption fails a look-up by time only if the tier has no earlier record', async () => {
   const { log, runtime } = await tiered({}, segment => ({ timestamp: NOW_MS + 1_000 * segment }));
-  runtime.disk.damage(log.segments.active.log.path, 70, Buffer.from('wrong'));
+  runtime.disk.corrupt(log.segments.active.log.path, 70, Buffer.from('wrong'));
   expect(await log.fetchOffsetByTimestamp(NOW_MS + 1_000)).toMatchObject({ offset: 2 });
   await expect(log.fetchOffsetByTimestamp(NOW_MS + 3_000)).rejects.toMatchObject({
     code: Errors.CORRUPT_MESSAGE,

@@ -22,10 +22,14 @@ async function threeEpochs(): Promise<TieredCluster> {
   return cluster;
 }
 
-async function restartAfter(cluster: TieredCluster, id: number, damage: Record<string, string | undefined>) {
+async function restartAfter(
+  cluster: TieredCluster,
+  id: number,
+  corruption: Record<string, string | undefined>,
+) {
   await cluster.kill(id);
   const { disk } = cluster.broker(id);
-  for (const [path, content] of Object.entries(damage)) {
+  for (const [path, content] of Object.entries(corruption)) {
     if (content === undefined) disk.removeFileSync(path);
     else disk.replaceFileSync(path, Buffer.from(content));
   }
@@ -39,10 +43,10 @@ describe('the history is read back from the tier, and nothing is deleted before'
     ['the epoch file is cut', { [EPOCHS]: '0\n1\n3 40\n' }],
     ['the epoch file is corrupt', { [EPOCHS]: '0\n4\n0 1' }],
     ['the log start is lost too', { [EPOCHS]: undefined, [STARTS]: undefined }],
-  ])('%s', async (_name, damage) => {
+  ])('%s', async (_name, corruption) => {
     const cluster = await threeEpochs();
     cluster.bucket.fault = ({ operation }) => (operation === 'remove' ? undefined : { fail: 'unavailable' });
-    await restartAfter(cluster, 1, damage);
+    await restartAfter(cluster, 1, corruption);
     await cluster.rounds(3);
     const { log } = cluster.broker(1);
     expect(tierOf(log).hasAllEpochs).toBe(false);

@@ -22,11 +22,11 @@ describe('a segment that the store has lost', () => {
       [ending, 'missing'],
       [ending, 'short'],
     ]),
-  )('is copied again before it leaves a disk, if its %s is %s', async (ending, damage) => {
+  )('is copied again before it leaves a disk, if its %s is %s', async (ending, corruption) => {
     const cluster = await copied([1, 2]);
     const { objects } = cluster.bucket;
     const key = firstKey(cluster, ending);
-    if (damage === 'missing') objects.delete(key);
+    if (corruption === 'missing') objects.delete(key);
     else objects.set(key, objects.get(key)!.subarray(0, -1));
     cluster.configure({ localRetentionMs: 0 });
     await cluster.rounds(4);

@@ -203,7 +203,7 @@ describe('a take-over', () => {
 });
 
 describe('an owner that cannot be read', () => {
-  test('allows no deletion if its claim is damaged, until the next take-over', async () => {
+  test('allows no deletion if its claim is corrupt, until the next take-over', async () => {
     const original = start();
     bucket.objects.set('odradek-check/owner/claims/4.copy', Buffer.from('{"topic'));
     await pass(INTERVAL_MS);
@@ -340,7 +340,7 @@ describe('the rightful broker', () => {
     expect(broker.logger.messages('error')).toEqual([]);
   });
 
-  test.each(['replaced', 'damaged'])(
+  test.each(['replaced', 'corrupt'])(
     'goes on with a %s disk, beside a process without a session',
     async kind => {
       const old = start();
@@ -348,13 +348,13 @@ describe('the rightful broker', () => {
       await pass(4 * INTERVAL_MS);
       old.state.hasSession = false;
       const disk = newDisk();
-      if (kind === 'damaged') disk.replaceFileSync(`/data/${OWNER_FILE}`, Buffer.from('0\n7\nx'));
+      if (kind === 'corrupt') disk.replaceFileSync(`/data/${OWNER_FILE}`, Buffer.from('0\n7\nx'));
       const broker = start(old.cluster, disk);
       await pass(5 * INTERVAL_MS);
       await expectOwner(broker);
       expect([...broker.logger.messages('error'), ...peer.logger.messages('error')]).toEqual([]);
       expect(broker.logger.messages('warn')).toEqual(
-        kind === 'damaged' ? [expect.stringContaining('cannot be read')] : [],
+        kind === 'corrupt' ? [expect.stringContaining('cannot be read')] : [],
       );
     },
   );

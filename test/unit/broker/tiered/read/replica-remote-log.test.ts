@@ -15,7 +15,7 @@ import { StoreError } from '../../../../../src/broker/tiered/store/object-store.
 import { brokerConfig } from '../../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryCatalog } from '../../../../support/memory-catalog.ts';
-import { finished } from '../../healing/corruption/damage-fixture.ts';
+import { finished } from '../../healing/corruption/corruption-fixture.ts';
 import { ORDERS, segmentOf } from '../catalog/catalog-fixture.ts';
 import { indexReads } from './index-fixture.ts';
 
@@ -252,8 +252,8 @@ describe('a read from the tier', () => {
   });
 });
 
-describe('a damaged object', () => {
-  test('is never served, whichever byte is damaged, and is named', async () => {
+describe('a corrupt object', () => {
+  test('is never served, whichever byte is corrupt, and is named', async () => {
     const whole = Buffer.concat(batches(0, 6, 1));
     const isLeaderEpoch = (at: number): boolean => at % (whole.length / 3) === 15;
     for (let at = 0; at < whole.length; at++) {
@@ -287,7 +287,7 @@ describe('a damaged object', () => {
   test('is opened anew after a failed download, since its manifest may have been wrong', async () => {
     const { add, readAll, store } = setUp();
     const { log } = add(0, 5, batches(0, 6));
-    store.before = () => Promise.reject(new StoreError('damaged', 'its checksum is wrong'));
+    store.before = () => Promise.reject(new StoreError('corrupt', 'its checksum is wrong'));
     expect((await readAll()).error).toBeDefined();
     store.before = undefined;
     expect([await readAll(), store.opens]).toEqual([{ bytes: log, error: undefined }, 2]);
@@ -324,7 +324,7 @@ describe('aborted transactions', () => {
     ]);
   });
 
-  test('are not guessed if a later segment is missing, or its index is damaged', async () => {
+  test('are not guessed if a later segment is missing, or its index is corrupt', async () => {
     const { add, read } = setUp();
     add(0, 3, [transactional(0), transactional(2)]);
     add(8, 11, batches(8, 12));
@@ -373,7 +373,7 @@ describe('indexes of many pages', () => {
     }
   });
 
-  test('give no wrong answer from a page that is damaged after the index was verified', async () => {
+  test('give no wrong answer from a page that is corrupt after the index was verified', async () => {
     const { objects, readTwo } = setUpLarge();
     await readTwo(1);
     // The last byte of a producer id, which only a checksum can judge.

@@ -95,7 +95,7 @@ describe('an empty mount point', () => {
     expect(await removal).toMatch(REFUSED);
   });
 
-  test('is refused by a broker whose note is damaged', async () => {
+  test('is refused by a broker whose note is corrupt', async () => {
     const { disk, start } = machine();
     disk.replaceFileSync(`/data/${SEEN_STORE_FILE}`, Buffer.from('0\n2\nx'));
     expect(await failureOf(start().objects.put('p/a/x', CONTENT))).toMatch(REFUSED);

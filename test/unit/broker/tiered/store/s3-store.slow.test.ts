@@ -75,7 +75,7 @@ describe('requests', () => {
     expect(s3.asked.map(({ timeoutMs, stallMs }) => [timeoutMs, stallMs])).toEqual([[90_000, undefined]]);
   });
 
-  test('are repeated after an overload, a cut connection and damage on the way, four times at most', async () => {
+  test('are repeated after an overload, a cut connection and corruption on the way, four times at most', async () => {
     const store = s3.open();
     s3.mock.failNext('PutObject', s3Error(503, 'SlowDown'), 'lose-answer', 'flip-bit');
     await store.put('a', CONTENT);

@@ -71,9 +71,9 @@ export function testStoreContract(open: () => ObjectStore, largeBytes: number): 
     await store.put('sizes/ten', Buffer.alloc(10));
     expect(await failureOf(store.get('sizes/none', 10))).toMatch(/^not-found: .*sizes\/none/);
     expect(await failureOf(store.readRange('sizes/none', 0, Buffer.alloc(1)))).toMatch(/^not-found/);
-    expect(await failureOf(store.get('sizes/ten', 9))).toMatch(/^damaged: .*sizes\/ten/);
-    expect(await failureOf(store.readRange('sizes/ten', 5, Buffer.alloc(6)))).toMatch(/^damaged/);
-    expect(await failureOf(store.readRange('sizes/ten', 20, Buffer.alloc(1)))).toMatch(/^damaged/);
+    expect(await failureOf(store.get('sizes/ten', 9))).toMatch(/^corrupt: .*sizes\/ten/);
+    expect(await failureOf(store.readRange('sizes/ten', 5, Buffer.alloc(6)))).toMatch(/^corrupt/);
+    expect(await failureOf(store.readRange('sizes/ten', 20, Buffer.alloc(1)))).toMatch(/^corrupt/);
   });
 
   test('lists by prefix, sorted, with keys that need escapes', async () => {

@@ -84,7 +84,7 @@ describe('the first message', () => {
     for (const text of texts) expect(() => parseTokenMessage(message(text)), text).toThrow(/malformed/);
   });
 
-  test('that was damaged anywhere is understood as before or refused, and never anything else', () => {
+  test('that was corrupted anywhere is understood as before or refused, and never anything else', () => {
     const good = message('n,a=alice,|auth=Bearer good|trace=a||');
     let seed = SEED;
     const below = (bound: number): number => {
@@ -93,9 +93,9 @@ describe('the first message', () => {
     };
     let refusals = 0;
     for (let run = 0; run < 5_000; run++) {
-      const damaged = Buffer.from(good);
-      for (let count = 1 + below(3); count > 0; count--) damaged[below(damaged.length)] = below(256);
-      const cut = damaged.subarray(0, below(4) === 0 ? below(damaged.length) : damaged.length);
+      const corrupt = Buffer.from(good);
+      for (let count = 1 + below(3); count > 0; count--) corrupt[below(corrupt.length)] = below(256);
+      const cut = corrupt.subarray(0, below(4) === 0 ? below(corrupt.length) : corrupt.length);
       try {
         const { token } = parseTokenMessage(cut);
         expect(token).toMatch(/^[-_.a-zA-Z0-9]+$/);

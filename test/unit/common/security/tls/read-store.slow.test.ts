@@ -38,7 +38,7 @@ describe.each([
     expect(() => readStore(file(name), wrong)).toThrow(/password is another one/);
   });
 
-  test('says that it is damaged wherever it is cut', () => {
+  test('says that it is corrupt wherever it is cut', () => {
     const content = file(name);
     for (let length = 0; length < content.length - 100; length += 7) {
       try {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { DAMAGE_HOLDS } from '../../../../../src/broker/healing/corruption/damage-watch.ts';
+import { CORRUPTION_HOLDS } from '../../../../../src/broker/healing/corruption/corruption-watch.ts';
 import { OWN_HOLDS } from '../../../../../src/broker/log/state/holds.ts';
 import { uncopiedHold } from '../../../../../src/broker/tiered/local/local-retention.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
@@ -48,7 +48,7 @@ test('100,000 held topics get 20 rows, and every reason gets its total', () => {
   expect([held.rows.length, figures.holds.length, figures.omittedHolds]).toEqual([20, 20, 99_981]);
 });
 
-test.each([...OWN_HOLDS, ...DAMAGE_HOLDS, uncopiedHold(() => undefined)])(
+test.each([...OWN_HOLDS, ...CORRUPTION_HOLDS, uncopiedHold(() => undefined)])(
   'the command exists in: $reason',
   ({ reason }) => {
     const [, name, subject] = /run: odradek why (\w+) (.*)$/.exec(explained([reason], [[HOLD]]).advice[0]!)!;

@@ -32,9 +32,9 @@ test('blocked healing comes first, with its advice, and past acts follow with th
   const { environment } = broker.services.logManager;
   const orders = { type: 'topic', name: 'orders' } as const;
   const secret = { type: 'topic', name: 'secret' } as const;
-  logHealing(environment, 'damage', orders, 'damage was found', { topic: 'orders', firstOffset: 7 });
+  logHealing(environment, 'damage', orders, 'corruption was found', { topic: 'orders', firstOffset: 7 });
   logHealing(environment, 'handover', { type: 'broker', name: '1' }, 'a broker hands over', {});
-  logHealing(environment, 'damage', secret, 'other damage was found', {});
+  logHealing(environment, 'damage', secret, 'other corruption was found', {});
   open.push(
     { act: 'resync', state: 'working', subject: secret, message: 'copying', evidence: {} },
     {
@@ -50,7 +50,9 @@ test('blocked healing comes first, with its advice, and past acts follow with th
   expect(text).toMatch(
     /^Blocked, topic orders: no copy \(partition: 0; told by node 1\)\.\nUnder way, topic secret/,
   );
-  expect(text).toMatch(/- Restore\.[\s\S]*damage was found +healing: damage; topic: orders; firstOffset: 7/);
+  expect(text).toMatch(
+    /- Restore\.[\s\S]*corruption was found +healing: corruption; topic: orders; firstOffset: 7/,
+  );
   expect(JSON.parse(await odradek('why healing --json'))).toMatchObject({
     open: [
       { act: 'repair', state: 'blocked', node: 1, subject: 'orders', advice: 'Restore.' },

@@ -177,9 +177,9 @@ describe('a metadata log', () => {
     expect(replay(recovered).image.topics.topic('orders')?.partitions).toHaveLength(1);
   });
 
-  test('is not saved if it is damaged before its end, or if its node runs', () => {
+  test('is not saved if it is corrupt before its end, or if its node runs', () => {
     const disk = survivors();
-    disk.damage(`${logOf(4)}/${SEGMENT}`, 70, Buffer.from('x'));
+    disk.corrupt(`${logOf(4)}/${SEGMENT}`, 70, Buffer.from('x'));
     expect(() => saveNode(disk, configOf(4), '/saved')).toThrow('the metadata at offset 0 is corrupt');
     disk.lockSync('/1/b/.lock');
     expect(() => saveNode(disk, configOf(1), '/saved')).toThrow('node 1 is running, as process 4711');

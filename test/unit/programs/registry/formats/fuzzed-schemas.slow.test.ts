@@ -75,7 +75,7 @@ function randomJsonSchema(random: SimRandom, depth = 0): unknown {
 }
 
 /** Replaces a few tokens by odd ones, or by other tokens of the text. */
-function damaged(text: string, random: SimRandom): string {
+function corrupt(text: string, random: SimRandom): string {
   const tokens: string[] = text.match(/"(?:[^"\\]|\\.)*"|[\w.+-]+|\S/g)!;
   for (let count = random.below(3); count > 0; count--) {
     const words = [...tokens.keys()].filter(at => random.chance(0.1) || tokens[at]!.length > 1);
@@ -87,13 +87,13 @@ function damaged(text: string, random: SimRandom): string {
 test.each<[string, SchemaParser, (random: SimRandom) => string]>([
   ['Avro', parseAvro, random => randomAvroPair(random.below(2 ** 31))[0]],
   ['JSON Schema', parseJsonSchema, random => JSON.stringify(randomJsonSchema(random))],
-])('damaged %s is refused as malformed, or has a text that is stored as it is', (format, parser, make) => {
+])('corrupt %s is refused as malformed, or has a text that is stored as it is', (format, parser, make) => {
   const random = new SimRandom(SEED, format);
   const parse = (text: string, isNew: boolean) => parser(text, { references: [], isNew });
   let previous: ParsedSchema | undefined;
   let accepted = 0;
   for (let index = 0; index < CASES; index++) {
-    const [text, isNew] = [damaged(make(random), random), random.chance(0.7)];
+    const [text, isNew] = [corrupt(make(random), random), random.chance(0.7)];
     let schema: ParsedSchema;
     try {
       schema = parse(text, isNew);

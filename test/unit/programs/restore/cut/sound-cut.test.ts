@@ -41,7 +41,7 @@ async function restore({ store, folder }: BackedUpLog, { oldestMs, topic = 'orde
     image,
     newestMs: own.capturedMs,
     isEarlier: false,
-    damaged: new Set(),
+    corrupt: new Set(),
     lost: [],
     deleted: new Set(),
     emptyUntil: new Map(),

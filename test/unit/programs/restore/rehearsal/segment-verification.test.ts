@@ -37,7 +37,7 @@ async function verify(
   const options = { isFull: true, random: tier.random, onProgress: () => {}, ...more };
   return {
     ...(await verifySegments(source, [plan], options)),
-    damaged: [...source.damaged],
+    corrupt: [...source.corrupt],
     lost: source.lost,
   };
 }
@@ -57,7 +57,7 @@ test('whole segments pass, and the progress reaches their size', async () => {
     readBytes: 2 * sizeInBytes,
     unreadSegments: 0,
     unreadBytes: 0,
-    damaged: [],
+    corrupt: [],
     lost: [],
   });
   expect(progress).toEqual([0.5, 1]);
@@ -72,7 +72,7 @@ test.each([
   ['the size of the indexes', '.indexes', (bytes: Buffer) => Buffer.concat([bytes, bytes]), '.indexes'],
 ])('a change of %s is named with the offsets of its segment', async (_, ending, edit, message) => {
   await tier.change(await tier.add(10, 20), ending, edit);
-  expect(await verify()).toMatchObject({ damaged: [expect.stringContaining(message)], lost: SECOND_LOST });
+  expect(await verify()).toMatchObject({ corrupt: [expect.stringContaining(message)], lost: SECOND_LOST });
 });
 
 test.each([
@@ -81,7 +81,7 @@ test.each([
   ['leaderEpochs', { leaderEpochs: Buffer.from('nonsense') }],
 ])("an index '%s' that was stored wrongly is found in spite of its checksum", async (kind, indexes) => {
   await tier.add(10, 20, { indexes });
-  expect((await verify()).damaged).toEqual([expect.stringContaining(`the index '${kind}'`)]);
+  expect((await verify()).corrupt).toEqual([expect.stringContaining(`the index '${kind}'`)]);
 });
 
 test('an aborted transaction that the index lacks is found', async () => {
@@ -97,7 +97,7 @@ test('an aborted transaction that the index lacks is found', async () => {
   const marker = new RecordBatch(transactionMarkerBatch(outcome, NOW_MS));
   marker.setBaseOffset(19);
   await tier.add(10, 20, { log: Buffer.concat([builder.build(), marker.bytes]) });
-  expect((await verify()).damaged).toEqual([expect.stringContaining("the index 'transactions'")]);
+  expect((await verify()).corrupt).toEqual([expect.stringContaining("the index 'transactions'")]);
 });
 
 test('a segment that goes during the verification is lost, unless the cluster has deleted its records', async () => {
@@ -129,7 +129,7 @@ test('a sample reads some large segments, each time others, and counts the rest'
   expect(lookedUp).toEqual(segments);
   await verifySegments(source, [{ ...plan, segments }], options);
   // The objects of these segments do not exist, so each one that is read is named.
-  expect(source.damaged.size).toBeGreaterThan(3);
+  expect(source.corrupt.size).toBeGreaterThan(3);
 });
 
 test('batches that are larger than one read, or lie across two, are read whole', async () => {
@@ -141,14 +141,14 @@ test('batches that are larger than one read, or lie across two, are read whole',
   }
 });
 
-test('with gaps, empty batches and epochs, a segment is read whole, or up to its damaged offset or epoch', async () => {
+test('with gaps, empty batches and epochs, a segment is read whole, or up to its corrupt offset or epoch', async () => {
   const shape = fc.record({
     gap: fc.constantFrom(0, 0, 2, 9),
     span: fc.integer({ min: 1, max: 3 }),
     isEmpty: fc.boolean(),
     startsEpoch: fc.boolean(),
   });
-  const damage = fc.record({
+  const corruption = fc.record({
     slot: fc.nat(),
     field: fc.constantFrom('none', 'offset', 'epoch'),
     by: fc.constantFrom(-12, -3, -1, 1, 3, 12),
@@ -156,7 +156,7 @@ test('with gaps, empty batches and epochs, a segment is read whole, or up to its
   await fc.assert(
     fc.asyncProperty(
       fc.array(shape, { minLength: 1, maxLength: 6 }),
-      damage,
+      corruption,
       async (shapes, { slot, field, by }) => {
         const epochs = [{ epoch: 20, startOffset: 0 }];
         let end = 20;
@@ -171,11 +171,11 @@ test('with gaps, empty batches and epochs, a segment is read whole, or up to its
         });
         const bases = batches.map(({ baseOffset }) => baseOffset);
         const at = slot % batches.length;
-        const damaged = batches[at]!;
-        if (field === 'epoch') damaged.setPartitionLeaderEpoch(damaged.partitionLeaderEpoch + by);
+        const corrupt = batches[at]!;
+        if (field === 'epoch') corrupt.setPartitionLeaderEpoch(corrupt.partitionLeaderEpoch + by);
         if (field === 'offset') {
           fc.pre(by < -shapes[at]!.gap || by > (shapes[at + 1]?.gap ?? 0));
-          damaged.setBaseOffset(Number(damaged.baseOffset) + by);
+          corrupt.setBaseOffset(Number(corrupt.baseOffset) + by);
         }
         const segment = await tier.add(20, end, {
           epochs,
@@ -186,7 +186,7 @@ test('with gaps, empty batches and epochs, a segment is read whole, or up to its
           for await (const batch of checkedBatchesOf(tier.layout, segment)) read.push(batch.baseOffset);
         })();
         if (field === 'none') await reading;
-        else await expect(reading).rejects.toMatchObject({ failure: 'damaged' });
+        else await expect(reading).rejects.toMatchObject({ failure: 'corrupt' });
         expect({ none: [bases.length], epoch: [at], offset: [at - 1, at] }[field]).toContain(read.length);
         expect(read).toEqual(bases.slice(0, read.length));
       },

@@ -10,7 +10,7 @@ import { entry, NOW_MS, piece, TOPIC_ID } from '../../../broker/backup/backup-sa
 import { PARTITION, SampleTier } from '../tiered-samples.ts';
 
 function surveyOf(only: PartitionEntry) {
-  return { objects: [], manifests: [], damaged: [], entries: new Map([[entryKey(only), only]]) };
+  return { objects: [], manifests: [], corrupt: [], entries: new Map([[entryKey(only), only]]) };
 }
 
 test('an earlier state takes the new copy of a lost segment, and none of the later records', async () => {

@@ -28,7 +28,7 @@ async function planOf(backedUp: PartitionEntry | undefined) {
     range,
     ids: idsOf(plan.segments),
     obsolete: idsOf(plan.obsolete),
-    damaged: [...source.damaged],
+    corrupt: [...source.corrupt],
   };
 }
 
@@ -44,7 +44,7 @@ describe.each([
       range: [0, 20, 35],
       ids: own.map(({ id }) => id),
       obsolete: [],
-      damaged: [],
+      corrupt: [],
     });
   });
 
@@ -84,7 +84,7 @@ describe.each([
 
   test('joins the overlapping segments of two leaders', async () => {
     const own = [await tier.add(0, 12), await tier.add(0, 13), await tier.add(10, 20)];
-    expect(await planOf(entryOf(TAIL, own))).toMatchObject({ range: [0, 20, 35], gaps: [], damaged: [] });
+    expect(await planOf(entryOf(TAIL, own))).toMatchObject({ range: [0, 20, 35], gaps: [], corrupt: [] });
   });
 
   test('has the remote segments of a topic that is left out', async () => {
@@ -102,18 +102,18 @@ test("a sibling's segment with the same offsets is a gap, unless the entry names
   expect(await planOf(RESTORED_TAIL)).toMatchObject({
     ids: [own[0]!.id],
     gaps: [{ from: 10, to: 20 }],
-    damaged: [expect.stringContaining('have different records at the offsets 10 to 19')],
+    corrupt: [expect.stringContaining('have different records at the offsets 10 to 19')],
   });
 });
 
-test("a sibling's segment does not stand in for a lost one, and its damage is no loss", async () => {
+test("a sibling's segment does not stand in for a lost one, and its corruption is no loss", async () => {
   const own = [await tier.add(0, 10), await tier.add(10, 20, { epochs: RESTORED })];
   await tier.add(10, 20, FOREIGN);
   await tier.change(await tier.add(20, 30, FOREIGN), '.log', bytes => bytes.subarray(1));
   await tier.layout.remove(own[1]!);
   expect(await planOf(naming(RESTORED_TAIL, own))).toMatchObject({
     gaps: [{ from: 10, to: 20 }],
-    damaged: [],
+    corrupt: [],
   });
 });
 
@@ -122,11 +122,11 @@ describe('an entry without names, beside the backup of a relative,', () => {
     const { plan, source } = await tier.plan(backedUp, {
       relatives: [new Map([[entryKey(relative), relative]])],
     });
-    return { gaps: plan.gaps, missingFrom: plan.missingFrom, damaged: [...source.damaged] };
+    return { gaps: plan.gaps, missingFrom: plan.missingFrom, corrupt: [...source.corrupt] };
   }
   const REFUSED = {
     gaps: [{ from: 10, to: 20 }],
-    damaged: [expect.stringContaining('another restored cluster')],
+    corrupt: [expect.stringContaining('another restored cluster')],
   };
 
   test("takes no segment that may be a sibling's", async () => {
@@ -152,7 +152,7 @@ describe('an entry without names, beside the backup of a relative,', () => {
   ])('takes its segments if that is %s', async (_, relative) => {
     await tier.add(0, 10);
     await tier.add(10, 20, { epochs: RESTORED });
-    expect(await beside(RESTORED_TAIL, relative)).toEqual({ gaps: [], missingFrom: undefined, damaged: [] });
+    expect(await beside(RESTORED_TAIL, relative)).toEqual({ gaps: [], missingFrom: undefined, corrupt: [] });
   });
 });
 

@@ -67,9 +67,9 @@ function readWith(older: MetadataRecord[], skipsDamaged: boolean) {
 }
 
 test("another broker's metadata replaces a missing copy, and its time is named", async () => {
-  const { image, damaged } = await readWith([TOPIC_RECORD, ledBy(1)], false);
+  const { image, corrupt } = await readWith([TOPIC_RECORD, ledBy(1)], false);
   expect(image.topics.partitionCount).toBe(1);
-  expect([...damaged]).toEqual([
+  expect([...corrupt]).toEqual([
     expect.stringContaining('objects/1-1-9 cannot be read'),
     expect.stringMatching(/^the newest metadata that can be read is from 2023-11-13\S+$/),
   ]);
@@ -79,16 +79,16 @@ test('older metadata that lacks partitions of the backup is used only with --ski
   await expect(readWith([], false)).rejects.toThrow(
     /1-1-9 cannot be read.*lacks 1 newer partitions.*--skip-damaged/s,
   );
-  const { damaged, lost } = await readWith([], true);
-  expect([...damaged].at(-1)).toContain('lacks 1 newer partitions');
+  const { corrupt, lost } = await readWith([], true);
+  expect([...corrupt].at(-1)).toContain('lacks 1 newer partitions');
   expect(lost).toEqual([{ partition: `${TOPIC_ID}-0`, from: 0, to: undefined }]);
 });
 
 test('every copy of the metadata is tried if the brokers had different keys', async () => {
   const other = { manifest: NEWEST, metadata: ORDERS, key: 'o'.repeat(32) };
-  const { image, damaged } = await read([other, { manifest: OLDER, metadata: ORDERS }]);
+  const { image, corrupt } = await read([other, { manifest: OLDER, metadata: ORDERS }]);
   expect(image.topics.partitionCount).toBe(1);
-  expect([...damaged][0]).toContain('1-1-9 cannot be read: it was encrypted with another key');
+  expect([...corrupt][0]).toContain('1-1-9 cannot be read: it was encrypted with another key');
   await expect(read([other, { manifest: OLDER, metadata: [] }])).rejects.toThrow(
     'backup.key.file of broker 1',
   );

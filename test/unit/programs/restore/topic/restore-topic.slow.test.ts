@@ -257,7 +257,7 @@ test('a group with members is named, with the command that sets its offset', asy
   expect((await committedOffsets(client, 'busy')).get('jobs-0')?.offset).toBe(1);
 });
 
-test('a deleted tiered topic comes back from its remote segments, and a damaged one is named', async () => {
+test('a deleted tiered topic comes back from its remote segments, and a corrupt one is named', async () => {
   const tiered = '-c remote.storage.enable=true -c segment.bytes=1048576 -c local.retention.bytes=1';
   await succeed(`topic create clicks ${tiered}`);
   for (const key of ['a', 'b', 'c', 'd']) await send('clicks', [key], { bytes: 600_000 });

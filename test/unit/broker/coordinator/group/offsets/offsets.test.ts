@@ -451,7 +451,7 @@ describe('a log that Apache Kafka has written', () => {
     expect(await h.fetchAll()).toEqual({ 't-0': 11 });
   });
 
-  it('is served without a record that is damaged', async () => {
+  it('is served without a record that is corrupt', async () => {
     const h = await loaded(append =>
       append([[commitRecord(1)[0], Buffer.from([0, 77])], commitRecord(5, 1)]),
     );

@@ -60,7 +60,7 @@ function edits<T>(item: fc.Arbitrary<T>) {
   return fc.noBias(fc.array(edit, { minLength: 1, maxLength: 2 }));
 }
 
-test('a damaged text is refused with a MalformedError, or its stored text is stable and readable', () => {
+test('a corrupt text is refused with a MalformedError, or its stored text is stable and readable', () => {
   const tokens = [...new Set(samples.flatMap(({ text }) => text.match(TOKEN)!))];
   const token = fc.oneof(
     { weight: 5, arbitrary: fc.constantFrom(...tokens) },
@@ -83,7 +83,7 @@ test('a damaged text is refused with a MalformedError, or its stored text is sta
   expect(accepted).toBeGreaterThan(RUNS / 10);
 });
 
-test('a damaged descriptor is refused with a MalformedError, or its stored text is stable and readable', () => {
+test('a corrupt descriptor is refused with a MalformedError, or its stored text is stable and readable', () => {
   let accepted = 0;
   fc.assert(
     fc.property(fc.nat(samples.length - 1), edits(fc.nat(255)), (index, changes) => {

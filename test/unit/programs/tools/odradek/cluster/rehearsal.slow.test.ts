@@ -14,7 +14,7 @@ import {
   RestoreSite,
 } from '../../../../../support/restore-site.ts';
 
-/* Each rehearsal reads a fresh copy of the store, which the test damages and the running node does not change. */
+/* Each rehearsal reads a fresh copy of the store, which the test corruptions and the running node does not change. */
 
 const site = new RestoreSite();
 const [store, frozen, copy] = ['store', 'frozen', 'copy'].map(name => join(site.root, name)) as [

@@ -3,11 +3,11 @@ import { MountedDisk } from '../sim-disk.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of the search for corruption, and of recovery. */
-export const damageMutants: readonly Mutant[] = [
+export const corruptionMutants: readonly Mutant[] = [
   {
-    name: 'damage-unconfirmed',
-    description: 'One wrong read counts as damage.',
-    caughtBy: ['false-damage'],
+    name: 'corruption-unconfirmed',
+    description: 'One wrong read counts as corruption.',
+    caughtBy: ['false-corruption'],
     apply: () =>
       patch(
         SegmentInspection,

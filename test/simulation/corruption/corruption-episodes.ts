@@ -14,7 +14,7 @@ const STEP_MS = 20;
 const DIRECTORY = `/disk1/${PLACE.topic}-${PLACE.partition}`;
 const OFFSET_BYTES = 8;
 
-/** A truncation reads from the index entry before its cut, and also cuts damage that it meets there. */
+/** A truncation reads from the index entry before its cut, and also cuts corruption that it meets there. */
 const INDEXED_BATCHES = 8;
 
 /** Each step waits until its condition holds. */
@@ -26,22 +26,22 @@ interface Target {
 }
 
 /**
- * Damages replicas at the moments when a broker draws conclusions from bytes that no check has read: before a start,
+ * Corruptions replicas at the moments when a broker draws conclusions from bytes that no check has read: before a start,
  * and before a truncation. Up to four bytes of a batch change. An episode begins when
- * all earlier damage is repaired, and each batch stays sound on two replicas.
+ * all earlier corruption is repaired, and each batch stays sound on two replicas.
  */
-export class DamageEpisodes {
+export class CorruptionEpisodes {
   private readonly world: World;
   private readonly written: WrittenLog;
   private readonly random: SimRandom;
   private readonly brokers: readonly ClusterNode[];
-  /** The damaged batches that are still on a disk. */
+  /** The corrupt batches that are still on a disk. */
   private spoilt: { node: ClusterNode; path: string; bytes: Buffer; offset: number }[] = [];
 
   constructor(world: World, written: WrittenLog) {
     this.world = world;
     this.written = written;
-    this.random = world.randomFor('damage episodes');
+    this.random = world.randomFor('corruption episodes');
     this.brokers = world.nodes.filter(({ isBroker }) => isBroker);
     world.restartDelayMs = () => undefined;
     const steps = this.run();
@@ -76,14 +76,14 @@ export class DamageEpisodes {
     }
   }
 
-  /** Also waits for an active segment with batches to damage. */
+  /** Also waits for an active segment with batches to corruption. */
   private get isAtRest(): boolean {
     if (this.written.firstUnexpired === undefined || (this.lack ?? this.world.lack()) !== undefined)
       return false;
     return this.brokers.every(node => {
       const log = logOf(node);
       return (
-        log?.damage.all.length === 0 &&
+        log?.corruption.all.length === 0 &&
         Number(log.highWatermark) - Number(log.segments.active.baseOffset) > 15
       );
     });
@@ -138,7 +138,7 @@ export class DamageEpisodes {
     );
     const bytes = Buffer.from(batch.bytes);
     bytes.writeBigInt64BE(BigInt(offset + 2 ** bit));
-    world.damage(node, path, batch.position, bytes.subarray(0, OFFSET_BYTES));
+    world.corrupt(node, path, batch.position, bytes.subarray(0, OFFSET_BYTES));
     this.spoilt.push({ node, path, bytes, offset });
     yield* this.restart([node], offset, offset + batch.count);
     world.sometimes('the last batch of a killed broker was moved');
@@ -211,7 +211,7 @@ export class DamageEpisodes {
 
   /** The batches below `end` that are sound everywhere, and have a sound batch behind them in their file. */
   private targetsOn({ disk }: ClusterNode, end: number): Target[] {
-    const isNearDamage = ({ baseOffset }: RecordBatch): boolean =>
+    const isNearCorruption = ({ baseOffset }: RecordBatch): boolean =>
       this.spoilt.some(({ offset }) => Math.abs(offset - Number(baseOffset)) <= 1);
     return disk
       .paths()
@@ -222,10 +222,10 @@ export class DamageEpisodes {
           .slice(0, -1)
           .map(batch => ({ path, batch })),
       )
-      .filter(({ batch }) => batch.nextOffset < end && !isNearDamage(batch));
+      .filter(({ batch }) => batch.nextOffset < end && !isNearCorruption(batch));
   }
 
-  /** Damages one of `targets`: its length, or bytes that the checksum covers. */
+  /** Corrupts one of `targets`: its length, or bytes that the checksum covers. */
   private spoil(node: ClusterNode, targets: readonly Target[]): void {
     const { world, random } = this;
     if (targets.length === 0) return;
@@ -233,7 +233,7 @@ export class DamageEpisodes {
     const bytes = Buffer.from(batch.bytes);
     const at = random.chance(0.6) ? BATCH_LENGTH_POSITION : random.between(CRC_POSITION, bytes.length - 4);
     bytes.writeInt32BE(bytes.readInt32BE(at) ^ random.between(1, 2 ** 31 - 1), at);
-    world.damage(node, path, batch.position + at, bytes.subarray(at, at + 4));
+    world.corrupt(node, path, batch.position + at, bytes.subarray(at, at + 4));
     this.spoilt.push({ node, path, bytes, offset: Number(batch.baseOffset) });
   }
 
@@ -241,7 +241,7 @@ export class DamageEpisodes {
     const { world, random } = this;
     const path = `${DIRECTORY}/leader-epoch-checkpoint`;
     const digit = random.pick([...node.disk.contentOf(path).toString().matchAll(/\d/g)].slice(2));
-    world.damage(node, path, digit.index, Buffer.from(String(Number(digit[0]) ^ 1)));
+    world.corrupt(node, path, digit.index, Buffer.from(String(Number(digit[0]) ^ 1)));
     world.sometimes('a digit of the leader epochs was changed');
   }
 }

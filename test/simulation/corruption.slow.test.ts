@@ -1,12 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { runDamage } from './damage/run-damage.ts';
+import { runCorruption } from './corruption/run-corruption.ts';
 import { mutants } from './mutants/index.ts';
 
 test.each([1, 2])(
-  'damage before a start or a truncation costs no record, and changes no transaction (seed %i)',
+  'corruption before a start or a truncation costs no record, and changes no transaction (seed %i)',
   { timeout: 300_000 },
   async seed => {
-    const { violations, reached } = await runDamage(seed);
+    const { violations, reached } = await runCorruption(seed);
     expect(violations).toEqual([]);
     expect([...reached.keys()]).toEqual(
       expect.arrayContaining([
@@ -24,5 +24,5 @@ test.each([1, 2])(
 
 test('a seed fails if the valid batches behind a torn one are destroyed', { timeout: 300_000 }, async () => {
   onTestFinished(mutants.get('truncated-tail-not-kept')!.apply());
-  expect((await runDamage(1)).violations).toMatchObject([{ invariant: 'S15' }]);
+  expect((await runCorruption(1)).violations).toMatchObject([{ invariant: 'S15' }]);
 });

@@ -5,14 +5,14 @@ import { runSeed, type SeedResult } from '../run-seed.ts';
 import type { Workload } from '../simulation-types.ts';
 import { brokersAndController, testWorld } from '../test-world.ts';
 import type { World } from '../world.ts';
-import { DamageEpisodes } from './damage-episodes.ts';
+import { CorruptionEpisodes } from './corruption-episodes.ts';
 import { ReplicaReader } from './replica-reader.ts';
 import { logOf, PLACE, WrittenLog } from './written-log.ts';
 
 const LOOK_MS = 100;
 
-/** Runs a seed whose only faults are those of {@link DamageEpisodes}. */
-export function runDamage(seed: number): Promise<SeedResult> {
+/** Runs a seed whose only faults are those of {@link CorruptionEpisodes}. */
+export function runCorruption(seed: number): Promise<SeedResult> {
   const sizes = { nodes: brokersAndController(3), replicationFactor: 3, minInsyncReplicas: 2 };
   const world = testWorld(
     {
@@ -48,13 +48,13 @@ function workload(world: World): Workload {
   const client = new ClusterClient({ ...own, ...settings, onProtocolError }, [PLACE.topic]);
   new Probe(world, history);
   const written = new WrittenLog(world);
-  const episodes = new DamageEpisodes(world, written);
+  const episodes = new CorruptionEpisodes(world, written);
   world.onPeriod(LOOK_MS, () => checkRetention(world, written));
   const reader = new ReplicaReader(client, { thinkMs: 40, world, written }, history);
   return { history, clients: [reader], checkers: [], lack: () => episodes.lack };
 }
 
-/** S9, by the timestamps that were written. Damage can change those on a disk. */
+/** S9, by the timestamps that were written. Corruption can change those on a disk. */
 function checkRetention(world: World, { firstUnexpired = Infinity }: WrittenLog): void {
   for (const node of world.nodes) {
     const start = logOf(node)?.logStartOffset ?? 0;

@@ -34,7 +34,7 @@ export async function filledLog(
 }
 
 export function flip(runtime: ManualRuntime, position: number, bit = 0, path = FIRST_FILE): void {
-  runtime.disk.damage(path, position, Buffer.of(runtime.disk.contentOf(path)[position]! ^ (1 << bit)));
+  runtime.disk.corrupt(path, position, Buffer.of(runtime.disk.contentOf(path)[position]! ^ (1 << bit)));
 }
 
 /** Lets `ms` pass in steps, so that work which sleeps again goes on. */
@@ -53,7 +53,7 @@ export async function finished<Value>(runtime: ManualRuntime, work: Promise<Valu
 }
 
 export function rangesOf(log: UnifiedLog): string[] {
-  return log.damage.all.map(({ kind, firstOffset, endOffset }) => `${kind} ${firstOffset}..${endOffset}`);
+  return log.corruption.all.map(({ kind, firstOffset, endOffset }) => `${kind} ${firstOffset}..${endOffset}`);
 }
 
 /** Kills the process and starts again, without a tail cache. */

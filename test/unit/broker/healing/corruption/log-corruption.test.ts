@@ -6,7 +6,7 @@ import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { MemoryFile } from '../../../../support/memory-disk.ts';
 import { batchOf, bytesOf, readAll } from '../../log/log-fixture.ts';
-import { FIRST_FILE, filledLog, finished, flip, pass, rangesOf } from './damage-fixture.ts';
+import { FIRST_FILE, filledLog, finished, flip, pass, rangesOf } from './corruption-fixture.ts';
 
 const COLD = { tailCacheBytes: 0, tailCacheBytesPerLog: 0 };
 const CORRUPT = { code: Errors.CORRUPT_MESSAGE };
@@ -50,9 +50,9 @@ describe('a check', () => {
     },
   );
 
-  test('joins neighbouring bad batches, and finds damage behind them', async () => {
+  test('joins neighbouring bad batches, and finds corruption behind them', async () => {
     const { log, runtime, size, logger } = await filledLog(12);
-    runtime.disk.damage(FIRST_FILE, 2 * size + 30, Buffer.alloc(2 * size));
+    runtime.disk.corrupt(FIRST_FILE, 2 * size + 30, Buffer.alloc(2 * size));
     flip(runtime, 9 * size + 15, 3);
     await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
     expect(rangesOf(log)).toEqual(['framing 4..10', 'epoch 18..20']);
@@ -80,7 +80,7 @@ describe('a check', () => {
     expect(await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'))).toEqual([]);
   });
 
-  test('takes a read that is wrong only once for no damage', async () => {
+  test('takes a read that is wrong only once for no corruption', async () => {
     const { log, runtime, size, logger } = await filledLog(8);
     flip(runtime, 3 * size - 5);
     const checking = checkerOf(log).check(log.segments.active, 'scrub');
@@ -97,7 +97,7 @@ describe('a check', () => {
     await runtime.settle();
     log.truncateTo(6);
     expect(await finished(runtime, checking)).toBeUndefined();
-    expect(log.damage.all).toEqual([]);
+    expect(log.corruption.all).toEqual([]);
   });
 
   test('blames the recorded leader epochs if several batches contradict them', async () => {
@@ -105,7 +105,7 @@ describe('a check', () => {
     log.local.leaderEpochCache.assign(3, 8);
     await expect(offsetsFrom(log, 8)).rejects.toMatchObject({ code: Errors.KAFKA_STORAGE_ERROR });
     await pass(runtime, 200);
-    expect(log.damage.all).toEqual([]);
+    expect(log.corruption.all).toEqual([]);
     expect(await offsetsFrom(log, 8)).toEqual([8, 10, 12, 14]);
   });
 });
@@ -119,11 +119,11 @@ describe('a reader', () => {
     ['framing', 16, 1],
     ['epoch', 15, 4],
   ])(
-    'gets the batches around damage of the kind %s at byte %i, and has it registered',
+    'gets the batches around corruption of the kind %s at byte %i, and has it registered',
     async (kind, at, bit) => {
       const { log, runtime, size, manager } = await filledLog(8, 10, {}, COLD);
       const changes: string[] = [];
-      manager.damage.listen((_, { foundBy }, change) => changes.push(`${change} by ${foundBy}`));
+      manager.corruption.listen((_, { foundBy }, change) => changes.push(`${change} by ${foundBy}`));
       flip(runtime, 5 * size + at, bit);
       expect(await offsetsFrom(log, 0)).toEqual([0, 2, 4, 6, 8]);
       await expect(offsetsFrom(log, 10)).rejects.toThrow();
@@ -131,8 +131,8 @@ describe('a reader', () => {
       expect(rangesOf(log)).toEqual([`${kind} 10..12`]);
       expect([
         changes,
-        [...manager.damage.logs].length,
-        log.damage.overlapping(log.logStartOffset, log.logEndOffset).length > 0,
+        [...manager.corruption.logs].length,
+        log.corruption.overlapping(log.logStartOffset, log.logEndOffset).length > 0,
       ]).toEqual([['found by read'], 1, true]);
       expect(await offsetsFrom(log, 2)).toEqual([2, 4, 6, 8]);
       await expect(offsetsFrom(log, 11)).rejects.toMatchObject(CORRUPT);
@@ -140,7 +140,7 @@ describe('a reader', () => {
     },
   );
 
-  test('does not skip the last batch of a closed segment if its length is damaged', async () => {
+  test('does not skip the last batch of a closed segment if its length is corrupt', async () => {
     const { log, runtime, size } = await filledLog(4, 10, {}, COLD);
     log.roll();
     log.appendAsLeader(batchOf(), 1);
@@ -149,12 +149,12 @@ describe('a reader', () => {
     await expect(readAll(log)).rejects.toMatchObject(CORRUPT);
   });
 
-  test('that looks for a time fails only at damage that may have the record', async () => {
+  test('that looks for a time fails only at corruption that may have the record', async () => {
     const { log, runtime, size } = await filledLog(8);
     flip(runtime, 5 * size + 70);
     expect(() => log.fetchOffsetByTimestamp(1005)).toThrow(/wrong checksum/);
     await pass(runtime, 200);
-    expect(log.damage.all).toMatchObject([{ foundBy: 'lookup' }]);
+    expect(log.corruption.all).toMatchObject([{ foundBy: 'lookup' }]);
     expect(log.fetchOffsetByTimestamp(1004)).toMatchObject({ offset: 8 });
   });
 
@@ -176,7 +176,7 @@ describe('a reader', () => {
     expect(log.isOffline).toBe(true);
   });
 
-  test('that must go on is sent behind damage only after its patience', async () => {
+  test('that must go on is sent behind corruption only after its patience', async () => {
     const { log, runtime, size } = await filledLog(8);
     expect(await checkerOf(log).outwait(10, 2_000)).toBeUndefined();
     flip(runtime, 5 * size + 70);
@@ -185,37 +185,37 @@ describe('a reader', () => {
     expect([await next(), await next(), await next()]).toEqual([10, 10, 12]);
   });
 
-  test('that meets new damage is not sent behind the old damage of a later segment', async () => {
+  test('that meets new corruption is not sent behind the old corruption of a later segment', async () => {
     const { log, runtime, size } = await filledLog(8);
     const first = log.segments.active;
     log.roll();
     log.appendAsLeader(batchOf({ count: 2 }), 4);
     await runtime.settle();
-    runtime.disk.damage(log.segments.active.log.path, 30, Buffer.from('spoilt'));
+    runtime.disk.corrupt(log.segments.active.log.path, 30, Buffer.from('spoilt'));
     await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
     flip(runtime, 5 * size + 70);
-    log.damage.suspect(first, 5 * size, 'read');
+    log.corruption.suspect(first, 5 * size, 'read');
     const next = () => finished(runtime, checkerOf(log).outwait(10, 0));
     expect([await next(), await next(), await next()]).toEqual([10, 10, 12]);
   });
 });
 
 describe('an entry', () => {
-  async function damaged() {
+  async function corrupt() {
     const filled = await filledLog(8);
     const { log, runtime, size, manager } = filled;
     flip(runtime, 5 * size + 11, 2);
     await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
     const changes: string[] = [];
-    manager.damage.listen((_, __, change) => changes.push(change));
+    manager.corruption.listen((_, __, change) => changes.push(change));
     return { ...filled, changes };
   }
 
   test('goes with a truncation into it, which ends the log in front of it', async () => {
-    const { log, runtime, changes, manager } = await damaged();
+    const { log, runtime, changes, manager } = await corrupt();
     log.truncateTo(11);
     await pass(runtime, 1_100, 550);
-    expect([log.logEndOffset, log.damage.all, changes, manager.damage.logs.size]).toEqual([
+    expect([log.logEndOffset, log.corruption.all, changes, manager.corruption.logs.size]).toEqual([
       10,
       [],
       ['cleared'],
@@ -224,25 +224,25 @@ describe('an entry', () => {
   });
 
   test('stays after a truncation behind it, which cuts no more than it must', async () => {
-    const { log, runtime, size } = await damaged();
+    const { log, runtime, size } = await corrupt();
     log.truncateTo(14);
     await runtime.settle();
     expect([log.logEndOffset, log.sizeInBytes, rangesOf(log)]).toEqual([14, 7 * size, ['framing 10..12']]);
   });
 
   test('goes when the bytes are right again', async () => {
-    const { runtime, size, changes } = await damaged();
+    const { runtime, size, changes } = await corrupt();
     flip(runtime, 5 * size + 11, 2);
     await pass(runtime, 2_000, 500);
     expect(changes).toEqual(['cleared']);
   });
 
   test('below the log start affects no record', async () => {
-    const { log } = await damaged();
+    const { log } = await corrupt();
     log.maybeIncrementLogStartOffset(12, 'test');
     expect([
-      log.damage.all.length,
-      log.damage.overlapping(log.logStartOffset, log.logEndOffset).length > 0,
+      log.corruption.all.length,
+      log.corruption.overlapping(log.logStartOffset, log.logEndOffset).length > 0,
     ]).toEqual([1, false]);
   });
 });

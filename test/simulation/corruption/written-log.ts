@@ -7,7 +7,7 @@ import type { ClusterNode } from '../sim-node.ts';
 import type { SimRandom } from '../sim-random.ts';
 import type { World } from '../world.ts';
 
-export const PLACE = { topic: 'damaged', partition: 0 };
+export const PLACE = { topic: 'corrupt', partition: 0 };
 /** Longer than a run, so a record is expired when it is written, or never. */
 export const RETENTION_MS = 600_000;
 const PRODUCERS = [1, 2, 3];
@@ -72,7 +72,7 @@ export class WrittenLog {
     const { committed, appends } = this;
     for (const log of this.world.nodes.map(logOf)) {
       while (log !== undefined && committed.length < log.highWatermark) {
-        const batch = appends.get(`${log.damage.epochAt(committed.length)} ${committed.length}`);
+        const batch = appends.get(`${log.corruption.epochAt(committed.length)} ${committed.length}`);
         if (batch === undefined) break;
         committed.push(batch);
       }

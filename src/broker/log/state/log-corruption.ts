@@ -4,34 +4,34 @@ import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import { hasOddEpoch } from '../segment/batch-check.ts';
-import type { DamageFinder } from '../segment/damaged-range.ts';
-import type { Damage, LogSegment } from '../segment/log-segment.ts';
+import type { CorruptionFinder } from '../segment/corrupt-range.ts';
+import type { Corruption, LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import type { TopicPartition } from '../format/topic-partition.ts';
 
-/** Reads suspected segments from the disk, and keeps a {@link LogDamage} up to date. */
-export interface DamageChecker {
-  onSuspect(foundBy: DamageFinder): void;
-  /** Compares the damage of the segments with the announced one, and announces the difference. */
+/** Reads suspected segments from the disk, and keeps a {@link LogCorruption} up to date. */
+export interface CorruptionChecker {
+  onSuspect(foundBy: CorruptionFinder): void;
+  /** Compares the corruption of the segments with the announced one, and announces the difference. */
   refresh(): void;
-  /** Starts to write the damage to the manifest. */
+  /** Starts to write the corruption to the manifest. */
   persist(): void;
   /** Returns the error for a reader whose read of `segment` has failed. */
   onReadError(error: unknown, segment: LogSegment, position: number): Promise<unknown>;
   /**
    * Takes the partition's current leader epoch. A start cannot judge the epoch of the log's last batch. If only that
-   * batch has a higher epoch, it is damaged, and its entry is removed.
+   * batch has a higher epoch, it is corrupt, and its entry is removed.
    */
   onLeaderEpoch(leaderEpoch: LeaderEpoch): void;
   /**
    * For a reader that has failed at `offset`, and must go on without the records if nobody has them. Waits a moment,
    * and resolves with the offset to read next: the same one, until a repair or another leader has had `patienceMs`.
-   * `undefined` if no damage is known or suspected there.
+   * `undefined` if no corruption is known or suspected there.
    */
   outwait(offset: Offset, patienceMs: number): Promise<Offset | undefined>;
 }
 
-interface DamagedLog {
+interface CorruptLog {
   readonly environment: LogEnvironment;
   readonly topicPartition: TopicPartition;
   readonly segments: LogSegments;
@@ -46,22 +46,22 @@ interface DamagedLog {
  * The ranges of one log that cannot be read. A reader that meets a bad batch only *suspects* its segment, and the
  * checker decides. Without a checker, as in the metadata log, nothing is registered.
  */
-export class LogDamage {
-  checker: DamageChecker | undefined;
-  /** The damage that the checker has announced. */
-  announced: readonly Damage[] = [];
-  suspects: Map<LogSegment, { position: number; foundBy: DamageFinder }> | undefined;
-  private readonly log: DamagedLog;
+export class LogCorruption {
+  checker: CorruptionChecker | undefined;
+  /** The corruption that the checker has announced. */
+  announced: readonly Corruption[] = [];
+  suspects: Map<LogSegment, { position: number; foundBy: CorruptionFinder }> | undefined;
+  private readonly log: CorruptLog;
 
-  constructor(log: DamagedLog) {
+  constructor(log: CorruptLog) {
     this.log = log;
   }
 
   /** By offset. */
-  get all(): readonly Damage[] {
+  get all(): readonly Corruption[] {
     if (this.announced.length === 0) return this.announced;
     const segments = new Set(this.announced.map(({ segment }) => segment));
-    return [...segments].flatMap(segment => (this.isInLog(segment) ? segment.damage : []));
+    return [...segments].flatMap(segment => (this.isInLog(segment) ? segment.corruption : []));
   }
 
   /**
@@ -72,8 +72,8 @@ export class LogDamage {
     return this.all.find(each => each.isUnsynced && each.endOffset > this.log.logStartOffset)?.firstOffset;
   }
 
-  /** The damage that has offsets in [`from`, `to`). */
-  overlapping(from: Offset, to: Offset): Damage[] {
+  /** The corruption that has offsets in [`from`, `to`). */
+  overlapping(from: Offset, to: Offset): Corruption[] {
     return this.all.filter(
       ({ firstOffset, endOffset }) => firstOffset < endOffset && firstOffset < to && endOffset > from,
     );
@@ -81,8 +81,8 @@ export class LogDamage {
 
   /**
    * The end of a read with `read_committed` from `offset` up to `end`. It stops before a transaction whose marker may
-   * be damaged: see `LogSegment.undecidedOffset`. From there up to the end of the damage it throws CORRUPT_MESSAGE, and
-   * KAFKA_STORAGE_ERROR while the damage is only suspected.
+   * be corrupt: see `LogSegment.undecidedOffset`. From there up to the end of the corruption it throws CORRUPT_MESSAGE, and
+   * KAFKA_STORAGE_ERROR while the corruption is only suspected.
    */
   decidedEnd(offset: Offset, end: Offset): Offset {
     if (this.announced.length === 0 && (this.suspects?.size ?? 0) === 0) return end;
@@ -112,26 +112,28 @@ export class LogDamage {
 
   /** Whether a replay has skipped bytes of `segment`. The later transaction indexes and snapshots may lack them. */
   hasMisledTransactions(segment: LogSegment): boolean {
-    return [...segment.damage, this.suspects?.get(segment)].some(each => each?.foundBy === 'start');
+    return [...segment.corruption, this.suspects?.get(segment)].some(each => each?.foundBy === 'start');
   }
 
   /** The finder of the last corruption or the suspicion in `segment`; `start` if that is one of them. */
-  finderOf(segment: LogSegment): DamageFinder | undefined {
+  finderOf(segment: LogSegment): CorruptionFinder | undefined {
     if (this.hasMisledTransactions(segment)) return 'start';
-    return (segment.damage.at(-1) ?? this.suspects?.get(segment))?.foundBy;
+    return (segment.corruption.at(-1) ?? this.suspects?.get(segment))?.foundBy;
   }
 
   /** The segments that wait for a check, with their finders. */
-  get suspected(): { segment: LogSegment; foundBy: DamageFinder }[] {
+  get suspected(): { segment: LogSegment; foundBy: CorruptionFinder }[] {
     return [...(this.suspects ?? [])].map(([segment, { foundBy }]) => ({ segment, foundBy }));
   }
 
-  /** Has `segment` checked in the background, unless `position` is known to be damaged. Never throws. */
-  suspect(segment: LogSegment, position: number, foundBy: DamageFinder): void {
-    // The loading of the log may have found the damage again, without knowing what an earlier start has skipped.
+  /** Has `segment` checked in the background, unless `position` is known to be corrupt. Never throws. */
+  suspect(segment: LogSegment, position: number, foundBy: CorruptionFinder): void {
+    // The loading of the log may have found the corruption again, without knowing what an earlier start has skipped.
     if (foundBy === 'start')
-      segment.damage = segment.damage.map(each => (each.foundBy === foundBy ? each : { ...each, foundBy }));
-    if (segment.damage.some(each => each.position <= position && position < each.endPosition)) return;
+      segment.corruption = segment.corruption.map(each =>
+        each.foundBy === foundBy ? each : { ...each, foundBy },
+      );
+    if (segment.corruption.some(each => each.position <= position && position < each.endPosition)) return;
     if (this.checker === undefined) return;
     this.suspects ??= new Map();
     if (foundBy === 'start' || !this.suspects.has(segment)) this.suspects.set(segment, { position, foundBy });
@@ -148,7 +150,7 @@ export class LogDamage {
   suspectReplayed(): void {
     for (const segment of this.log.segments.all)
       if (segment.hasMisledReplay) this.suspect(segment, segment.writtenBytes, 'start');
-    // Known damage may now hide a marker, and the manifest must say so before a crash.
+    // Known corruption may now hide a marker, and the manifest must say so before a crash.
     if (this.all.length > 0) this.checker?.persist();
   }
 
@@ -159,7 +161,9 @@ export class LogDamage {
 
   /** Whether a batch of `segment` that contradicts the recorded leader epochs must not be used. */
   trustsEpochsIn(segment: LogSegment): boolean {
-    return !segment.hasOddEpochs && this.log.environment.damage?.hasCopies(this.log.topicPartition) === true;
+    return (
+      !segment.hasOddEpochs && this.log.environment.corruption?.hasCopies(this.log.topicPartition) === true
+    );
   }
 
   /** The leader epoch that the log has recorded for `offset`. */
@@ -173,14 +177,18 @@ export class LogDamage {
   }
 }
 
-/** Only such damage leaves transactions undecided. Any other has its aborts in the transaction index. */
-export function isFoundByLoading(foundBy: DamageFinder): boolean {
+/** Only such corruption leaves transactions undecided. Any other has its aborts in the transaction index. */
+export function isFoundByLoading(foundBy: CorruptionFinder): boolean {
   return foundBy === 'start' || foundBy === 'load';
 }
 
 /** Whether a power loss explains the range. Deleted records may not have been synced, but never hold a replica. */
-export function mayBeTorn({ logStartOffset }: Pick<DamagedLog, 'logStartOffset'>, damage: Damage): boolean {
+export function mayBeTorn(
+  { logStartOffset }: Pick<CorruptLog, 'logStartOffset'>,
+  corruption: Corruption,
+): boolean {
   return (
-    damage.isUnsynced === true || (isFoundByLoading(damage.foundBy) && damage.endOffset <= logStartOffset)
+    corruption.isUnsynced === true ||
+    (isFoundByLoading(corruption.foundBy) && corruption.endOffset <= logStartOffset)
   );
 }

@@ -4,17 +4,17 @@ import type { Partition } from '../partition/partition.ts';
 import type { TargetRead } from './fetch-target.ts';
 
 /** The time for a hand-over or a repair, in ms. */
-export const DAMAGE_PATIENCE_MS = 30_000;
+export const CORRUPTION_PATIENCE_MS = 30_000;
 
 /**
- * Keeps consumers from failing at damage that is about to be healed. Many programs end at CORRUPT_MESSAGE, but every
+ * Keeps consumers from failing at corruption that is about to be healed. Many programs end at CORRUPT_MESSAGE, but every
  * client retries KAFKA_STORAGE_ERROR and looks for a new leader. So that is the answer at first, if another replica is
- * in sync. Damage that lasts gets its true name.
+ * in sync. Corruption that lasts gets its true name.
  */
-export class DamagePatience {
+export class CorruptionPatience {
   private readonly clock: Clock;
   private readonly isHealed: () => boolean;
-  /** When consumers first and last met the damage of a partition. Monotonic clock, ms. */
+  /** When consumers first and last met the corruption of a partition. Monotonic clock, ms. */
   private readonly met = new WeakMap<Partition, { readonly firstMs: number; lastMs: number }>();
 
   /** `isHealed`: whether repairs are switched on. */
@@ -37,14 +37,14 @@ export class DamagePatience {
     if (partition === undefined || partition.partitionState.isr.length < 2) return false;
     const nowMs = this.clock.monotonicMs();
     let met = this.met.get(partition);
-    // A consumer that retries rarely must still learn of damage that is known.
+    // A consumer that retries rarely must still learn of corruption that is known.
     if (
       met === undefined ||
-      (nowMs - met.lastMs > DAMAGE_PATIENCE_MS && !hasOldDamage(partition, this.clock))
+      (nowMs - met.lastMs > CORRUPTION_PATIENCE_MS && !hasOldCorruption(partition, this.clock))
     )
       this.met.set(partition, (met = { firstMs: nowMs, lastMs: nowMs }));
     met.lastMs = nowMs;
-    return nowMs - met.firstMs < DAMAGE_PATIENCE_MS;
+    return nowMs - met.firstMs < CORRUPTION_PATIENCE_MS;
   }
 }
 
@@ -52,7 +52,9 @@ function isCorrupt({ result }: TargetRead): boolean {
   return result.errorCode === Errors.CORRUPT_MESSAGE;
 }
 
-/** Whether the log has damage that has outlasted the patience. */
-function hasOldDamage({ log }: Partition, clock: Clock): boolean {
-  return log?.damage.all.some(({ foundMs }) => clock.wallMs() - foundMs > DAMAGE_PATIENCE_MS) === true;
+/** Whether the log has corruption that has outlasted the patience. */
+function hasOldCorruption({ log }: Partition, clock: Clock): boolean {
+  return (
+    log?.corruption.all.some(({ foundMs }) => clock.wallMs() - foundMs > CORRUPTION_PATIENCE_MS) === true
+  );
 }

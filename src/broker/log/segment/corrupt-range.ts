@@ -10,13 +10,13 @@ import type { Offset } from '../../../common/base/int64.ts';
  * | `unreadable` | a block for which the disk returns EIO                                  |
  * | `missing`    | batches beyond the end of the file, or a file that was removed          |
  */
-export type DamageKind = 'checksum' | 'offset' | 'epoch' | 'framing' | 'unreadable' | 'missing';
+export type CorruptionKind = 'checksum' | 'offset' | 'epoch' | 'framing' | 'unreadable' | 'missing';
 
 /**
  * The bytes of a .log between two sound batches, or between a sound batch and an end of the segment. A range without
  * bytes stands for the batches that a closed segment lacks at its end, or for the lost name of an open file.
  */
-export interface DamagedRange {
+export interface CorruptRange {
   readonly position: number;
   /** Exclusive. */
   readonly endPosition: number;
@@ -24,26 +24,26 @@ export interface DamagedRange {
   readonly firstOffset: Offset;
   /** The first offset behind the range. Equal to `firstOffset` if the bytes are stray and no record is affected. */
   readonly endOffset: Offset;
-  readonly kind: DamageKind;
+  readonly kind: CorruptionKind;
   /** The first fault in the range, as a sentence. */
   readonly evidence: string;
 }
 
-export type Fault = Pick<DamagedRange, 'kind' | 'evidence'>;
+export type Fault = Pick<CorruptRange, 'kind' | 'evidence'>;
 
 /** The range for a closed segment whose batches end at `end`, and have reached `endOffset` before. */
-export function lostEnd(end: { position: number; offset: Offset }, endOffset: Offset): DamagedRange {
+export function lostEnd(end: { position: number; offset: Offset }, endOffset: Offset): CorruptRange {
   const { position, offset: firstOffset } = end;
   const evidence = 'no segment has these offsets any more';
   return { position, endPosition: position, firstOffset, endOffset, kind: 'missing', evidence };
 }
 
 /** Whether a reader that follows the lengths of the batches gets through a range of this kind. */
-export function isFramed(kind: DamageKind): boolean {
+export function isFramed(kind: CorruptionKind): boolean {
   return kind === 'checksum' || kind === 'offset' || kind === 'epoch';
 }
 
-export function isSameRange(one: DamagedRange, other: DamagedRange): boolean {
+export function isSameRange(one: CorruptRange, other: CorruptRange): boolean {
   return (
     one.position === other.position &&
     one.endPosition === other.endPosition &&
@@ -54,10 +54,10 @@ export function isSameRange(one: DamagedRange, other: DamagedRange): boolean {
 }
 
 /**
- * The readers that find damage. `load` and `start` are the loading of a log. `start` also says that the producer state
- * must be rebuilt: it was built without the damaged batches, or they were the end of the log.
+ * The readers that find corruption. `load` and `start` are the loading of a log. `start` also says that the producer state
+ * must be rebuilt: it was built without the corrupt batches, or they were the end of the log.
  */
-export const DAMAGE_FINDERS = [
+export const CORRUPTION_FINDERS = [
   'scrub',
   'read',
   'cleaner',
@@ -68,4 +68,4 @@ export const DAMAGE_FINDERS = [
   'repair',
 ] as const;
 
-export type DamageFinder = (typeof DAMAGE_FINDERS)[number];
+export type CorruptionFinder = (typeof CORRUPTION_FINDERS)[number];

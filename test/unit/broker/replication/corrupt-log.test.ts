@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DAMAGE_PATIENCE_MS } from '../../../../src/broker/replication/fetch/damage-patience.ts';
+import { CORRUPTION_PATIENCE_MS } from '../../../../src/broker/replication/fetch/corruption-patience.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { batch, TestCluster, TOPIC_ID } from './replication-fixture.ts';
@@ -11,7 +11,7 @@ const FIRST_SEGMENT = '/data/t-0/00000000000000000000.log';
  * anew with `change` made to the first segment of partition 0; broker 2 has nothing and cannot reach it,
  * unless it is in `isr`.
  */
-async function damagedCluster(
+async function corruptCluster(
   change: (content: Buffer, batchBytes: number) => Buffer,
   isr = [1],
 ): Promise<TestCluster> {
@@ -51,9 +51,9 @@ async function fetched(cluster: TestCluster, from: readonly number[]): Promise<(
   );
 }
 
-describe('a damaged log on a leader', () => {
+describe('a corrupt log on a leader', () => {
   it('holds up neither consumers nor followers, of other partitions nor of its own, by a stray byte', async () => {
-    const cluster = await damagedCluster(content => Buffer.concat([content, Buffer.alloc(1)]));
+    const cluster = await corruptCluster(content => Buffer.concat([content, Buffer.alloc(1)]));
     expect(await fetched(cluster, [3, 0])).toEqual([
       [3, 4, 5],
       [0, 1, 2],
@@ -67,8 +67,8 @@ describe('a damaged log on a leader', () => {
     ]);
   });
 
-  it('gives consumers and followers what stands before the damage, and all of other partitions', async () => {
-    const cluster = await damagedCluster((content, batchBytes) => content.fill(0, 2 * batchBytes));
+  it('gives consumers and followers what stands before the corruption, and all of other partitions', async () => {
+    const cluster = await corruptCluster((content, batchBytes) => content.fill(0, 2 * batchBytes));
     expect(await fetched(cluster, [0, 0])).toEqual([
       [0, 1],
       [0, 1, 2],
@@ -80,17 +80,17 @@ describe('a damaged log on a leader', () => {
     expect(cluster.partitions.map(({ isr }) => isr)).toEqual([[1], [1, 2]]);
   });
 
-  it('lets consumers retry for a while if another replica is in sync, and then names the damage', async () => {
-    const cluster = await damagedCluster((content, batchBytes) => content.fill(0, 2 * batchBytes), [1, 2]);
+  it('lets consumers retry for a while if another replica is in sync, and then names the corruption', async () => {
+    const cluster = await corruptCluster((content, batchBytes) => content.fill(0, 2 * batchBytes), [1, 2]);
     expect(await fetched(cluster, [2, 3])).toEqual([Errors.KAFKA_STORAGE_ERROR, [3, 4, 5]]);
-    await cluster.run(2 * DAMAGE_PATIENCE_MS);
+    await cluster.run(2 * CORRUPTION_PATIENCE_MS);
     expect(cluster.partitions[0]!.isr).toEqual([1, 2]);
     expect(await fetched(cluster, [2, 3])).toEqual([Errors.CORRUPT_MESSAGE, [3, 4, 5]]);
   });
 });
 
 it('a follower follows the start of a leader whose oldest segment is missing', async () => {
-  const cluster = await damagedCluster(content => content, [1, 2]);
+  const cluster = await corruptCluster(content => content, [1, 2]);
   const starts = () =>
     [1, 2].map(id => cluster.broker(id).logManager.getLog({ topic: 't', partition: 0 })!.logStartOffset);
   cluster.broker(1).disk.removeFileSync(FIRST_SEGMENT);
@@ -122,7 +122,7 @@ it.each([5, 6])(
     for (const isFirst of [true, false]) {
       await broker.logManager.shutdown(1);
       await broker.crash();
-      broker.disk.damage(FIRST_SEGMENT, 2 * size, Buffer.alloc((end - 2) * size));
+      broker.disk.corrupt(FIRST_SEGMENT, 2 * size, Buffer.alloc((end - 2) * size));
       if (isFirst) broker.disk.removeFileSync('/data/t-0/leader-epoch-checkpoint');
       await broker.start();
       await cluster.publish();

@@ -14,7 +14,7 @@ interface ReplicaReaderSettings extends WorkerSettings {
 
 /**
  * Reads with `read_committed` from any replica, and compares each answer with the {@link WrittenLog} (T4). An error is
- * no fault while damage lasts. In the end every replica must give all of its records.
+ * no fault while corruption lasts. In the end every replica must give all of its records.
  */
 export class ReplicaReader extends SimWorker<ReplicaReaderSettings> {
   protected override async work(): Promise<void> {
@@ -36,7 +36,7 @@ export class ReplicaReader extends SimWorker<ReplicaReaderSettings> {
       });
     }
     const node = cluster.random.pick(world.nodes.filter(({ isBroker }) => isBroker));
-    // Reads find damage, so only the newest records are read, where it matters for transactions.
+    // Reads find corruption, so only the newest records are read, where it matters for transactions.
     await this.read(node, Math.max(0, written.committed.length - cluster.random.below(100)));
   }
 
@@ -58,7 +58,7 @@ export class ReplicaReader extends SimWorker<ReplicaReaderSettings> {
     const { world, written } = this.settings;
     const [partition] = cluster.partitionsOf(PLACE.topic);
     const fetching =
-      partition && fetchCommitted(cluster, { ...partition, leader: id }, from, { meetsDamage: true });
+      partition && fetchCommitted(cluster, { ...partition, leader: id }, from, { meetsCorruption: true });
     const fetched = fetching && (await ifAnswered(fetching));
     if (fetched === undefined) return from;
     const { records, position } = committedRecords(fetched, from);

@@ -24,24 +24,24 @@ afterEach(async () => {
   for (const close of open.splice(0).reverse()) await close();
 });
 
-function damage(path: string): void {
+function corrupt(path: string): void {
   const bytes = readFileSync(path);
   bytes.fill(0xff, bytes.length >> 1);
   writeFileSync(path, bytes);
 }
 
-describe('a controller with damaged files', () => {
-  test('names a damaged first snapshot that it needs, and the remedy', async () => {
+describe('a controller with corrupt files', () => {
+  test('names a corrupt first snapshot that it needs, and the remedy', async () => {
     const cluster = await TestCluster.create({ roles: ['broker,controller'] });
     open.push(() => cluster.close());
     const path = join(cluster.node(1).directory, FIRST_SNAPSHOT);
-    damage(path);
+    corrupt(path);
     const started = cluster.node(1).server.start();
     await expect(started).rejects.toThrow(`${path} is corrupt`);
     await expect(started).rejects.toThrow('format it as before');
   });
 
-  test('starts without a damaged snapshot whose records are in its log', { timeout: 60_000 }, async () => {
+  test('starts without a corrupt snapshot whose records are in its log', { timeout: 60_000 }, async () => {
     const properties = { 'metadata.log.max.record.bytes.between.snapshots': '1' };
     const broker = await TestBroker.start({ properties });
     open.push(() => broker.close());
@@ -49,7 +49,7 @@ describe('a controller with damaged files', () => {
     const snapshots = () => readdirSync(folder).filter(name => name.endsWith('.checkpoint'));
     await expect.poll(snapshots).not.toEqual([]);
     await broker.stop();
-    for (const name of snapshots()) damage(join(folder, name));
+    for (const name of snapshots()) corrupt(join(folder, name));
     await broker.restart();
     expect(readdirSync(folder).some(name => name.endsWith('.damaged'))).toBe(true);
   });
@@ -82,14 +82,14 @@ describe('storage that was formatted before Kafka 4.4', () => {
     const node = cluster.node(1);
     await node.server.start();
     expect(node.server.metadata()?.features.metadataVersion).toBe(30);
-    damage(bootstrap);
+    corrupt(bootstrap);
     await node.restart();
     expect(node.server.metadata()?.features.metadataVersion).toBe(30);
   });
 
-  test('names a damaged bootstrap.checkpoint that is needed, and the remedy', async () => {
+  test('names a corrupt bootstrap.checkpoint that is needed, and the remedy', async () => {
     const { cluster, bootstrap } = await formattedBefore();
-    damage(bootstrap);
+    corrupt(bootstrap);
     const started = cluster.node(1).server.start();
     await expect(started).rejects.toThrow(`${bootstrap} is corrupt`);
     await expect(started).rejects.toThrow('copy the file from another controller, or remove it');

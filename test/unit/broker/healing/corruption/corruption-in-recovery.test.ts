@@ -20,7 +20,7 @@ import {
   pass,
   REPLICATED,
   rangesOf,
-} from './damage-fixture.ts';
+} from './corruption-fixture.ts';
 
 const cutsOf = ({ entries }: { entries: { message: string; fields: object }[] }) =>
   entries.filter(({ message }) => message.includes('has cut committed')).map(({ fields }) => fields);
@@ -65,13 +65,13 @@ describe('a recovery', () => {
   test('leaves an unsynced range to the other copies, also above the high watermark and after a clean stop', async () => {
     const filled = await filledLog(8, 500);
     filled.log.updateHighWatermark(2);
-    filled.runtime.disk.damage(FIRST_FILE, 2560, Buffer.alloc(512));
+    filled.runtime.disk.corrupt(FIRST_FILE, 2560, Buffer.alloc(512));
     const killed = await afterKill(filled);
-    expect([killed.log.logEndOffset, killed.log.damage.unsyncedFrom]).toEqual([16, 4]);
+    expect([killed.log.logEndOffset, killed.log.corruption.unsyncedFrom]).toEqual([16, 4]);
     await closeManager(killed);
     const stopped = await openLog({}, filled.runtime, REPLICATED);
     await pass(stopped.runtime, 3_000);
-    expect([stopped.log.logEndOffset, stopped.log.damage.unsyncedFrom]).toEqual([16, 4]);
+    expect([stopped.log.logEndOffset, stopped.log.corruption.unsyncedFrom]).toEqual([16, 4]);
     expect((await afterKill(stopped, ALONE)).log.logEndOffset).toBe(4);
   });
 
@@ -128,7 +128,11 @@ describe('a recovery', () => {
     filled.log.updateHighWatermark(10);
     flip(filled.runtime, 7 * filled.size + 7, 5);
     const { log } = await afterKill(filled);
-    expect([log.logEndOffset, log.sizeInBytes, log.damage.unsyncedFrom]).toEqual([16, 8 * filled.size, 14]);
+    expect([log.logEndOffset, log.sizeInBytes, log.corruption.unsyncedFrom]).toEqual([
+      16,
+      8 * filled.size,
+      14,
+    ]);
   });
 
   test.each([
@@ -153,7 +157,7 @@ describe('a recovery', () => {
     'cuts an only copy at an unsynced sector of %i, and names the committed offsets',
     async byte => {
       const filled = await filledLog(8, 500);
-      filled.runtime.disk.damage(FIRST_FILE, 2560, Buffer.alloc(512, byte));
+      filled.runtime.disk.corrupt(FIRST_FILE, 2560, Buffer.alloc(512, byte));
       const { log, logger } = await afterKill(filled, ALONE);
       expect(log.logEndOffset).toBe(4);
       expect(cutsOf(logger)).toMatchObject([{ firstOffset: '4', lastOffset: '15' }]);
@@ -174,10 +178,10 @@ describe('a recovery', () => {
     for (const batch of [first, batchOf(), batchOf(), batchOf()]) before.appendAsLeader(batch, 3);
     await runtime.settle();
     before.updateHighWatermark(4);
-    runtime.disk.damage(FIRST_FILE, written, Buffer.alloc(512 - written));
+    runtime.disk.corrupt(FIRST_FILE, written, Buffer.alloc(512 - written));
     const { log } = await afterKill(filled);
     await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
-    expect([log.logEndOffset, log.damage.unsyncedFrom]).toEqual([4, written < first.length ? 0 : 1]);
+    expect([log.logEndOffset, log.corruption.unsyncedFrom]).toEqual([4, written < first.length ? 0 : 1]);
   });
 
   test('cuts a last batch that has lost one bit with the end of its file', async () => {
@@ -185,7 +189,7 @@ describe('a recovery', () => {
     filled.log.appendAsLeader(batchOf({ text: ' '.repeat(10) }), 1);
     await filled.runtime.settle();
     filled.log.updateHighWatermark(5);
-    filled.runtime.disk.damage(FIRST_FILE, filled.log.sizeInBytes - 2, Buffer.alloc(2));
+    filled.runtime.disk.corrupt(FIRST_FILE, filled.log.sizeInBytes - 2, Buffer.alloc(2));
     const { log } = await afterKill(filled);
     expect([log.logEndOffset, rangesOf(log)]).toEqual([4, []]);
   });
@@ -211,7 +215,7 @@ describe('a recovery', () => {
       const { runtime } = filled;
       await closeManager(filled);
       let opened = await openLog({}, runtime);
-      runtime.disk.damage(FIRST_FILE, at, Buffer.alloc(512));
+      runtime.disk.corrupt(FIRST_FILE, at, Buffer.alloc(512));
       for (let kills = 0; kills < 3; kills++) {
         await runtime.pass(60_000);
         for (const directory of [LOG_DIR, DIRECTORY]) runtime.disk.removeFileSync(`${directory}/${lost}`);
@@ -249,7 +253,7 @@ describe('a recovery', () => {
     expect((await afterKill(again, ALONE)).log.logEndOffset).toBe(10);
   });
 
-  test('after a clean stop keeps the batches behind a damaged length near the end', async () => {
+  test('after a clean stop keeps the batches behind a corrupt length near the end', async () => {
     const filled = await filledLog(8);
     await closeManager(filled);
     flip(filled.runtime, 5 * filled.size + 11, 2);
@@ -288,12 +292,12 @@ describe('a recovery', () => {
     }
     log.updateHighWatermark(9);
     const spoil = (offset: number, at: number, bytes: number): void =>
-      runtime.disk.damage(FIRST_FILE, positions[offset]! + at, Buffer.alloc(bytes, 0x5a));
+      runtime.disk.corrupt(FIRST_FILE, positions[offset]! + at, Buffer.alloc(bytes, 0x5a));
     return { ...filled, spoil };
   }
   const ABORTED = [{ producerId: 7, firstOffset: 3, lastOffset: 5 }];
 
-  test('keeps damage in an open transaction', async () => {
+  test('keeps corruption in an open transaction', async () => {
     const filled = await transactions();
     filled.spoil(1, 80, 4);
     filled.spoil(4, 30, 30);
@@ -302,7 +306,7 @@ describe('a recovery', () => {
     expect(await log.queries.collectAbortedTxns(0, 9)).toMatchObject(ABORTED);
   });
 
-  test('after a clean stop keeps damage that hides a marker, since the transactions are known', async () => {
+  test('after a clean stop keeps corruption that hides a marker, since the transactions are known', async () => {
     const filled = await transactions();
     await closeManager(filled);
     filled.spoil(2, 64, 4);
@@ -326,37 +330,43 @@ describe('a recovery', () => {
   });
 });
 
-describe.each(['a kill', 'a clean stop'])('after %s, a flipped leader epoch is damage and no entry', stop => {
-  // With five batches the last one is the first of epoch 4.
-  test.each([
-    ['the last batch', 8, 7, 12, 6],
-    ['the last batch, below zero', 8, 7, 12, 7],
-    ['the last batch, below the one before', 8, 7, 15, 2],
-    ['the last batch, which begins its epoch', 5, 4, 13, 0],
-    ['the last batch, with a value that only the metadata refutes', 8, 7, 15, 4],
-    ['the second of two batches of an epoch', 6, 5, 15, 2],
-    ['the first of two batches of an epoch', 6, 4, 12, 3],
-  ])('in %s', async (_, batches, slot, at, bit) => {
-    const filled = await filledLog(batches);
-    if (stop === 'a clean stop') await closeManager(filled);
-    flip(filled.runtime, slot * filled.size + at, bit);
-    const { log, runtime } = await (stop === 'a kill'
-      ? afterKill(filled)
-      : openLog({}, filled.runtime, REPLICATED));
-    checkerOf(log).onLeaderEpoch(5);
-    // Nothing shows the epoch of an unsynced batch. A repair records that of its copy.
-    const startOffset = stop === 'a kill' && slot === 4 ? 10 : 8;
-    const entries = [
-      { epoch: 1, startOffset: 0 },
-      { epoch: 4, startOffset },
-    ];
-    expect(log.epochEntries).toEqual(entries.filter(each => each.startOffset < batches * 2));
-    const isRead = stop === 'a kill' || slot === batches - 1;
-    if (!isRead) await readAll(log).catch(() => {});
-    await pass(runtime, 200);
-    expect([log.logEndOffset, rangesOf(log)]).toEqual([batches * 2, [`epoch ${slot * 2}..${slot * 2 + 2}`]]);
-  });
-});
+describe.each(['a kill', 'a clean stop'])(
+  'after %s, a flipped leader epoch is corruption and no entry',
+  stop => {
+    // With five batches the last one is the first of epoch 4.
+    test.each([
+      ['the last batch', 8, 7, 12, 6],
+      ['the last batch, below zero', 8, 7, 12, 7],
+      ['the last batch, below the one before', 8, 7, 15, 2],
+      ['the last batch, which begins its epoch', 5, 4, 13, 0],
+      ['the last batch, with a value that only the metadata refutes', 8, 7, 15, 4],
+      ['the second of two batches of an epoch', 6, 5, 15, 2],
+      ['the first of two batches of an epoch', 6, 4, 12, 3],
+    ])('in %s', async (_, batches, slot, at, bit) => {
+      const filled = await filledLog(batches);
+      if (stop === 'a clean stop') await closeManager(filled);
+      flip(filled.runtime, slot * filled.size + at, bit);
+      const { log, runtime } = await (stop === 'a kill'
+        ? afterKill(filled)
+        : openLog({}, filled.runtime, REPLICATED));
+      checkerOf(log).onLeaderEpoch(5);
+      // Nothing shows the epoch of an unsynced batch. A repair records that of its copy.
+      const startOffset = stop === 'a kill' && slot === 4 ? 10 : 8;
+      const entries = [
+        { epoch: 1, startOffset: 0 },
+        { epoch: 4, startOffset },
+      ];
+      expect(log.epochEntries).toEqual(entries.filter(each => each.startOffset < batches * 2));
+      const isRead = stop === 'a kill' || slot === batches - 1;
+      if (!isRead) await readAll(log).catch(() => {});
+      await pass(runtime, 200);
+      expect([log.logEndOffset, rangesOf(log)]).toEqual([
+        batches * 2,
+        [`epoch ${slot * 2}..${slot * 2 + 2}`],
+      ]);
+    });
+  },
+);
 
 test('epochs above that of the metadata stay if several batches have them', async () => {
   const { log, runtime } = await filledLog(8);

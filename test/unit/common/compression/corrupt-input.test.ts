@@ -24,7 +24,7 @@ function commonContent(codec: CheckingCodec, payload: Buffer): string | undefine
 test.each([
   ['lz4', LZ4],
   ['zstd', ZSTD],
-])('damaged %s has the same outcome in both implementations, also after other input', (_name, type) => {
+])('corrupt %s has the same outcome in both implementations, also after other input', (_name, type) => {
   const frames = new OddFrames(SEED);
   const codecs = IMPLEMENTATIONS.get(type)!;
   const [portable, fastest] = [codecs[0]!, codecs.at(-1)!];
