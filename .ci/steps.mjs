@@ -72,6 +72,8 @@ const WITH_SEPARATE_CONTROLLER = [
   'test/interop/kafka-comparison/config-tools.check.ts',
 ];
 
+const UPGRADES = ['rolling-upgrade', 'mixed-repair'].map(name => `test/release/compatibility/${name}`);
+
 const INSTALLS = 'installs Debian packages';
 const MOUNTS = 'mounts file systems';
 
@@ -362,10 +364,10 @@ const FULL = [
   })),
   {
     name: 'upgrade',
-    summary: 'a cluster of each of the first two releases and of the latest one, upgraded under traffic',
+    summary: 'clusters of three releases, upgraded under traffic, and repairs beside the latest release',
     limitMinutes: 10,
-    concerns: [...CORE, ...DRIVERS, 'test/release/compatibility/rolling-upgrade'],
-    ...checks({ paths: ['test/release/compatibility/rolling-upgrade'] }),
+    concerns: [...CORE, ...DRIVERS, ...UPGRADES],
+    ...checks({ paths: UPGRADES }),
   },
   {
     name: 'conformance',

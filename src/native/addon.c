@@ -230,8 +230,10 @@ static napi_value call_check_batches(napi_env env, napi_callback_info info) {
   void *state = NULL;
   uint32_t length = 0;
   if (NAPI(get_cb_info)(env, info, &count, values, NULL, &state) != napi_ok ||
-      NAPI(get_array_length)(env, values[0], &length) != napi_ok || length < SEARCH_NUMBERS)
-    return fail(env, "the addon was called without a search");
+      NAPI(get_array_length)(env, values[0], &length) != napi_ok || length < SEARCH_NUMBERS) {
+    NAPI(throw_type_error)(env, NULL, "the addon was called without a search");
+    return NULL;
+  }
   size_t epoch_count = (length - SEARCH_NUMBERS) / 2;
   Check *check = calloc(1, sizeof *check + epoch_count * sizeof(EpochStart));
   if (check == NULL) return fail(env, "out of memory");

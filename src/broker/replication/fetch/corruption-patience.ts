@@ -7,9 +7,9 @@ import type { TargetRead } from './fetch-target.ts';
 export const CORRUPTION_PATIENCE_MS = 30_000;
 
 /**
- * Keeps consumers from failing at corruption that is about to be healed. Many programs end at CORRUPT_MESSAGE, but every
- * client retries KAFKA_STORAGE_ERROR and looks for a new leader. So that is the answer at first, if another replica is
- * in sync. Corruption that lasts gets its true name.
+ * Keeps consumers from failing at corruption that is about to be healed. Many programs end at CORRUPT_MESSAGE, but
+ * every client retries KAFKA_STORAGE_ERROR and looks for a new leader. So that is the answer at first, if another
+ * replica is in sync. Corruption that lasts is answered with CORRUPT_MESSAGE.
  */
 export class CorruptionPatience {
   private readonly clock: Clock;

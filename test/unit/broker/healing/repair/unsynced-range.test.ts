@@ -204,7 +204,7 @@ test('torn bytes of deleted records raise no alert', async () => {
   await own.repairFrom();
   expect([...stateOf(own), own.log.corruption.all]).toEqual([10, undefined, []]);
   expect(Object.fromEntries(own.healing.counts)).toMatchObject({
-    corruption: { routine: 1, faults: 0 },
+    damage: { routine: 1, faults: 0 },
     repair: { routine: 1, faults: 0 },
   });
 });

@@ -39,7 +39,7 @@ let logs: {
   topicId: string | undefined;
   isFuture: boolean;
   latestEpoch?: number;
-  local: { hasLostTopicId?: boolean };
+  completeness: { hasLostTopicId?: boolean };
 }[];
 
 function configRecord(type: number, resourceName: string, name: string, value: string): MetadataRecord {
@@ -137,7 +137,7 @@ describe('BrokerMetadataPublisher', () => {
       topicPartition: { topic: 'orders', partition: index },
       topicId: undefined,
       isFuture: false,
-      local: { hasLostTopicId },
+      completeness: { hasLostTopicId },
     }));
     publish(
       topic('orders', ORDERS_ID),
@@ -246,7 +246,7 @@ describe('BrokerMetadataPublisher', () => {
       topicPartition: { topic: name, partition: id },
       topicId,
       isFuture,
-      local: {},
+      completeness: {},
     });
     logs = [
       log('orders', 0, ORDERS_ID),

@@ -88,6 +88,7 @@ function setUp(configLines = '') {
     logStartOffset: 0,
     localLogStartOffset: 0,
     logEndOffset: 1_000,
+    unreadable: { maxBytes: 2 ** 20 },
     localAborted: [] as object[],
     queries: { collectAbortedTxns: async () => log.localAborted },
   };

@@ -89,9 +89,11 @@ export class WideTopic {
         logStartOffset: 0,
         localLogStartOffset: batches.length,
         logEndOffset: batches.length,
-        listener: {
-          onReadable: () => {
-            for (const wake of this.waiting.splice(0)) wake();
+        readers: {
+          listener: {
+            onReadable: () => {
+              for (const wake of this.waiting.splice(0)) wake();
+            },
           },
         },
       };

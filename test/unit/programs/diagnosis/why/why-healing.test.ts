@@ -51,7 +51,7 @@ test('blocked healing comes first, with its advice, and past acts follow with th
     /^Blocked, topic orders: no copy \(partition: 0; told by node 1\)\.\nUnder way, topic secret/,
   );
   expect(text).toMatch(
-    /- Restore\.[\s\S]*corruption was found +healing: corruption; topic: orders; firstOffset: 7/,
+    /- Restore\.[\s\S]*corruption was found +healing: damage; topic: orders; firstOffset: 7/,
   );
   expect(JSON.parse(await odradek('why healing --json'))).toMatchObject({
     open: [
