@@ -28,7 +28,7 @@ export function writeUuid(target: Buffer, position: number, uuid: Uuid): void {
   let at = position;
   for (let index = 0; index < ZERO_UUID.length && bits >= 0; index++) {
     bits = ((bits & 0x3f) << 6) | (DIGIT_VALUES[uuid.charCodeAt(index)] ?? -1);
-    // Of four digits, the last three each complete a byte.
+    // Each digit completes a byte, except for the first digit of every four.
     if (index % 4 > 0) target[at++] = bits >> (6 - 2 * (index % 4));
   }
   if (bits < 0) uuidToBytes(uuid).copy(target, position);

@@ -27,7 +27,7 @@ export interface RequestContext extends Requester {
   readonly localAddress: HostAndPort;
   /** A name of the connection that is unique in this process. */
   readonly connectionId: string;
-  /** The same object for all requests of a connection. Undefined if the client has no connection of its own. */
+  /** The client's connection, which all its requests share. Undefined if the client has none of its own. */
   readonly connection?: { drop?(warning: string, fields: Record<string, unknown>): void } | undefined;
   /** Whether the records of the answer may be ranges of files. */
   readonly sendsFiles?: boolean | undefined;
