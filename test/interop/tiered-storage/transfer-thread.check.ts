@@ -26,7 +26,7 @@ let mock: MockS3;
 
 beforeAll(async () => {
   const built = (path: string) => import(pathToFileURL(join(projectRoot, 'dist', path)).href);
-  const { WORKER_TASKS } = await built('broker/server/worker-tasks.js');
+  const { WORKER_TASKS } = await built('broker/server/wiring/worker-tasks.js');
   const { NodeRuntime: Built } = await built('common/runtime/node/node-runtime.js');
   real = new Built({ tasks: new Map([...WORKER_TASKS, ['exit', EXIT]]) });
   const { privateKey, certificate } = authority.issue({ subject: [['CN', 'x']], hosts: ['127.0.0.1'] });

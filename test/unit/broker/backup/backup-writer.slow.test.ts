@@ -133,7 +133,7 @@ test('a transaction that one broker has not backed up is aborted everywhere, wit
     nodes: [1],
     doubtfulTransactions: [],
     notCovered: [],
-    corrupt: [],
+    damaged: [],
   });
   expect((await site.run(snippetWith('--node 2'))).stdout).toContain(
     `The new cluster id is ${first.clusterId}.`,

@@ -26,7 +26,7 @@ async function runtimeWithWorkers(finished: string[]): Promise<NodeRuntime> {
   const built = (path: string) => import(new URL(`../../../../../dist/${path}`, import.meta.url).href);
   const { NodeExecutor } = await built('common/runtime/node/workers/node-executor.js');
   const workers: Executor = new NodeExecutor(
-    (await built('broker/server/worker-tasks.js')).WORKER_TASKS,
+    (await built('broker/server/wiring/worker-tasks.js')).WORKER_TASKS,
     () => ({ urgent: 1, background: 1 }),
   );
   const executor: Executor = {
