@@ -1,5 +1,5 @@
 import { add64 } from '../../base/int64.ts';
-import { KafkaError } from '../../protocol/errors.ts';
+import { isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { prepareCodecs } from '../../compression/codecs.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { GroupMember, isRebalance, type MemberOptions } from './group-member.ts';
@@ -82,8 +82,8 @@ export async function consumeInGroup(
       options.onRevoked?.(partitions);
     }
   } catch (error) {
-    // The caller has failed, not the cluster. Leave, so that the group need not wait for the session timeout.
-    if (!(error instanceof KafkaError)) await member.leave().catch(ignoreRefusal);
+    // Unless the cluster is unavailable, leave, so that the group need not wait for the session timeout.
+    if (!(error instanceof KafkaError && isRetriable(error.code))) await member.leave().catch(ignoreRefusal);
     throw error;
   }
   await member.leave();
@@ -124,7 +124,11 @@ async function consumeGeneration(
         return false;
       }
       await member.heartbeat();
-      const records = await reader.poll(WAIT_MS);
+      const records = await reader.poll(WAIT_MS).catch(async error => {
+        // A failed read, as at an unreadable batch, does not affect the records that were processed before it.
+        await commit().catch(ignoreRefusal);
+        throw error;
+      });
       const count = await options.take(records);
       for (const position of count < records.length ? afterRecords(records.slice(0, count)) : reader.next) {
         const key = partitionKey(position.topic, position.partition);

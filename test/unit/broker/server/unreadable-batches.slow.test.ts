@@ -72,6 +72,14 @@ test('odradek consume prints the records before such a batch, and names it', asy
   expect(stderr).toMatch(/orders-0, the batch at offsets 1 to 3 cannot be read.*begin at offset 4/s);
 });
 
+test('a group commits the records before such a batch, and continues when it is moved past the batch', async () => {
+  const stopped = await run('consume orders -g stopped');
+  expect([stopped.stdout, stopped.exitCode]).toEqual(['good\n', 1]);
+  expect((await run('group reset stopped --to 4 --execute')).exitCode).toBe(0);
+  const moved = await run('consume orders -g stopped -n 1 --json');
+  expect([JSON.parse(moved.stdout).offset, moved.exitCode]).toEqual([4, 0]);
+});
+
 test('a share consumer names each such batch, and gets all other records', async () => {
   await run(
     'kafka-configs --alter --entity-type groups --entity-name g --add-config share.auto.offset.reset=earliest',
