@@ -47,7 +47,7 @@ async function hashOfSources(): Promise<string> {
   const { stdout } = await run(projectRoot, 'git', 'ls-files', '-co', '--exclude-standard', ...SOURCES);
   const hash = createHash('sha256');
   for (const name of stdout.trim().split('\n').sort()) {
-    const path = join(projectRoot);
+    const path = join(projectRoot, name);
     if (existsSync(path)) hash.update(name).update(readFileSync(path));
   }
   return hash.digest('hex');
