@@ -13,9 +13,10 @@ export interface TlsHandle {
   onerror(error: Error): void;
 }
 
-/** Returns `null` if the socket is closed. */
+/** Returns `null` if the socket is closed. Bun's `_handle` is no TLS handle, but its `ssl` imitates one. */
 export function handleOf(socket: tls.TLSSocket): TlsHandle | null {
-  return (socket as unknown as { _handle: TlsHandle | null })._handle;
+  const { _handle, ssl } = socket as unknown as Record<'_handle' | 'ssl', TlsHandle | null>;
+  return 'bun' in process.versions ? ssl : _handle;
 }
 
 const TLS_1_2 = words(0x0303);
