@@ -38,7 +38,7 @@ after_install() {
   remove_unused_copies
   install -d -m 755 $lib/versions
   copy=$(mktemp -d "$lib/versions/@VERSION@-XXXXXX")
-  for part in node package.json bin config dist docs node_modules; do cp -al "$lib/$part" "$copy/"; done
+  for part in node package.json bin config dist docs node_modules src; do cp -al "$lib/$part" "$copy/"; done
   chmod 755 "$copy"
   ln -sfn "${copy#"$lib"/}" $lib/current.new
   mv -T $lib/current.new $lib/current
