@@ -4,6 +4,7 @@ import { FetchRequest, FetchResponse } from '../../src/common/protocol/messages/
 import { batchesOf, PARTITION_LEADER_EPOCH_POSITION } from '../../src/common/record/record-batch.ts';
 import { RETAINED_TOPIC } from './checkers/kept-records.ts';
 import { batchesIn } from './disk-batches.ts';
+import { MovedBatch } from './moved-batch.ts';
 import type { SimConnection, SimSocket } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';
 import type { SimRandom } from './sim-random.ts';
@@ -36,6 +37,7 @@ interface Flip {
 export class ScatteredRot {
   private readonly world: World;
   private readonly random: SimRandom;
+  private readonly moved: MovedBatch;
   private flips: Flip[] = [];
   /** The batches that were corrupted on their way to a repair. */
   private readonly badCopies: Buffer[] = [];
@@ -45,6 +47,7 @@ export class ScatteredRot {
   constructor(world: World) {
     this.world = world;
     this.random = world.randomFor('scattered rot');
+    this.moved = new MovedBatch(world);
   }
 
   start(): void {
@@ -57,6 +60,11 @@ export class ScatteredRot {
     const { world, random } = this;
     const brokers = world.nodes.filter(node => node.isBroker);
     if (!brokers.every(node => node.isUp && world.mayLose(node, 'everything'))) return;
+    const move = this.moved.strike(brokers);
+    if (move !== undefined) {
+      this.flips.push({ ...move, isOfCompacted: true });
+      return;
+    }
     const names = new Set(
       brokers.flatMap(node =>
         Array.from(node.server!.services!.replicaManager.partitions(), ({ name }) => name),
@@ -112,7 +120,7 @@ export class ScatteredRot {
       const baseOffset = Number(batch.baseOffset);
       const alike = this.flips.filter(each => each.name === name && each.baseOffset === baseOffset);
       if (alike.length >= replicas.length - 1) continue;
-      // Nothing shows that a batch has moved within a gap of compaction.
+      // A base offset next to a gap is left to MovedBatch.
       const first = isOfCompacted ? PARTITION_LEADER_EPOCH_POSITION - 4 : 0;
       const at = random.between(first, random.chance(0.4) ? 20 : batch.sizeInBytes - 1);
       const bytes = Buffer.from(batch.bytes);

@@ -22,7 +22,12 @@ import type { ProducerStateManager } from './producers/producer-state-manager.ts
 import { LogReader } from './read/log-reader.ts';
 import { CLEANED_SUFFIX, REPLACED_SUFFIX, PARTITION_METADATA, SWAP_SUFFIX } from './format/log-file-names.ts';
 import { RemovalHistory } from './state/removal-history.ts';
-import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
+import {
+  type LogSegment,
+  NEW_SEGMENT_FILES,
+  type SegmentCutPoint,
+  type SegmentFiles,
+} from './segment/log-segment.ts';
 import { openSegment } from './segment/log-segments.ts';
 import type { ReadSteps } from './segment/read-steps.ts';
 import { SegmentCut } from './segment/segment-cut.ts';
@@ -544,7 +549,13 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     const { environment, currentDirectory, config } = this;
     const { offsets, times, transactions } = old.indexes;
     const hasTransactionIndex = transactions.file.exists;
-    const files = { logBytes, hasLog: true, hasOffsetIndex: false, hasTimeIndex: false, hasTransactionIndex };
+    const files = {
+      ...NEW_SEGMENT_FILES,
+      logBytes,
+      hasLog: true,
+      hasTransactionIndex,
+      offsetSum: old.offsetSum,
+    };
     const segment = openSegment(environment, currentDirectory, config, old.baseOffset, files, old.createdMs);
     segment.recordsWrittenMs = old.lastWrittenMs;
     offsets.file.remove();

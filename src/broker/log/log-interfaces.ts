@@ -35,7 +35,14 @@ export type LogStart = Pick<LogCutter, 'startMove' | 'persistLogStartOffset' | '
 /** The facts in the partition's manifest. */
 export type RecordedFacts = Pick<
   LogManifest,
-  'hasGaps' | 'learnedUpTo' | 'hasLostEpochsOf' | 'mayHideEpochStart' | 'recordStart' | 'write'
+  | 'hasGaps'
+  | 'mayHaveGaps'
+  | 'isOwed'
+  | 'learnedUpTo'
+  | 'hasLostEpochsOf'
+  | 'mayHideEpochStart'
+  | 'recordStart'
+  | 'write'
 >;
 
 /** The work of `healing/` on the files of a log. */

@@ -19,7 +19,7 @@ export interface OffsetSpan {
  * | behind a gap                   | lies in the gap or in the batch        | corrupt, or the next one is |
  *
  * If one base offset is corrupt, every accepted batch has its true offsets. The exception is a batch that has moved
- * within a gap of compaction, so that it overlaps no neighbour.
+ * within a gap, so that it overlaps no neighbour. A broker finds such a batch by the `OffsetSum` of its segment.
  */
 export class OffsetOrder {
   private readonly limit: Offset | undefined;

@@ -5,6 +5,8 @@ import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { readReplica } from '../killed-brokers/replicas.ts';
 import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
+import { fetchKcat } from '../../support/client-tools.ts';
+import { runCommand } from '../../support/run-command.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
 import { deleteRecords } from '../../support/delete-records.ts';
 import { readTopic, writeTopic } from '../../support/kcat-records.ts';
@@ -27,7 +29,11 @@ afterEach(async () => {
 });
 
 /** Node 1 is the only controller. `orders-0` has a replica on each node, and node 1 leads it. */
-async function start(launches: readonly BrokerLaunch[], properties: Record<string, string>): Promise<void> {
+async function start(
+  launches: readonly BrokerLaunch[],
+  properties: Record<string, string>,
+  configs: Record<string, string> = {},
+): Promise<void> {
   folder = temporaryFolder('repair');
   const nodes = launches.map(
     (launch, slot): NodeOptions => ({
@@ -38,7 +44,12 @@ async function start(launches: readonly BrokerLaunch[], properties: Record<strin
   );
   cluster = await ClusterProcess.create({ workDirectory: folder.path, nodes, properties });
   await cluster.start();
-  await createTopic(cluster, { name: 'orders', partitions: 1, assignments: [nodes.map(({ id }) => id)] });
+  await createTopic(cluster, {
+    name: 'orders',
+    partitions: 1,
+    assignments: [nodes.map(({ id }) => id)],
+    configs,
+  });
   await cluster.waitUntilHealthy(['orders']);
 }
 
@@ -76,6 +87,33 @@ test('three replicas with corruption in three places of one segment end whole, a
   await cluster.waitUntilHealthy(['orders']);
   expect(await values()).toEqual([...RECORDS, ...RECORDS].map(({ value }) => value));
   expect([2, 3].map(id => bytesOn(id).equals(bytesOn(1)))).toEqual([true, true]);
+});
+
+test('a batch that has moved within a gap of compaction is repaired, and a consumer gets its records', async () => {
+  await start(
+    [odradek(), odradek(), odradek()],
+    { 'healing.scrub.interval.ms': '1000', 'log.cleaner.backoff.ms': '200' },
+    { 'cleanup.policy': 'compact', 'segment.bytes': '1048576' },
+  );
+  const kcat = async (options: string, input = '') =>
+    runCommand(await fetchKcat(), `-b ${cluster.bootstrap} -t orders ${options}`.split(' '), { input });
+  // The sixth batch supersedes the fourth. The second large record closes the segment.
+  const lines = Array.from({ length: 120 }, (_, offset) => `${offset < 100 ? offset : offset - 40}:x\n`);
+  await kcat('-P -K: -X batch.num.messages=20 -X linger.ms=2000', lines.join(''));
+  for (const key of ['a', 'b']) await kcat('-P -K:', `${key}:${'x'.repeat(600_000)}\n`);
+  const compacted = [0, 20, 40, 80, 100, 120];
+  const offsetsOn = (id: number) =>
+    [...batchesOf(readFileSync(join(directoryOf(id), FIRST_SEGMENT)))].map(each => each.baseOffset);
+  await expect.poll(() => [1, 2, 3].map(offsetsOn), PATIENCE).toEqual([compacted, compacted, compacted]);
+
+  // The base offset 80 becomes 64.
+  flip(1, 3, 7);
+
+  const { process } = cluster.node(1);
+  await expect.poll(() => process.logTail(), PATIENCE).toContain('repaired from a verified copy');
+  expect(offsetsOn(1)).toEqual(compacted);
+  const { stdout } = await kcat('-C -q -e -o 80 -f %o,');
+  expect(stdout).toBe(Array.from({ length: 42 }, (_, index) => `${80 + index},`).join(''));
 });
 
 test('without a copy nothing is cut, and the advice ends the corruption', async () => {

@@ -11,11 +11,14 @@ import { runNow } from '../../log/segment/read-steps.ts';
 import { type CorruptionChecker, type LogCorruption, mayBeTorn } from '../../log/state/log-corruption.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { CorruptionWatch } from './corruption-watch.ts';
+import { OffsetCheck } from './offset-check.ts';
 import type { CheckPlace, Judgement } from './segment-check.ts';
 import { probeDisk, SegmentInspection } from './segment-inspection.ts';
 
 /** A check registers its findings, and may pause, after this many bytes. */
 const SLICE_BYTES = 1024 * 1024;
+/** The most reads of a segment in one check. A moved batch takes three: see {@link OffsetCheck}. */
+const SEGMENT_READS_MAX = 5;
 const TICK_MS = 1_000;
 /** Known corruption is read again from time to time: a loose cable can return EIO for a while. */
 const RECHECKS = new Backoff(TICK_MS, 3_600_000);
@@ -120,15 +123,30 @@ export class LogChecker implements CorruptionChecker {
     foundBy: CorruptionFinder,
     pace?: CheckPace,
   ): Promise<Corruption[] | undefined> {
-    const inspection = new SegmentInspection(this.watch, this.log, segment);
-    let place: CheckPlace = { position: 0, offset: segment.baseOffset };
+    let offsets: OffsetCheck | undefined = new OffsetCheck(this.log, segment);
+    for (let reads = 0; offsets !== undefined; reads++) {
+      if (reads === SEGMENT_READS_MAX) return undefined;
+      const inspection = new SegmentInspection(this.watch, this.log, segment, offsets);
+      // Only the first read is routine work, which may be slow.
+      if (!(await this.checkSlices(inspection, foundBy, reads === 0 ? pace : undefined))) return undefined;
+      offsets = inspection.isOutdated ? undefined : offsets.conclude();
+    }
+    return [...segment.corruption];
+  }
+
+  /** Resolves with whether it has reached the end of `inspection`. */
+  private async checkSlices(
+    inspection: SegmentInspection,
+    foundBy: CorruptionFinder,
+    pace: CheckPace | undefined,
+  ): Promise<boolean> {
+    let place: CheckPlace = { position: 0, offset: inspection.segment.baseOffset };
     do {
       const slice = await this.checkSlice(inspection, place, place.position + SLICE_BYTES, foundBy);
-      if (slice === undefined || (await pace?.(slice.next.position - place.position)) === false)
-        return undefined;
+      if (slice === undefined || (await pace?.(slice.next.position - place.position)) === false) return false;
       place = slice.next;
     } while (place.position < inspection.end);
-    return [...segment.corruption];
+    return true;
   }
 
   private async checkSlice(

@@ -6,6 +6,8 @@ import type { CorruptRange } from '../../log/segment/corrupt-range.ts';
 import { WINDOW_BYTES } from '../../log/segment/file-window.ts';
 import type { ReadSteps } from '../../log/segment/read-steps.ts';
 import { hasOddEpoch } from '../../log/segment/batch-check.ts';
+import type { LogSegment } from '../../log/segment/log-segment.ts';
+import type { OffsetCheck } from './offset-check.ts';
 
 /** A .log, or the part of it that was written when the check began. */
 export interface CheckedLog {
@@ -17,6 +19,8 @@ export interface CheckedLog {
   epochAt(offset: Offset): LeaderEpoch | undefined;
   /** No other copy exists, so a valid batch is served whatever its leader epoch is. */
   readonly isOnlyCopy?: boolean;
+  readonly movedRange: LogSegment['movedRange'];
+  readonly offsets: OffsetCheck | undefined;
 }
 
 /** The start of a segment, or the end of a sound batch. */
@@ -44,7 +48,11 @@ export function* judgeSteps(log: CheckedLog, from: CheckPlace, until: number): R
     endOffset: log.endOffset,
     readBytes: WINDOW_BYTES,
     passesBadBlocks: true,
-    faultOf(batch) {
+    faultOf(batch, at) {
+      const { movedRange, offsets } = log;
+      offsets?.add(batch, at);
+      if (movedRange !== undefined && movedRange.position <= at && at < movedRange.endPosition)
+        return { kind: 'offset', evidence: 'a base offset contradicts the checksum in the manifest' };
       const followsOdd = oddEpoch !== undefined;
       oddEpoch = hasOddEpoch(batch, log) ? batch.partitionLeaderEpoch : undefined;
       if (oddEpoch === undefined || followsOdd || log.isOnlyCopy || isNextOdd(batch, log)) return undefined;

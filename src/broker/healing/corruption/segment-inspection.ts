@@ -7,6 +7,7 @@ import { type CorruptRange, isSameRange, lostEnd } from '../../log/segment/corru
 import type { LogSegment } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { CorruptionWatch } from './corruption-watch.ts';
+import type { OffsetCheck } from './offset-check.ts';
 import { type CheckPlace, type Judgement, judgeSteps } from './segment-check.ts';
 
 /** The most reads of the same bytes, until two in a row give the same result. */
@@ -24,12 +25,14 @@ export class SegmentInspection {
   readonly segment: LogSegment;
   private readonly watch: CorruptionWatch;
   private readonly log: UnifiedLog;
+  private readonly offsets: OffsetCheck | undefined;
   private readonly hasChanged: () => boolean;
 
-  constructor(watch: CorruptionWatch, log: UnifiedLog, segment: LogSegment) {
+  constructor(watch: CorruptionWatch, log: UnifiedLog, segment: LogSegment, offsets?: OffsetCheck) {
     this.watch = watch;
     this.log = log;
     this.segment = segment;
+    this.offsets = offsets;
     // Only the staged end is known both as a position and as an offset.
     this.end = segment.stagedBytes;
     this.endOffset = log.segments.endOf(segment, log.stagedEndOffset);
@@ -103,13 +106,14 @@ export class SegmentInspection {
 
   private async judgeOnce(from: CheckPlace, until: number): Promise<Judgement | undefined> {
     if (this.isOutdated) return undefined;
-    const { end, endOffset, log } = this;
+    const { end, endOffset, log, offsets } = this;
     // An empty segment may have no file, and must not get one.
     if (end === 0) return { ranges: [], next: from, hasOddEpochs: false };
-    const logFile = this.segment.log;
+    const { log: logFile, movedRange } = this.segment;
     const epochAt = (offset: Offset) => log.epochs.epochForOffset(offset);
     const isOnlyCopy = !this.log.environment.corruption!.hasCopies(log.topicPartition);
-    const steps = judgeSteps({ file: logFile.pin(), end, endOffset, epochAt, isOnlyCopy }, from, until);
+    const checked = { file: logFile.pin(), end, endOffset, epochAt, isOnlyCopy, movedRange, offsets };
+    const steps = judgeSteps(checked, from, until);
     try {
       let step = steps.next();
       while (step.done !== true) {

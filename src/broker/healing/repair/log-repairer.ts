@@ -165,7 +165,7 @@ export class LogRepairer {
     // A patch closes the active segment, whose records would then be compacted before `segment.ms` is over.
     const active = segments.at(-1) === log.segments.active && !awaitsRepair(log) ? segments.pop() : undefined;
     for (const segment of segments) await patch(segment);
-    if (log.mayBeCompacted || log.manifest.hasGaps || compactedEnd(log) > 0)
+    if (log.manifest.mayHaveGaps || compactedEnd(log) > 0)
       await this.step(attempt, corruptionsOf(log), resyncLog(attempt, replacements, onReplaced));
     await patch(active);
   }

@@ -2,9 +2,14 @@ import { invariant } from '../../../common/base/assert.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
 import { CLEANED_SUFFIX } from '../format/log-file-names.ts';
-import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
+import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles } from '../segment/log-segment.ts';
 import type { AbortedTxn } from '../segment/transaction-index.ts';
 import type { StepTarget } from './cleaner-steps.ts';
+
+/** The files of `target`, once a step has written it. */
+export function filesOf({ logBytes, hasTransactionIndex, offsetSum }: StepTarget): SegmentFiles {
+  return { logBytes, hasLog: true, hasOffsetIndex: true, hasTimeIndex: true, hasTransactionIndex, offsetSum };
+}
 
 /**
  * The segment that a cleaning writes: a {@link LogSegment} with `.cleaned` files. Each step opens it again, which works
@@ -17,11 +22,9 @@ export class CleanedSegment {
   private buffered = 0;
 
   constructor(disk: Disk, target: StepTarget, bufferBytes: number) {
-    const { directory, baseOffset, logBytes, hasTransactionIndex } = target;
+    const { directory, baseOffset, logBytes } = target;
     const isNew = logBytes === 0;
-    const files = isNew
-      ? NEW_SEGMENT_FILES
-      : { logBytes, hasLog: true, hasOffsetIndex: true, hasTimeIndex: true, hasTransactionIndex };
+    const files = isNew ? NEW_SEGMENT_FILES : filesOf(target);
     const environment = { disk, indexMemory: new IndexMemory(Number.POSITIVE_INFINITY) };
     this.target = target;
     this.buffer = Buffer.allocUnsafeSlow(bufferBytes);
@@ -70,6 +73,7 @@ export class CleanedSegment {
       ...this.target,
       logBytes: segment.writtenBytes,
       hasTransactionIndex: segment.indexes.transactions.file.exists,
+      offsetSum: segment.offsetSum,
     };
   }
 

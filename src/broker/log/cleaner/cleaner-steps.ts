@@ -1,5 +1,6 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import type { UnreadableBatch } from '../../../common/record/unreadable-batch.ts';
+import type { OffsetSum } from '../segment/offset-sum.ts';
 import type { CleanedTransactionsState } from './cleaned-transactions.ts';
 import type { OffsetMapState } from './offset-map.ts';
 
@@ -47,6 +48,7 @@ export interface StepTarget {
   /** The bytes written so far. With 0 the files are created anew. */
   readonly logBytes: number;
   readonly hasTransactionIndex: boolean;
+  readonly offsetSum: OffsetSum;
   readonly indexIntervalBytes: number;
 }
 
@@ -72,6 +74,9 @@ export interface CopyStep {
   readonly kind: 'copy';
   readonly map: OffsetMapState;
   readonly source: StepSource;
+  /** The sum of the source's batches that earlier steps have read. It ends at `sumEnd`, as the recorded one does. */
+  readonly sourceSum: OffsetSum;
+  readonly sumEnd: number;
   /** The end offset of the last batch to clean, exclusive. */
   readonly endOffset: Offset;
   readonly target: StepTarget;
@@ -87,6 +92,7 @@ export interface CopyStep {
 export interface CopyResult extends StepProgress {
   readonly kind: 'copy';
   readonly target: StepTarget;
+  readonly sourceSum: OffsetSum;
   readonly recordsRead: number;
   readonly recordsKept: number;
   /** See `BatchFilter.removedEnd`. */

@@ -9,6 +9,7 @@ import type { RecordCursor } from '../../../common/record/record-cursor.ts';
 import { UnreadableBatchError } from '../../../common/record/unreadable-batch.ts';
 import { readBatches } from '../segment/batch-reader.ts';
 import { isConsistent } from '../segment/batch-scanner.ts';
+import { addToOffsetSum } from '../segment/offset-sum.ts';
 import { runNow } from '../segment/read-steps.ts';
 import { BatchFilter } from './batch-filter.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
@@ -187,8 +188,10 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
     maxBatchBytes: source.maxBatchBytes,
   });
   const target = new CleanedSegment(disk, step.target, source.bufferBytes);
+  const sourceSum = { ...step.sourceSum };
   try {
-    const gone = visitBatches(disk, source, batch => {
+    const gone = visitBatches(disk, source, (batch, position) => {
+      if (position < step.sumEnd) addToOffsetSum(sourceSum, batch, position);
       // As in Apache Kafka 4, compaction converts messages of the old formats.
       const kept = filter.filter(inFormatV2(batch), batch.nextOffset === endOffset);
       if (kept !== undefined) target.append(kept);
@@ -202,6 +205,7 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
       bytes: gone.position - source.position + written.logBytes - step.target.logBytes,
       transactions: transactions.state,
       target: written,
+      sourceSum,
       recordsRead: filter.recordsRead,
       recordsKept: filter.recordsKept,
       removedEnd: filter.removedEnd,

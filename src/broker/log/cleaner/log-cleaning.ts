@@ -2,10 +2,12 @@ import { add64, diff64, max64, type Offset, sub64 } from '../../../common/base/i
 import { CLEANED_SUFFIX } from '../format/log-file-names.ts';
 import { withTransactionIndex } from '../read/aborted-transactions.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
+import { compareOffsetSums, emptyOffsetSum } from '../segment/offset-sum.ts';
 import { type ReadSteps, runInTurns } from '../segment/read-steps.ts';
 import type { TransactionIndex } from '../segment/transaction-index.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CleanableRange, groupSegments } from './cleanable-log.ts';
+import { filesOf } from './cleaned-segment.ts';
 import { type CleanedTransactionsState, NO_TRANSACTIONS, withAborted } from './cleaned-transactions.ts';
 import { allowsCompaction, type LogConfig } from '../../../common/config/topic/log-config.ts';
 import type { CleanerConfig } from './cleaner-config.ts';
@@ -312,6 +314,7 @@ export class LogCleaning {
       baseOffset: group[0]!.baseOffset,
       logBytes: 0,
       hasTransactionIndex: false,
+      offsetSum: emptyOffsetSum(),
       indexIntervalBytes: log.config.indexIntervalBytes,
     };
     this.removedEnd = 0;
@@ -339,18 +342,21 @@ export class LogCleaning {
     const endOffset = this.range.firstUncleanableOffset;
     const nowMs = this.log.local.environment.runtime.clock.wallMs();
     const { deleteRetentionMs } = log.config;
+    const recorded = segment.offsetSum;
+    let sourceSum = emptyOffsetSum();
     let target = before;
     for (let source = await this.sourceOf(segment); source.position < source.end; ) {
       const { transactions } = this;
       const result = await this.step({
         kind: 'copy',
         ...tables,
-        ...{ source, endOffset, target, transactions, nowMs, deleteRetentionMs },
+        ...{ source, sourceSum, endOffset, target, transactions, nowMs, deleteRetentionMs },
+        sumEnd: recorded.bytes,
         removalLimit: log.holds.allowedUpTo('tombstones', this.unreadableFrom ?? endOffset),
         logStartOffset: log.logStartOffset,
       });
       if (result.kind !== 'copy') throw new Error(`a step gave '${result.kind}'`);
-      target = result.target;
+      ({ target, sourceSum } = result);
       this.recordsRead += result.recordsRead;
       this.recordsKept += result.recordsKept;
       this.removedEnd = max64(this.removedEnd, result.removedEnd);
@@ -358,20 +364,21 @@ export class LogCleaning {
       for (const batch of result.unreadable) log.unreadable.report(batch);
       source = await this.following(segment, source, result);
     }
-    return target;
+    if (compareOffsetSums(recorded, sourceSum) !== 'moved') return target;
+    // The copy would have a valid sum for the wrong offset.
+    log.corruption.suspect(segment, 0, 'cleaner');
+    throw new CleaningAbortedError(`the base offsets in ${segment.log.path} do not match their checksum`);
   }
 
   private replace(group: readonly LogSegment[], target: StepTarget): void {
-    const { logBytes, baseOffset, hasTransactionIndex } = target;
-    const files = { logBytes, hasLog: true, hasOffsetIndex: true, hasTimeIndex: true, hasTransactionIndex };
     const { log, removedEnd } = this;
     if (removedEnd > log.holds.allowedUpTo('tombstones', this.range.firstUncleanableOffset))
       throw new CleaningAbortedError('a follower has begun to fetch that needs tombstones or markers');
-    if (!log.cutter.replaceSegments(group, baseOffset, files))
+    if (!log.cutter.replaceSegments(group, target.baseOffset, filesOf(target)))
       throw new CleaningAbortedError('segments were deleted while they were compacted');
     if (removedEnd > 0) log.local.removals.onRemoved(removedEnd);
     for (const segment of group) this.bytesBefore += segment.writtenBytes;
-    this.bytesAfter += logBytes;
+    this.bytesAfter += target.logBytes;
   }
 
   /** Removes the `.cleaned` files of an incomplete group, unless the whole directory is gone. */

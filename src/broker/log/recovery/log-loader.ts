@@ -297,6 +297,8 @@ class LogLoader {
 
   private *findSegments(): ReadSteps<void> {
     const { disk, runtime } = this.environment;
+    const { segments = [], replacing = [] } = this.recovery.facts ?? {};
+    const listed = new Map(segments.map(each => [each.baseOffset, each]));
     for (const name of [...this.names]) {
       const offset = offsetFromFileName(name);
       if (offset === undefined) continue;
@@ -310,6 +312,7 @@ class LogLoader {
           hasOffsetIndex: this.names.has(prefix + OFFSET_INDEX_SUFFIX),
           hasTimeIndex: this.names.has(prefix + TIME_INDEX_SUFFIX),
           hasTransactionIndex: this.names.has(prefix + TRANSACTION_INDEX_SUFFIX),
+          offsetSum: replacing.includes(offset) ? undefined : listed.get(offset)?.offsetSum,
         };
         this.addSegment(offset, files, Math.min(stat?.modifiedMs ?? Infinity, runtime.clock.wallMs()));
       } else if (/\.(index|timeindex|txnindex)$/.test(name) && !this.names.has(prefix + LOG_SUFFIX)) {
@@ -317,8 +320,6 @@ class LogLoader {
         this.removeFile(name);
       }
     }
-    const { segments = [] } = this.recovery.facts ?? {};
-    const listed = new Map(segments.map(each => [each.baseOffset, each]));
     for (const { baseOffset, indexes, writtenBytes } of this.segments.all) {
       const facts = listed.get(baseOffset);
       indexes.expect(facts?.bytes === writtenBytes ? facts : undefined);

@@ -45,7 +45,7 @@ export interface BatchRead extends WindowOptions {
   /** Without `endOffset`: whether the last batch cannot follow a gap. It would end at `lowestEnd` without one. */
   refutesGap?(batch: RecordBatch, lowestEnd: Offset): boolean;
   /** A further check of each batch that has passed all others. */
-  faultOf?(batch: RecordBatch): Fault | undefined;
+  faultOf?(batch: RecordBatch, position: number): Fault | undefined;
   /** Gets each verified batch, valid during the call, and the offset after the one before. Returns whether to go on. */
   take?(batch: RecordBatch, position: number, expected: Offset): boolean;
   /** Gets each corrupt range, and returns whether to go on. Default: the read stops without looking for its end. */
@@ -115,7 +115,7 @@ class BatchReader {
         continue;
       }
       const endPosition = position + batch.sizeInBytes;
-      const fault = this.faultOf(batch, order);
+      const fault = this.faultOf(batch, position, order);
       const stop = fault === undefined && this.open && this.close(position, offset, firstOffsetOf(batch));
       if (stop) return stop;
       if (fault === undefined ? read.take?.(batch, position, offset) === false : stopsAtFault)
@@ -127,12 +127,12 @@ class BatchReader {
     return (this.open && this.close(position, offset, this.endOffset)) ?? { position, offset };
   }
 
-  private faultOf(batch: RecordBatch, order: OffsetOrder): Fault | undefined {
+  private faultOf(batch: RecordBatch, position: number, order: OffsetOrder): Fault | undefined {
     const { read } = this;
     let successor = successorOf(batch) ?? read.endOffset;
     if (successor === undefined && read.refutesGap?.(batch, lowestEndOf(batch, order.expected)))
       successor = lowestEndOf(batch, order.expected);
-    if (order.accept(batch, successor)) return read.faultOf?.(batch);
+    if (order.accept(batch, successor)) return read.faultOf?.(batch, position);
     return {
       kind: 'offset',
       evidence: `the base offset ${batch.baseOffset} contradicts the batches around it`,

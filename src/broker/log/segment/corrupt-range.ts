@@ -4,7 +4,7 @@ import type { Offset } from '../../../common/base/int64.ts';
  * | kind         | the range has                                                           |
  * |--------------|-------------------------------------------------------------------------|
  * | `checksum`   | a batch whose bytes do not match its checksum                           |
- * | `offset`     | a batch whose base offset contradicts its neighbours                    |
+ * | `offset`     | a batch whose base offset contradicts its neighbours or the `OffsetSum` |
  * | `epoch`      | a batch whose leader epoch contradicts the log's leader epochs          |
  * | `framing`    | a wrong length or magic, or bytes that are no batch                     |
  * | `unreadable` | a block for which the disk returns EIO                                  |

@@ -19,6 +19,7 @@ import { type CorruptRange, type CorruptionFinder, isFramed } from './corrupt-ra
 import type { DirectoryNames } from '../disk/directory-names.ts';
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix, rollMarkName } from '../format/log-file-names.ts';
 import { LogFile } from './log-file.ts';
+import { addToOffsetSum, emptyOffsetSum, type OffsetSum } from './offset-sum.ts';
 import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
 import { type IndexFilesOnDisk, type SegmentEnvironment, SegmentIndexes } from './segment-indexes.ts';
 
@@ -30,6 +31,8 @@ export interface SegmentFiles extends IndexFilesOnDisk {
   /** The size of the .log; 0 if it does not exist yet. */
   readonly logBytes: number;
   readonly hasLog: boolean;
+  /** Ignored if it describes more than `logBytes`. */
+  readonly offsetSum?: OffsetSum | undefined;
 }
 
 export const NEW_SEGMENT_FILES: SegmentFiles = {
@@ -106,6 +109,10 @@ export class LogSegment {
   truncations = 0;
   /** By position. */
   corruption: readonly Corruption[] = [];
+  /** Appends extend it if it reaches the end of the segment. Otherwise the next check of the segment does. */
+  offsetSum: OffsetSum;
+  /** The batches among which a check has found a base offset that contradicts {@link offsetSum}. */
+  movedRange: Pick<CorruptRange, 'position' | 'endPosition'> | undefined;
   /** A check has found that the log's leader epochs are wrong for this segment, so they are no evidence of corruption. */
   hasOddEpochs = false;
   /** The producer state was built from bad bytes of this segment, or without the batches that they were. */
@@ -142,6 +149,8 @@ export class LogSegment {
     this.syncedBytes = files.logBytes;
     // The answers of an earlier process may still be unread.
     this.sentBytes = files.logBytes;
+    const { offsetSum } = files;
+    this.offsetSum = offsetSum && offsetSum.bytes <= files.logBytes ? { ...offsetSum } : emptyOffsetSum();
     this.indexes = new SegmentIndexes(environment, prefix, files, this);
   }
 
@@ -244,10 +253,11 @@ export class LogSegment {
     return start;
   }
 
-  /** Adds a batch to the indexes. */
+  /** Adds a batch to the indexes and to {@link offsetSum}. */
   index(batch: RecordBatch, position: number, size: number, indexIntervalBytes: number): void {
     if (position === 0) this.firstBatchTimestampMs = batch.maxTimestamp;
     this.indexes.add(batch, position, size, indexIntervalBytes);
+    addToOffsetSum(this.offsetSum, batch, position);
   }
 
   /** When records were last written to the segment. Wall clock, ms. */
@@ -420,8 +430,7 @@ export class LogSegment {
     this.log.open().truncateSync(validBytes);
     // Otherwise the next power failure could leave these bytes among new ones, where they look like corruption.
     this.log.open().syncSync();
-    this.stagedBytes = validBytes;
-    this.writtenBytes = validBytes;
+    this.shortenTo(validBytes);
     this.syncedBytes = Math.min(this.syncedBytes, validBytes);
   }
 
@@ -461,10 +470,16 @@ export class LogSegment {
   /** Ends the segment at `position`, and its indexes at `offset`. */
   private endAt(position: number, offset: Offset): void {
     this.corruption = this.corruption.filter(({ endPosition }) => endPosition <= position);
-    this.stagedBytes = position;
-    this.writtenBytes = position;
+    this.shortenTo(position);
     if (position === 0) this.firstBatchTimestampMs = undefined;
     this.indexes.truncateTo(offset);
+  }
+
+  private shortenTo(position: number): void {
+    this.stagedBytes = position;
+    this.writtenBytes = position;
+    if (this.offsetSum.bytes > position) this.offsetSum = emptyOffsetSum();
+    if ((this.movedRange?.endPosition ?? 0) > position) this.movedRange = undefined;
   }
 
   // Files.

@@ -6,6 +6,7 @@ import { ReplacedFile } from '../disk/replaced-file.ts';
 import { MANIFEST } from '../format/log-file-names.ts';
 import type { CorruptionFinder } from '../segment/corrupt-range.ts';
 import type { Corruption, LogSegment } from '../segment/log-segment.ts';
+import type { OffsetSum } from '../segment/offset-sum.ts';
 import type { IndexFacts } from '../segment/segment-indexes.ts';
 import type { LogState } from './log-state.ts';
 
@@ -17,6 +18,8 @@ export interface SegmentFacts extends IndexFacts {
   readonly baseOffset: Offset;
   /** The size of the .log, if all of it was synced. */
   readonly bytes?: number | undefined;
+  /** Only in a log that may have gaps. It may include unsynced batches. Earlier releases drop it. */
+  readonly offsetSum?: OffsetSum | undefined;
   /** Set if the segment has corruption, or waits for a check. */
   readonly foundBy?: CorruptionFinder | undefined;
   /** See {@link LogSegment.undecidedOffset}. */
@@ -82,7 +85,7 @@ export function parseFacts(content: Buffer): LogFacts | undefined {
 export class LogManifest {
   /** The base offsets of the segments that the cleaner may have replaced, so that their recorded sizes show no loss. */
   replacing: readonly Offset[] = [];
-  /** Whether the file must be written soon: the last write has failed, or startup has found it missing or outdated. */
+  /** Whether the file must be written soon: the last write has failed, or the file is missing or outdated. */
   isOwed: boolean;
   private readonly log: ManifestOwner;
   private file: ReplacedFile | undefined;
@@ -107,6 +110,10 @@ export class LogManifest {
     this.keptStart = facts.keptStart;
     this.stored = facts.stored;
     this.isOwed = facts.isOwed;
+  }
+
+  get mayHaveGaps(): boolean {
+    return this.hasGaps || this.log.mayBeCompacted;
   }
 
   /** Whether the leader epoch that seems to end at `endOffset` may end below `offset`, inside a corrupt range. */
@@ -220,6 +227,7 @@ export class LogManifest {
     return {
       baseOffset: segment.baseOffset,
       ...(isSynced && { bytes: segment.writtenBytes, ...segment.indexes.facts }),
+      ...(this.mayHaveGaps && segment.offsetSum.bytes > 0 && { offsetSum: segment.offsetSum }),
       ...(foundBy && { foundBy, undecidedOffset: segment.undecidedOffset, hasLostEnd: segment.hasLostEnd }),
       ...(segment.hasLostEnd && { isEndUnknown: segment.corruption.at(-1)!.isUnsynced === true }),
     };
