@@ -1,4 +1,5 @@
 import { HEALING_KEYS } from '../../src/common/config/keys/healing-keys.ts';
+import { MIRROR_KEYS } from '../../src/common/config/keys/mirror-keys.ts';
 import { OWN_TOPIC_KEY_NAMES } from '../../src/common/config/keys/topic-keys.ts';
 
 /** Keys that Apache Kafka does not have. */
@@ -30,7 +31,7 @@ export const OWN_KEYS = [
   'batch.decompressed.max.bytes',
   'socket.request.max.entries',
   ...OWN_TOPIC_KEY_NAMES,
-  ...HEALING_KEYS.map(({ name }): string => name),
+  ...[...HEALING_KEYS, ...MIRROR_KEYS].map(({ name }): string => name),
 ];
 
 /** Keys of Apache Kafka's authorizer, which its broker does not know itself. */

@@ -32,11 +32,20 @@ import type {
   UpdateFeaturesRequest,
   UpdateFeaturesResponse,
 } from '../../common/protocol/messages/57-update-features.ts';
+import { AlterMirrorRequest } from '../../common/protocol/messages/30007-alter-mirror.ts';
 
 /** A change that a client's request has made. It never holds a secret. */
 export interface AdministrativeChange {
   /** The kind of thing that was changed. In the audit log it is the field that holds `name`. */
-  readonly type: SubjectType | 'brokerLogger' | 'clientMetrics' | 'controller' | 'feature' | 'token' | 'user';
+  readonly type:
+    | SubjectType
+    | 'brokerLogger'
+    | 'clientMetrics'
+    | 'controller'
+    | 'feature'
+    | 'mirror'
+    | 'token'
+    | 'user';
   readonly name: string;
   readonly message: string;
   readonly fields?: LogFields;
@@ -196,6 +205,11 @@ function deletedGroups(_request: unknown, { results }: DeleteGroupsResponse): Ch
     .map(({ groupId }) => ({ type: 'group', name: groupId, message: 'the group was deleted' }));
 }
 
+function alteredMirror({ name, action, topics }: AlterMirrorRequest): Changes {
+  const fields = { action, topics: topics?.map(each => each.name) };
+  return [{ type: 'mirror', name, message: 'the mirror was changed', fields }];
+}
+
 /** The change made by a request that names a single resource, in `field`. */
 function ofOne(type: AdministrativeChange['type'], field: string, message: string) {
   return (request: Readonly<Record<string, unknown>>): Changes => [
@@ -217,6 +231,7 @@ const CHANGES = new Map<number, (request: never, answer: never) => Changes>([
   [ApiKeys.ALTER_PARTITION_REASSIGNMENTS, reassignments],
   [ApiKeys.ELECT_LEADERS, electedLeaders],
   [ApiKeys.DELETE_GROUPS, deletedGroups],
+  [AlterMirrorRequest.apiKey!, alteredMirror],
   [ApiKeys.UNREGISTER_BROKER, ofOne('broker', 'brokerId', 'the broker was unregistered')],
   [ApiKeys.UNREGISTER_CONTROLLER, ofOne('controller', 'controllerId', 'the controller was unregistered')],
   [ApiKeys.ADD_RAFT_VOTER, ofOne('controller', 'voterId', 'the voter was added')],

@@ -65,7 +65,7 @@ import {
   ControllerLogWriter,
 } from './writer/controller-log-writer.ts';
 import type { ControllerHealer, HealerParts } from './controller-healer.ts';
-import type { ControllerResult } from './controller-result.ts';
+import type { ControllerDecision, ControllerResult } from './controller-result.ts';
 import { ControllerTasks } from './controller-tasks.ts';
 import {
   type CreatedToken,
@@ -110,6 +110,13 @@ export interface QuorumControllerOptions {
   readonly policies?: Policies | undefined;
   readonly healing?: HealingRecorder | undefined;
   readonly createHealer: (parts: HealerParts) => ControllerHealer;
+}
+
+/** The control managers with which a feature builds an operation of its own. */
+export interface ControlManagers {
+  readonly topics: TopicControlManager;
+  readonly configs: ConfigurationControlManager;
+  readonly acls: AclControlManager;
 }
 
 const POLICY_LOG_PERIOD_MS = 10_000;
@@ -243,6 +250,16 @@ export class QuorumController implements MetadataPublisher {
   }
 
   // Operations. Each rejects with NOT_CONTROLLER or with the errors of its control manager.
+
+  /** Runs an operation of a feature. */
+  decide<T>(
+    name: string,
+    timeoutMs: number | undefined,
+    operation: (image: MetadataImage, managers: ControlManagers) => ControllerDecision<T>,
+  ): Promise<T> {
+    const { topics, configs, acls } = this;
+    return this.writer.write(name, timeoutMs, ({ image }) => operation(image, { topics, configs, acls }));
+  }
 
   /** All topics of the request with an answer each; see {@link TopicControlManager.createTopics}. */
   createTopics(

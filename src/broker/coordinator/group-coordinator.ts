@@ -39,6 +39,7 @@ import {
 import type { DescribedGroup, ListedGroup } from './group/registry/group-manager.ts';
 import { type GroupRecord, groupRecordSerde } from './group/records/group-records.ts';
 import type {
+  CopiedOffset,
   DeletedTopic,
   OffsetCommitAnswer,
   OffsetDeleteAnswer,
@@ -422,6 +423,11 @@ export class GroupCoordinator extends Coordinator<GroupCoordinatorShard, GroupRe
    */
   commitOffsets(request: OffsetCommitRequest, apiVersion: number): Promise<OffsetCommitAnswer> {
     return this.write(request.groupId, shard => shard.offsets.commit(request, apiVersion));
+  }
+
+  /** See `OffsetManager.commitCopies`. `copies` is called in the turn of the commit. */
+  commitCopies(groupId: string, copies: () => readonly CopiedOffset[]): Promise<string[]> {
+    return this.write(groupId, shard => shard.offsets.commitCopies(groupId, copies()));
   }
 
   /**

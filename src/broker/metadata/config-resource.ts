@@ -6,6 +6,8 @@ export const ConfigResourceType = {
   BROKER_LOGGER: 8,
   CLIENT_METRICS: 16,
   GROUP: 32,
+  /** Odradek's own type, which no request can name. */
+  MIRROR: 120,
 } as const;
 
 export interface ConfigResource {

@@ -67,6 +67,9 @@ export const SUPPORTED_FEATURES: ReadonlyMap<string, FeatureRange> = new Map([
  */
 export const OWN_NODE_FEATURE = 'odradek';
 
+/** Another such feature. A node without it would take writes to mirrored topics. */
+export const MIRROR_NODE_FEATURE = 'odradek.mirror';
+
 /**
  * The levels that new storage starts with at a level of `metadata.version`, as Kafka's format tool chooses them:
  * `metadata.version` first, then the others above 0 by name. `kraft.version` is not among them: it is a control record

@@ -1,5 +1,5 @@
 import type { EndPoint } from '../../common/config/listeners.ts';
-import { OWN_NODE_FEATURE, SUPPORTED_FEATURES } from '../metadata/features.ts';
+import { MIRROR_NODE_FEATURE, OWN_NODE_FEATURE, SUPPORTED_FEATURES } from '../metadata/features.ts';
 
 const SECURITY_PROTOCOL_NUMBERS = { PLAINTEXT: 0, SSL: 1, SASL_PLAINTEXT: 2, SASL_SSL: 3 } as const;
 
@@ -30,7 +30,8 @@ export function registeredListener(
 
 /** The feature levels that this node supports, for its registration. */
 export function supportedFeatures() {
-  const features = [...SUPPORTED_FEATURES, [OWN_NODE_FEATURE, { min: 0, max: 0 }] as const];
+  const own = [OWN_NODE_FEATURE, MIRROR_NODE_FEATURE].map(name => [name, { min: 0, max: 0 }] as const);
+  const features = [...SUPPORTED_FEATURES, ...own];
   return Array.from(features, ([name, { min, max }]) => ({
     name,
     minSupportedVersion: min,

@@ -134,11 +134,15 @@ export function firstOffsetOf(batch: RecordBatch): Offset {
  * Returns a v2 batch itself, and for a message of an old format a new v2 batch with the same records, offsets and
  * timestamps. Throws `MalformedError` if the message is corrupt: the new checksum would hide that.
  */
-export function inFormatV2(batch: RecordBatch, compression?: CompressionType): RecordBatch {
+export function inFormatV2(
+  batch: RecordBatch,
+  compression?: CompressionType,
+  maxDecompressedBytes?: number,
+): RecordBatch {
   if (!(batch instanceof LegacyBatch)) return batch;
   if (!batch.isValid())
     throw new MalformedError(`the message at offset ${batch.lastOffset} has a wrong checksum`);
-  const records = [...batch.records()];
+  const records = [...batch.records(maxDecompressedBytes)];
   const builder = new RecordBatchBuilder({
     baseOffset: records[0]!.offset,
     compression: compression ?? batch.compressionType,

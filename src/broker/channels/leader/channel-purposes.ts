@@ -6,6 +6,7 @@ const CHANNEL_PURPOSES = [
   'dead-letters',
   'end-offsets',
   'group-lag',
+  'mirror',
   'schemas',
   'tier-catalog',
   'tier-catalog-reader',

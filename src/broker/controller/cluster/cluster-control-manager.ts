@@ -70,7 +70,7 @@ export class ClusterControlManager {
     if (request.isMigratingZkBroker) {
       throw new KafkaError(Errors.INVALID_REGISTRATION, 'brokers of a ZooKeeper cluster cannot be taken in');
     }
-    checkFeatures(image.features, request.features, `broker ${brokerId}`);
+    checkFeatures(image, request.features, `broker ${brokerId}`);
     this.checkDirectories(image, request);
 
     const sameLife = existing !== undefined && existing.incarnationId === incarnationId;
@@ -141,7 +141,7 @@ export class ClusterControlManager {
         `controllers cannot register at metadata.version ${metadataVersion}`,
       );
     }
-    checkFeatures(image.features, request.features, `controller ${request.controllerId}`);
+    checkFeatures(image, request.features, `controller ${request.controllerId}`);
     const record = metadataRecord('RegisterControllerRecord', {
       controllerId: request.controllerId,
       incarnationId: request.incarnationId,

@@ -1,4 +1,6 @@
-import type { FeaturesImage } from '../../metadata/image/features-image.ts';
+import { MIRROR_NODE_FEATURE } from '../../metadata/features.ts';
+import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import { mirrorsOf } from '../../metadata/mirrors.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 
 interface SupportedFeature {
@@ -7,14 +9,14 @@ interface SupportedFeature {
   readonly maxSupportedVersion: number;
 }
 
-/** Throws UNSUPPORTED_VERSION if the `supported` ranges of a node exclude a finalized feature level. */
+/** Throws UNSUPPORTED_VERSION if the `supported` ranges of a node exclude a finalized feature level, or mirrors in use. */
 export function checkFeatures(
-  image: FeaturesImage,
+  { features, configs }: MetadataImage,
   supported: readonly SupportedFeature[],
   node: string,
 ): void {
   const ranges = new Map(supported.map(feature => [feature.name, feature]));
-  for (const [name, level] of image.finalizedVersions) {
+  for (const [name, level] of features.finalizedVersions) {
     const range = ranges.get(name);
     if (range !== undefined && level >= range.minSupportedVersion && level <= range.maxSupportedVersion)
       continue;
@@ -23,4 +25,8 @@ export function checkFeatures(
     const text = `${node} cannot join: the cluster has ${name} at level ${level}, the node supports ${known}`;
     throw new KafkaError(Errors.UNSUPPORTED_VERSION, text);
   }
+  const [mirror] = ranges.has(MIRROR_NODE_FEATURE) ? [] : mirrorsOf(configs).keys();
+  if (mirror === undefined) return;
+  const text = `${node} cannot join: it would take writes to the topics of the mirror '${mirror}'. Upgrade the node, or delete the mirror`;
+  throw new KafkaError(Errors.UNSUPPORTED_VERSION, text);
 }

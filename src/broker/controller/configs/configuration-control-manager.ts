@@ -3,6 +3,7 @@ import { hasReference } from '../../../common/config/properties/config-reference
 import {
   KEPT_BY_LEGACY_ALTER,
   LISTENER_SET_KEYS,
+  MIRROR_STATE_KEY,
   pausesRetention,
   RESTORE_MARK_KEY,
   RESTORED_FROM_KEY,
@@ -11,6 +12,7 @@ import {
 } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
+import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
 import { logConfigOf, topicDefaultText } from '../../../common/config/topic/topic-config.ts';
 import { TOPIC_KEYS, topicText } from '../../../common/config/keys/topic-keys.ts';
 import {
@@ -21,6 +23,7 @@ import {
 import type { ConfigurationsImage } from '../../metadata/image/configurations-image.ts';
 import { FeatureName, OWN_NODE_FEATURE } from '../../metadata/features.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import { readOnlyText } from '../../metadata/mirrors.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/records/metadata-record.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { AlterConfigsRequest } from '../../../common/protocol/messages/33-alter-configs.ts';
@@ -62,6 +65,8 @@ interface AlterOptions {
   readonly isNewTopic?: boolean;
   /** A broker has received the request, and has checked the values for brokers against its own file. */
   readonly isForwarded?: boolean;
+  /** The values come from the source of the topic's mirror. */
+  readonly isOfMirror?: boolean;
 }
 
 /** Dynamic configurations: of topics, brokers, client metrics and groups. */
@@ -121,7 +126,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     image: MetadataImage,
     resource: ConfigResource,
     alterations: readonly ConfigAlteration[],
-    { isNewTopic = false, isForwarded = false }: AlterOptions = {},
+    { isNewTopic = false, isForwarded = false, isOfMirror = false }: AlterOptions = {},
   ): MetadataRecord[] {
     checkResource(image, resource, isNewTopic, this.nodeId);
     checkAlterations(alterations);
@@ -150,6 +155,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
         if (!isNewTopic || values.get(RESTORE_MARK_KEY)?.trim() === '')
           checkRestoreMark(alterations, old, values);
         checkRetentionPause(old, values);
+        if (!isOfMirror) checkMirrored(changed, old, values);
       }
     }
     // As in Kafka, creating a topic without configs does not invoke the alter-config policy.
@@ -446,6 +452,20 @@ function checkRestoreMark(
     `only 'odradek topic restore' changes ${RESTORE_MARK_KEY}, which keeps clients away from an incomplete topic. To ` +
       'finish a restore, run that command again. To give it up, delete the topic',
   );
+}
+
+/** The mirror would silently undo a change to a key that follows the source. */
+function checkMirrored(
+  named: ReadonlySet<string>,
+  old: ReadonlyMap<string, string>,
+  values: ReadonlyMap<string, string>,
+): void {
+  const state = old.get(MIRROR_STATE_KEY);
+  if (values.get(MIRROR_STATE_KEY) !== state)
+    throw new KafkaError(Errors.INVALID_CONFIG, `only 'odradek mirror' changes ${MIRROR_STATE_KEY}`);
+  if (state === undefined) return;
+  const key = [...named].find(name => MIRRORED_KEYS.has(name) && values.get(name) !== old.get(name));
+  if (key !== undefined) throw new KafkaError(Errors.POLICY_VIOLATION, `${key}: ${readOnlyText(state)}`);
 }
 
 function checkRetentionPause(old: ReadonlyMap<string, string>, values: ReadonlyMap<string, string>): void {

@@ -1,7 +1,9 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { randomUuid, type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
+import { MIRROR_STATE_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import { readOnlyText } from '../../metadata/mirrors.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/records/metadata-record.ts';
 import { recordVersionAt } from '../../metadata/records/record-levels.ts';
 import { LeaderRecoveryState, partitionRecord } from '../../metadata/image/partition-registration.ts';
@@ -37,7 +39,7 @@ import {
 } from '../partitions/replica-placer.ts';
 
 /** How many partitions one request may create, and about how many records one operation may write. */
-const MAX_PARTITIONS_PER_REQUEST = 10_000;
+export const MAX_PARTITIONS_PER_REQUEST = 10_000;
 
 export type CreatableTopic = CreateTopicsRequest['topics'][number];
 export type CreatableTopicResult = CreateTopicsResponse['topics'][number];
@@ -170,8 +172,9 @@ export class TopicControlManager {
   }
 
   /**
-   * Errors per topic: INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, and
-   * the errors of `quota`. Throws POLICY_VIOLATION for more than {@link MAX_PARTITIONS_PER_REQUEST} new partitions.
+   * Errors per topic: INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT,
+   * POLICY_VIOLATION if it is mirrored, and the errors of `quota`. Throws POLICY_VIOLATION for more than {@link
+   * MAX_PARTITIONS_PER_REQUEST} new partitions.
    */
   createPartitions(
     image: MetadataImage,
@@ -187,6 +190,9 @@ export class TopicControlManager {
     const results = Array.from(byName, ([name, entries]) => {
       const outcome = attempt(() => {
         if (entries.length > 1) throw twice(`topic '${name}'`);
+        const mirrorState = image.configs.topic(name).get(MIRROR_STATE_KEY);
+        if (mirrorState !== undefined)
+          throw new KafkaError(Errors.POLICY_VIOLATION, readOnlyText(mirrorState));
         records.push(...this.addPartitions(image, entries[0]!, quota));
       });
       return { name, ...errorFields(outcome) };
@@ -317,7 +323,8 @@ export class TopicControlManager {
     return topic;
   }
 
-  private addPartitions(
+  /** Throws the errors of one topic of {@link createPartitions}. */
+  addPartitions(
     image: MetadataImage,
     request: CreatePartitionsRequest['topics'][number],
     quota: PartitionChangeQuota,

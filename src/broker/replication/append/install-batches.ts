@@ -10,6 +10,7 @@ import { NO_PRODUCER_ID } from '../../../common/record/record.ts';
 import { batchesOf, type RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Timers } from '../../../common/runtime/runtime.ts';
 import { within } from '../../../common/runtime/waits.ts';
+import { startOfBatchAround } from '../../log/append/replicated-records.ts';
 import { isConsistent } from '../../log/segment/batch-scanner.ts';
 import type { Partition } from '../partition/partition.ts';
 import { lacksRoom } from '../partition/write-gate.ts';
@@ -46,7 +47,9 @@ export async function installBatches(
     throw new KafkaError(Errors.NOT_ENOUGH_REPLICAS, `${name} has too few in-sync replicas`);
   if (logStartOffset > OFFSET_MAX)
     throw new KafkaError(Errors.INVALID_REQUEST, `no log starts at offset ${logStartOffset}`);
-  const firstOffset = stamp(records, fromOffset, leaderEpoch);
+  // A crash can leave an empty log whose start lies inside the next batch.
+  const around = log.logStartOffset === fromOffset ? startOfBatchAround(records, fromOffset) : undefined;
+  const firstOffset = stamp(records, around ?? fromOffset, leaderEpoch);
   if (fromOffset !== log.stagedEndOffset) return log.stagedEndOffset;
   // The log start may lie inside the first batch.
   const start = min64(logStartOffset, firstOffset ?? logStartOffset);

@@ -2,6 +2,7 @@ import { invariant } from '../../../common/base/assert.ts';
 import { diff64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { ReadSteps } from '../../log/segment/read-steps.ts';
+import { isMirrored } from '../partition/mirrored-log.ts';
 import { isRestoring } from '../partition/restoring-log.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
@@ -204,8 +205,8 @@ export class FetcherPartition {
       leaderEpoch: this.leaderEpoch,
     };
     const { lastFetchedEpoch } = this;
-    // A restore moves the start of an empty log, and so its high watermark, before the next leader may have followed.
-    const hasCommitted = !isRestoring(log) || log.highWatermark > log.logStartOffset;
+    // `installBatches` moves an empty log's start, and so its high watermark, before the next leader may have followed.
+    const hasCommitted = !(isRestoring(log) || isMirrored(log)) || log.highWatermark > log.logStartOffset;
     yield* log.truncationSteps(offset, () => this.status !== 'removed');
     if (offset < fields.highWatermark && hasCommitted) {
       this.isUnclean = true;

@@ -11,6 +11,7 @@ import {
   type PartitionRegistration,
 } from '../../metadata/image/partition-registration.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { refuseIfMirrored } from './mirrored-log.ts';
 import type { PartitionContext } from './partition-context.ts';
 import { PartitionIsr } from './partition-isr.ts';
 import type { PartitionState } from './partition-state.ts';
@@ -370,6 +371,7 @@ export class Partition implements LogOffsetsListener {
     supportsEpochBump: boolean,
   ): VerificationGuard | undefined {
     const log = this.leaderLog();
+    refuseIfMirrored(log);
     return log.maybeStartTransactionVerification(producerId, sequence, producerEpoch, supportsEpochBump);
   }
 
@@ -435,11 +437,12 @@ export class Partition implements LogOffsetsListener {
 
   /**
    * Moves the log start offset up to `offset`, -1 for the due offset; returns which offset that was. Throws
-   * POLICY_VIOLATION where `cleanup.policy` has no `delete`, OFFSET_OUT_OF_RANGE above the due offset (S9) and
-   * below 0, OFFSET_NOT_AVAILABLE while the due offset is not known, and what {@link leaderLog} throws.
+   * POLICY_VIOLATION if the topic is mirrored or `cleanup.policy` has no `delete`, OFFSET_OUT_OF_RANGE above the due
+   * offset (S9) and below 0, OFFSET_NOT_AVAILABLE while the due offset is not known, and what {@link leaderLog} throws.
    */
   deleteRecordsOnLeader(offset: Offset): Offset {
     const log = this.leaderLog();
+    refuseIfMirrored(log);
     const { cleanupPolicy, unreadableKeys } = log.config;
     if (unreadableKeys.includes('cleanup.policy')) {
       throw new KafkaError(Errors.POLICY_VIOLATION, `the cleanup.policy of ${this.name} cannot be read`);

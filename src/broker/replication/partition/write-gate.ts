@@ -6,6 +6,7 @@ import { codecOfBatch } from '../../log/append/large-batches.ts';
 import { topicPartitionKey } from '../../log/format/topic-partition.ts';
 import type { AppendOptions, UnifiedLog } from '../../log/unified-log.ts';
 import { mayUseReserve } from '../../metadata/topic-name.ts';
+import { refuseIfMirrored } from './mirrored-log.ts';
 import { BEING_RESTORED, isRestoring } from './restoring-log.ts';
 import { Errors, errorCodeOf, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
 
@@ -25,6 +26,7 @@ export interface WriteOptions extends AppendOptions {
  * | refused                                  | error                                             |
  * |------------------------------------------|---------------------------------------------------|
  * | the topic is being restored              | NOT_ENOUGH_REPLICAS                               |
+ * | the topic is mirrored                    | POLICY_VIOLATION                                  |
  * | the log directory is short of space      | KAFKA_STORAGE_ERROR                               |
  * | the log refuses the records              | see `UnifiedLog.appendAsLeader`                   |
  * | the batch may overtake a refused one     | see {@link RefusedBatches}                        |
@@ -39,8 +41,11 @@ export function appendThroughGate(
 ): LogAppendInfo {
   // Even a transaction marker would take the offset of a restored record.
   if (isRestoring(log)) throw new KafkaError(Errors.NOT_ENOUGH_REPLICAS, BEING_RESTORED);
+  const isOfClient = (options.origin ?? 'client') === 'client';
+  // A local transaction has no records here. After this code its coordinator gives the marker up, and completes.
+  refuseIfMirrored(log, isOfClient ? Errors.POLICY_VIOLATION : Errors.UNSUPPORTED_FOR_MESSAGE_FORMAT);
   // Coordinators write little, and groups depend on their writes.
-  if ((options.origin ?? 'client') !== 'client') return log.appendAsLeader(records, leaderEpoch, options);
+  if (!isOfClient) return log.appendAsLeader(records, leaderEpoch, options);
   // This precedes the check of the sequence, so that all batches in flight get the same retriable error.
   if (lacksRoom(log)) log.disk.checkSpace();
   try {

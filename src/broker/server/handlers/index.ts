@@ -104,6 +104,11 @@ import { describeHealing, describeHealingOfController } from './30002-describe-h
 import { removeKeptFiles } from './30004-remove-kept-files.ts';
 import { describeHealth, describeHealthOfController } from './30005-describe-health.ts';
 import { readReplica } from './30006-read-replica.ts';
+import { alterMirror } from './30007-alter-mirror.ts';
+import { describeMirrors } from './30008-describe-mirrors.ts';
+import { checkMirror } from './30009-check-mirror.ts';
+import { updateMirror } from './30010-update-mirror.ts';
+import { commitMirrorOffsets } from './30011-commit-mirror-offsets.ts';
 import { restorePartition } from './30003-restore-partition.ts';
 
 /** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
@@ -214,12 +219,18 @@ export const ownHandlers: readonly Handler<BrokerServices>[] = [
   removeKeptFiles,
   describeHealth,
   readReplica,
+  forwarded(alterMirror),
+  describeMirrors,
+  checkMirror,
+  commitMirrorOffsets,
 ];
 
 /** Likewise for controller listeners. */
 export const ownControllerHandlers: readonly Handler<ControllerServices>[] = [
   describeHealingOfController,
   describeHealthOfController,
+  alterMirror,
+  updateMirror,
 ];
 
 /** The APIs that work on controller listeners, except Envelope. */
@@ -256,7 +267,13 @@ const refusedByControllers = refusedApis('controller', [
 export const controllerHandlers: readonly Handler<ControllerServices>[] = [
   ...servedByControllers,
   envelopeHandler(
-    new HandlerTable([incrementalAlterConfigs, ...forwardable, ...ofTokens, ...refusedByControllers]),
+    new HandlerTable([
+      incrementalAlterConfigs,
+      alterMirror,
+      ...forwardable,
+      ...ofTokens,
+      ...refusedByControllers,
+    ]),
   ),
   ...refusedByControllers,
 ];

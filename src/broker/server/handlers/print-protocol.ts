@@ -54,6 +54,8 @@ export function protocolDocument(
     '`RemoveKeptFiles`, with the key 30004, removes stray replicas and set-aside files. It needs Alter on the cluster.',
     '`DescribeHealth`, with the key 30005, tells of full disks, certificates and voters. It needs Describe on the cluster.',
     '`ReadReplica`, with the key 30006, gives records of any replica to a broker that repairs its own. It needs ClusterAction.',
+    'The keys 30007 to 30011 serve mirrors. `AlterMirror` and `CheckMirror` need Alter on the cluster, and `DescribeMirrors`',
+    'needs Describe or ClusterAction. Brokers send `UpdateMirror` and `CommitMirrorOffsets`, which need ClusterAction.',
     '',
     'The lists of one request have at most `socket.request.max.entries` entries in all, 100,000 by default. A request with',
     'more has no effect: its first 1,000 entries are answered INVALID_REQUEST, and the broker logs a warning. Requests that',

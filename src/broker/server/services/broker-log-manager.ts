@@ -12,6 +12,7 @@ import { uncopiedHold } from '../../tiered/local/local-retention.ts';
 import { LogTier, type TierEnvironment, tierOf } from '../../tiered/local/log-tier.ts';
 import { RemoteReads } from '../../tiered/local/remote-reads.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
+import { MIRROR_HOLD } from '../../replication/partition/mirrored-log.ts';
 import { isRestoring, RESTORE_HOLDS, RESTORE_LIMIT } from '../../replication/partition/restoring-log.ts';
 
 export interface BrokerLogManagerOptions extends LogManagerOptions {
@@ -33,7 +34,7 @@ export class BrokerLogManager extends LogManager {
     super(runtime, logger, options);
     this.corruption = new CorruptionWatch(runtime.timers);
     this.scrubConfig = options.scrubConfig;
-    this.holds.push(DELAY_HOLD, ...RESTORE_HOLDS, ...CORRUPTION_HOLDS);
+    this.holds.push(DELAY_HOLD, MIRROR_HOLD, ...RESTORE_HOLDS, ...CORRUPTION_HOLDS);
     if (!this.hasTier) return;
     this.tier = { reads: new RemoteReads(runtime), remoteOf: log => options.remoteOf?.(log) };
     this.holds.push(uncopiedHold(this.tier.remoteOf));

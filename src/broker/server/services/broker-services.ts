@@ -14,6 +14,7 @@ import type { OpenLeaderChannel } from '../../channels/leader/leader-channel.ts'
 import type { LeadershipConfirmer } from '../../channels/controller/leadership-confirmer.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { NodeServices } from './node-services.ts';
+import type { BrokerMirrors } from '../../mirror/broker-mirrors.ts';
 import type { RecordChecks } from '../../record-checks/record-checks.ts';
 import type { ClientTelemetry } from '../../telemetry/client-telemetry.ts';
 import type { BrokerTier } from './broker-tier.ts';
@@ -55,6 +56,7 @@ export interface BrokerServices extends NodeServices {
   readonly clientTelemetry: ClientTelemetry;
   /** Share groups on the partitions that this broker leads. */
   readonly sharePartitions: SharePartitionManager;
+  readonly mirrors: BrokerMirrors;
   /** `undefined` if the broker has no tiered storage. */
   readonly tier?: BrokerTier | undefined;
 }

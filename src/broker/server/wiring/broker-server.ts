@@ -60,6 +60,7 @@ import {
   type LoadedBroker,
 } from './broker-context.ts';
 import { HealingFeature } from './features/healing-feature.ts';
+import { MirrorFeature } from './features/mirror-feature.ts';
 import { recordChecksFeature } from './features/record-checks-feature.ts';
 import { ShareDeliveryFeature } from './features/share-delivery-feature.ts';
 import { TierFeature } from './features/tier-feature.ts';
@@ -404,7 +405,7 @@ export class BrokerServer {
       ReturnType<typeof createCoordinators>['services'],
   ): BrokerServices {
     const { runtime, logger, nodeId, staticConfig, dynamicConfig, metadata, requestTimeoutMs } = this.context;
-    const { tier, shareDelivery, recordChecks } = this.features;
+    const { tier, shareDelivery, recordChecks, mirror } = this.features;
     const topicCreator = new AutoTopicCreator(names => {
       const brokerCount = metadata().cluster.brokers.size;
       return createTopicsOnDemand(channels.own, names, staticConfig, brokerCount, requestTimeoutMs);
@@ -464,6 +465,9 @@ export class BrokerServer {
       }),
       get sharePartitions() {
         return shareDelivery.partitions!;
+      },
+      get mirrors() {
+        return mirror.mirrors!;
       },
       get tier() {
         return tier.running;
@@ -538,6 +542,7 @@ function createFeatures(context: BrokerContext, causes: CauseJournal) {
   const tier = new TierFeature(context);
   const healing = new HealingFeature(context, causes.healing, tier.logOptions.hasTier);
   const recordChecks = recordChecksFeature(context);
-  const all: readonly BrokerFeature[] = [shareDelivery, tier, healing, recordChecks];
-  return { all, shareDelivery, tier, healing, recordChecks };
+  const mirror = new MirrorFeature(context);
+  const all: readonly BrokerFeature[] = [shareDelivery, tier, healing, recordChecks, mirror];
+  return { all, shareDelivery, tier, healing, recordChecks, mirror };
 }

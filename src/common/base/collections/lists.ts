@@ -21,6 +21,13 @@ export function groupBy<T, K>(
   return groups;
 }
 
+/** Divides `items` into lists of `size` items. The last one may be shorter. */
+export function chunksOf<T>(items: readonly T[], size: number): T[][] {
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, index) =>
+    items.slice(index * size, (index + 1) * size),
+  );
+}
+
 export function sameList<T>(a: readonly T[], b: readonly T[]): boolean {
   return a === b || (a.length === b.length && a.every((value, i) => value === b[i]));
 }

@@ -12,6 +12,7 @@ import { RetryTimer } from './retry-timer.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
+import { AlterMirrorRequest } from '../../protocol/messages/30007-alter-mirror.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 
@@ -72,6 +73,7 @@ const CHANGING_METADATA: ReadonlySet<number | undefined> = new Set([
   ApiKeys.ALTER_PARTITION_REASSIGNMENTS,
   ApiKeys.UPDATE_FEATURES,
   ApiKeys.UNREGISTER_BROKER,
+  AlterMirrorRequest.apiKey,
 ]);
 
 /**

@@ -10,7 +10,7 @@ import { byTopic, type TopicPartition } from './topic-partition.ts';
 export const FETCH = { request: FetchRequest, response: FetchResponse };
 
 const FIRST_VERSION_WITH_BATCHES = 4;
-const LAST_VERSION_WITH_NAMES = 12;
+export const LAST_VERSION_WITH_NAMES = 12;
 const NO_BYTES = Buffer.alloc(0);
 
 export interface FetchPosition extends Position {
@@ -36,6 +36,8 @@ type PartitionData = FetchResponse['responses'][number]['partitions'][number];
 
 /** The answer for one partition. `topic` is empty in the versions that have topic ids. */
 export interface PartitionAnswer extends TopicPartition, Omit<PartitionData, 'partitionIndex' | 'records'> {
+  /** The zero id in the versions that have names. */
+  readonly topicId: Uuid;
   /** The batches, as a view of the response. The last one may be cut off. */
   readonly bytes: Buffer;
   /** Whether the broker's log lacks the record that `lastFetchedEpoch` describes. */
@@ -80,10 +82,11 @@ export function fetchRequestOf(query: FetchQuery): Input<typeof FetchRequest> {
 
 /** The caller checks the error code of the whole response. */
 export function partitionAnswersOf({ responses }: FetchResponse): PartitionAnswer[] {
-  return responses.flatMap(({ topic, partitions }) =>
+  return responses.flatMap(({ topic, topicId, partitions }) =>
     partitions.map(each => ({
       ...each,
       topic,
+      topicId,
       partition: each.partitionIndex,
       bytes: each.records ?? NO_BYTES,
       hasDiverged: each.divergingEpoch.endOffset >= 0,

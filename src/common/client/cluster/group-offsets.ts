@@ -2,6 +2,7 @@ import type { Offset } from '../../base/int64.ts';
 import { Errors } from '../../protocol/errors.ts';
 import { OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/messages/08-offset-commit.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
+import type { HostAndPort } from '../connection/network-client.ts';
 import { type ClusterClient, failOn, type Failure } from './cluster-client.ts';
 import { byTopic, partitionKey, type TopicPartition } from './topic-partition.ts';
 import { askCoordinator } from './coordinator.ts';
@@ -23,24 +24,29 @@ export interface MemberIdentity {
 /** Version 10 identifies topics by id. */
 const LAST_VERSION_WITH_NAMES = 9;
 
-/** The committed offsets of a group, by {@link partitionKey}. */
+const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
+const FIRST_VERSION_WITH_STABLE = 7;
+
+/**
+ * The committed offsets of a group, by {@link partitionKey}. `from` is asked once, in place of the coordinator that a
+ * look-up finds. With `requireStable`, an offset in an open transaction rejects with UNSTABLE_OFFSET_COMMIT.
+ */
 export async function committedOffsets(
   client: ClusterClient,
   group: string,
+  { from = undefined as HostAndPort | undefined, requireStable = false } = {},
 ): Promise<Map<string, CommittedOffset>> {
   const what = `read the offsets of group ${group}`;
-  const answer = await askCoordinator(
-    client,
-    group,
-    what,
-    { request: OffsetFetchRequest, response: OffsetFetchResponse },
-    version =>
-      version >= 8
-        ? { groups: [{ groupId: group, topics: null }], requireStable: false }
-        : { groupId: group, topics: null },
-    response => response.groups[0] ?? response,
-    { minVersion: 2, maxVersion: LAST_VERSION_WITH_NAMES },
-  );
+  const body = (version: number) => ({
+    ...(version >= 8 ? { groups: [{ groupId: group, topics: null }] } : { groupId: group, topics: null }),
+    requireStable: requireStable && version >= FIRST_VERSION_WITH_STABLE,
+  });
+  const failure = (response: OffsetFetchResponse): Failure => response.groups[0] ?? response;
+  const versions = { minVersion: 2, maxVersion: LAST_VERSION_WITH_NAMES };
+  const answer = await (from === undefined
+    ? askCoordinator(client, group, what, OFFSET_FETCH, body, failure, versions)
+    : client.send(what, from, OFFSET_FETCH, body, versions));
+  failOn(what, failure(answer));
   const offsets = new Map<string, CommittedOffset>();
   for (const { name, partitions } of answer.groups[0]?.topics ?? answer.topics) {
     for (const { partitionIndex, committedOffset, committedLeaderEpoch, metadata, errorCode } of partitions) {

@@ -15,6 +15,9 @@ export const REPLACES_KEY = 'backup.replaces';
 /** The key of a topic whose restore is not complete. Only a deletion that repeats its value removes it. */
 export const RESTORE_MARK_KEY = 'backup.restore.in.progress';
 
+/** The key of a topic that a mirror fills. No request can set or remove it. */
+export const MIRROR_STATE_KEY = 'odradek.mirror.state';
+
 /** The key with which a restore pauses retention, in the whole cluster or in one topic. */
 export const RETENTION_PAUSED_KEY = 'backup.retention.paused';
 
@@ -34,6 +37,7 @@ export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([
   RESTORED_FROM_KEY,
   REPLACES_KEY,
   RESTORE_MARK_KEY,
+  MIRROR_STATE_KEY,
   RETENTION_PAUSED_KEY,
   INCOMING_KEY,
   FILL_KEY,

@@ -5,6 +5,7 @@ import { GROUP_KEYS } from './group-keys.ts';
 import { HEALING_KEYS } from './healing-keys.ts';
 import { LISTENER_KEYS } from './listener-keys.ts';
 import { LOG_KEYS } from './log-keys.ts';
+import { MIRROR_KEYS } from './mirror-keys.ts';
 import { NODE_KEYS } from './node-keys.ts';
 import { OPERATION_KEYS } from './operation-keys.ts';
 import { REMOTE_STORAGE_KEYS } from './remote-storage-keys.ts';
@@ -25,6 +26,7 @@ const SUBJECTS = [
   { title: 'Share groups', keys: SHARE_KEYS },
   { title: 'Tiered storage', keys: REMOTE_STORAGE_KEYS },
   { title: 'Backup', keys: BACKUP_KEYS },
+  { title: 'Mirrors', keys: MIRROR_KEYS },
   { title: 'Self-healing', keys: HEALING_KEYS },
   { title: 'Quotas, metrics, sources of values', keys: OPERATION_KEYS },
   { title: 'Security', keys: SECURITY_KEYS },

@@ -416,6 +416,14 @@ export const TOPIC_TABLE = {
         'to resume retention.',
     ),
   ),
+  mirrorState: own(
+    string(
+      'odradek.mirror.state',
+      '',
+      'LOW',
+      "The controller sets it on the topics of a mirror, which are read-only. 'odradek mirror promote' removes it.",
+    ),
+  ),
   leaderReplicationThrottledReplicas: own(
     list(
       'leader.replication.throttled.replicas',
@@ -504,6 +512,7 @@ export const OWN_TOPIC_KEY_NAMES: ReadonlySet<string> = new Set([
   TOPIC_TABLE.deliveryDelayMs.name,
   TOPIC_TABLE.restoreMark.name,
   TOPIC_TABLE.isRetentionPaused.name,
+  TOPIC_TABLE.mirrorState.name,
 ]);
 
 /** The keys of topics that have no field in `LogConfig`. */

@@ -74,6 +74,7 @@ const CLUSTER_WIDE: ReadonlySet<string> = new Set([
   'num.network.threads',
   'num.recovery.threads.per.data.dir',
   'num.replica.fetchers',
+  'odradek.mirror.max.bytes.per.second',
   'producer.id.expiration.ms',
   'remote.fetch.max.wait.ms',
   'remote.list.offsets.request.timeout.ms',

@@ -145,6 +145,13 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
     },
   ],
   [
+    'mirror',
+    {
+      summary: 'copy another cluster live, with its offsets, and fail over to the copy',
+      load: async () => (await import('./mirror/mirror-commands.ts')).MIRROR_COMMANDS,
+    },
+  ],
+  [
     'perf',
     {
       summary: 'measure how fast records are written and read',

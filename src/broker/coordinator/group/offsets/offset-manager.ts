@@ -74,6 +74,13 @@ export interface CommittedOffset extends TopicPartition {
   readonly committedOffset: Offset;
 }
 
+/** An offset that a group has committed at the source of a mirror. */
+export interface CopiedOffset extends TopicPartition {
+  readonly topicId: Uuid;
+  readonly offset: Offset;
+  readonly metadata: string;
+}
+
 export interface DeletedTopic {
   readonly name: string;
   readonly topicId: Uuid;
@@ -83,6 +90,8 @@ const INVALID_OFFSET = -1;
 /** The retention time of a commit that uses the broker's retention. */
 const NO_RETENTION_TIME = -1;
 const NO_LEADER_EPOCH = -1;
+/** A copied offset then outlasts its source by nine tenths of `offsets.retention.minutes`. */
+const RENEWALS_PER_RETENTION = 10;
 /** From OffsetCommit v9 on, a missing group is `GROUP_ID_NOT_FOUND` instead of `ILLEGAL_GENERATION`. */
 const GROUP_ID_NOT_FOUND_MIN_VERSION = 9;
 /** From TxnOffsetCommit v6 on, clients know `GROUP_ID_NOT_FOUND` and `STALE_MEMBER_EPOCH`. */
@@ -186,6 +195,47 @@ export class OffsetManager {
     if (group !== undefined) return group;
     if (generationId >= 0) throw new KafkaError(Errors.ILLEGAL_GENERATION);
     return this.groups.classic.create(groupId);
+  }
+
+  // Mirrors
+
+  /**
+   * Commits the offsets that a group has in another cluster. A group that was used here keeps its own: the result then
+   * has the topics in which it is behind. An unchanged offset is renewed long before it expires. Throws
+   * `OFFSET_METADATA_TOO_LARGE`.
+   */
+  commitCopies(groupId: string, copies: readonly CopiedOffset[]): CoordinatorResult<string[], GroupRecord> {
+    const group = this.groups.find(groupId);
+    const presentOf = ({ topic, partition }: CopiedOffset) => this.offsets.get(groupId, topic, partition);
+    const hadMembers = group !== undefined && (group.type !== 'classic' || group.protocolType !== undefined);
+    // A consumer that is no member of its group shows only by the leader epochs of its commits.
+    if (hadMembers || copies.some(each => (presentOf(each)?.leaderEpoch ?? NO_LEADER_EPOCH) >= 0)) {
+      const behind = copies.filter(each => (presentOf(each)?.committedOffset ?? -1) < each.offset);
+      return { records: [], response: [...new Set(behind.map(({ topic }) => topic))] };
+    }
+    if (copies.some(({ metadata }) => metadata.length > this.config.offsetMetadataMaxBytes))
+      throw new KafkaError(Errors.OFFSET_METADATA_TOO_LARGE);
+    const nowMs = this.context.runtime.clock.wallMs();
+    const renewedSinceMs = nowMs - this.config.offsetsRetentionMs / RENEWALS_PER_RETENTION;
+    const due = copies.filter(each => {
+      const present = presentOf(each);
+      const isSame = present?.committedOffset === each.offset && present.metadata === each.metadata;
+      return !isSame || present.topicId !== each.topicId || present.commitTimestampMs < renewedSinceMs;
+    });
+    if (due.length > 0) this.groupOfCommit(groupId, -1);
+    const records = due.map(({ topic, topicId, partition, offset, metadata }) =>
+      offsetCommitRecord(groupId, topic, partition, {
+        committedOffset: offset,
+        // The epochs of the source mean nothing here, and a higher one would make consumers wait.
+        leaderEpoch: NO_LEADER_EPOCH,
+        metadata,
+        commitTimestampMs: nowMs,
+        expireTimestampMs: expiryOf(nowMs, NO_RETENTION_TIME),
+        topicId,
+        recordOffset: -1,
+      }),
+    );
+    return { records, response: [], atomic: false };
   }
 
   // TxnOffsetCommit

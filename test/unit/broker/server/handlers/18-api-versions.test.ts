@@ -61,7 +61,9 @@ describe('ApiVersions', () => {
     const keys = async (clientSoftwareName: string) =>
       (await request(5, { clientSoftwareName }, ownHandlers)).apiKeys.map(({ apiKey }) => apiKey);
     expect(await keys('apache-kafka-java')).toEqual([]);
-    expect(await keys('odradek')).toEqual([30_000, 30_001, 30_002, 30_003, 30_004, 30_005, 30_006]);
+    expect(await keys('odradek')).toEqual([
+      30_000, 30_001, 30_002, 30_003, 30_004, 30_005, 30_006, 30_007, 30_008, 30_009, 30_011,
+    ]);
   });
 
   test('version 3 leaves out features whose lowest level is 0, which its clients cannot read', async () => {

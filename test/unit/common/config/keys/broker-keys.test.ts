@@ -40,6 +40,7 @@ const OWN_DYNAMIC_KEYS = [
   'log.dirs.min.free.bytes',
   'backup.restored.from',
   'backup.max.bytes.per.second',
+  'odradek.mirror.max.bytes.per.second',
   'backup.replaces',
   'backup.retention.paused',
 ];

@@ -1,0 +1,181 @@
+import { parseInt64 } from '../../common/base/int64.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import { MIRROR_STATE_KEY } from '../../common/config/dynamic/dynamic-broker-keys.ts';
+import type { CopyEnd, MirrorSelection } from '../../common/protocol/mirror-structs.ts';
+import { ConfigResourceType } from './config-resource.ts';
+import type { ConfigurationsImage } from './image/configurations-image.ts';
+import { type MetadataRecord, metadataRecord } from './records/metadata-record.ts';
+
+/*
+ * The stored state of mirrors, in ConfigRecords. Only the controller writes it. Progress is not stored: it is the end
+ * of each log.
+ *
+ * | resource             | key                    | value                                                      |
+ * |----------------------|------------------------|------------------------------------------------------------|
+ * | MIRROR `name`        | `definition`           | a MirrorDefinition as JSON                                 |
+ * |                      | `checkpoint`           | the start of the last complete checkpoint                  |
+ * | MIRROR `name/topic`  | `checkpoint`           | the same, when the topic was promoted                      |
+ * |                      | a partition's number   | the other fields of its CopyEnd, between blanks            |
+ * | MIRROR `name/:acls`  | the id of an ACL       | empty. The mirror has created that ACL                     |
+ * | TOPIC `topic`        | `odradek.mirror.state` | a CopyRecord as JSON. The promotion removes it             |
+ */
+
+export interface MirrorDefinition {
+  readonly id: Uuid;
+  /** `promoting` applies to all copies, and stays when they are promoted. */
+  readonly state: 'copying' | 'paused' | 'promoting';
+  readonly sourceClusterId: string;
+  readonly selection: MirrorSelection;
+}
+
+/** The state of a topic that is a copy. */
+export interface CopyRecord {
+  readonly mirror: string;
+  /** The zero id if the source has no topic ids. */
+  readonly sourceTopicId: Uuid;
+  /** See `foreignProducerId`. */
+  readonly mask: number;
+  /** When the copy was created, in ms since the epoch. Every checkpoint from then on includes it. */
+  readonly sinceMs: number;
+  /** Set when this topic alone is promoted: the mirror's checkpoint at that time. */
+  readonly lastCheckpointMs?: number;
+  /** Why partitions have stopped for good, by their numbers. {@link OTHER_PARTITIONS} stands for all the others. */
+  readonly stops?: Readonly<Record<string, string>>;
+}
+
+export interface Promotion {
+  readonly checkpointMs: number;
+  readonly ends: readonly CopyEnd[];
+}
+
+export interface Mirror extends MirrorDefinition {
+  readonly name: string;
+  /** In ms since the epoch; -1 if no checkpoint is complete. */
+  readonly checkpointMs: number;
+  /** By topic. */
+  readonly copies: ReadonlyMap<string, CopyRecord>;
+  /** By topic. A topic that is among the {@link copies} too has halted, and is not writable yet. */
+  readonly promotions: ReadonlyMap<string, Promotion>;
+}
+
+export const OTHER_PARTITIONS = '*';
+export const ACLS_PART = ':acls';
+
+const cached = new WeakMap<ConfigurationsImage, ReadonlyMap<string, Mirror>>();
+
+/** The mirrors by name. */
+export function mirrorsOf(configs: ConfigurationsImage): ReadonlyMap<string, Mirror> {
+  let mirrors = cached.get(configs);
+  if (mirrors === undefined) cached.set(configs, (mirrors = readMirrors(configs)));
+  return mirrors;
+}
+
+function readMirrors(configs: ConfigurationsImage): Map<string, Mirror> {
+  const resources = [...configs.ofType(ConfigResourceType.MIRROR)];
+  const mirrors = new Map<
+    string,
+    Mirror & { copies: Map<string, CopyRecord>; promotions: Map<string, Promotion> }
+  >();
+  for (const { resource, values } of resources) {
+    const definition = values.get('definition');
+    if (definition === undefined) continue;
+    mirrors.set(resource.name, {
+      ...(JSON.parse(definition) as MirrorDefinition),
+      name: resource.name,
+      checkpointMs: Number(values.get('checkpoint') ?? -1),
+      copies: new Map(),
+      promotions: new Map(),
+    });
+  }
+  if (mirrors.size === 0) return mirrors;
+  for (const { resource, values } of resources) {
+    const [name, topic] = resource.name.split('/');
+    if (topic === undefined || !values.has('checkpoint')) continue;
+    mirrors.get(name!)?.promotions.set(topic, readPromotion(values));
+  }
+  for (const { resource, values } of configs.ofType(ConfigResourceType.TOPIC)) {
+    const copy = copyRecordOf(values.get(MIRROR_STATE_KEY));
+    if (copy !== undefined) mirrors.get(copy.mirror)?.copies.set(resource.name, copy);
+  }
+  return mirrors;
+}
+
+function readPromotion(values: ReadonlyMap<string, string>): Promotion {
+  const ends: CopyEnd[] = [];
+  for (let partition = 0; values.has(String(partition)); partition++) {
+    const fields = values.get(String(partition))!.split(' ');
+    const [endOffset = -1, stableOffset = -1, sourceEndOffset = -1, completeMs = -1] = fields.map(parseInt64);
+    ends.push({ partition, endOffset, stableOffset, sourceEndOffset, completeMs });
+  }
+  return { checkpointMs: Number(values.get('checkpoint')), ends };
+}
+
+/** Reads a value of `odradek.mirror.state`. */
+export function copyRecordOf(text: string | undefined): CopyRecord | undefined {
+  return text ? (JSON.parse(text) as CopyRecord) : undefined;
+}
+
+/** Whether the copy takes no more records and offsets from its source. */
+export function isPromoting(mirror: Mirror, copy: CopyRecord): boolean {
+  return mirror.state === 'promoting' || copy.lastCheckpointMs !== undefined;
+}
+
+/** The start of the last complete checkpoint that included the copy; -1 if there is none. */
+export function checkpointOf(mirror: Mirror, copy: CopyRecord): number {
+  const timeMs = copy.lastCheckpointMs ?? mirror.checkpointMs;
+  return timeMs >= copy.sinceMs ? timeMs : -1;
+}
+
+/** Why a partition has stopped for good, if it has. */
+export function stopOf({ stops }: CopyRecord, partition: number): string | undefined {
+  return stops?.[partition] ?? stops?.[OTHER_PARTITIONS];
+}
+
+/** The reason for refusing a change to a topic with this value of `odradek.mirror.state`. */
+export function readOnlyText(state: string): string {
+  const { mirror } = copyRecordOf(state)!;
+  return `the topic is a read-only copy of the mirror '${mirror}'. Make the change at the source, or run 'odradek mirror promote ${mirror}'`;
+}
+
+export function mirrorRecord(resourceName: string, name: string, value: string | null): MetadataRecord {
+  return metadataRecord('ConfigRecord', {
+    resourceType: ConfigResourceType.MIRROR,
+    resourceName,
+    name,
+    value,
+  });
+}
+
+export function definitionRecord(
+  name: string,
+  { id, state, sourceClusterId, selection }: MirrorDefinition,
+): MetadataRecord {
+  return mirrorRecord(name, 'definition', JSON.stringify({ id, state, sourceClusterId, selection }));
+}
+
+/** `undefined` makes the topic an ordinary one. */
+export function copyRecord(topic: string, copy: CopyRecord | undefined): MetadataRecord {
+  return metadataRecord('ConfigRecord', {
+    resourceType: ConfigResourceType.TOPIC,
+    resourceName: topic,
+    name: MIRROR_STATE_KEY,
+    value: copy === undefined ? null : JSON.stringify(copy),
+  });
+}
+
+/** The checkpoint comes last, because it makes the promotion count. */
+export function promotionRecords(
+  mirror: string,
+  topic: string,
+  { checkpointMs, ends }: Promotion,
+): MetadataRecord[] {
+  const resource = `${mirror}/${topic}`;
+  const records = ends.map(({ partition, endOffset, stableOffset, sourceEndOffset, completeMs }) =>
+    mirrorRecord(
+      resource,
+      String(partition),
+      `${endOffset} ${stableOffset} ${sourceEndOffset} ${completeMs}`,
+    ),
+  );
+  return [...records, mirrorRecord(resource, 'checkpoint', String(checkpointMs))];
+}

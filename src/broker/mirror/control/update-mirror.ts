@@ -1,0 +1,168 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
+import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
+import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
+import { invalidRequest, KafkaError } from '../../../common/protocol/errors.ts';
+import type { UpdateMirrorRequest } from '../../../common/protocol/messages/30010-update-mirror.ts';
+import type { MirrorNote } from '../../../common/protocol/mirror-structs.ts';
+import { PRODUCER_MASK_MAX } from '../../../common/record/foreign-producer.ts';
+import type { Random } from '../../../common/runtime/runtime.ts';
+import { type Acl, aclKey } from '../../../common/security/acl/acl.ts';
+import { ConfigOperation } from '../../controller/configs/configuration-control-manager.ts';
+import { attempt, type ControllerResult } from '../../controller/controller-result.ts';
+import type { ControlManagers } from '../../controller/quorum-controller.ts';
+import { NO_PARTITION_CHANGE_QUOTA } from '../../controller/topics/partition-change-quota.ts';
+import { MAX_PARTITIONS_PER_REQUEST } from '../../controller/topics/topic-control-manager.ts';
+import { ConfigResourceType } from '../../metadata/config-resource.ts';
+import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import {
+  ACLS_PART,
+  checkpointOf,
+  copyRecord,
+  isPromoting,
+  type Mirror,
+  mirrorRecord,
+  OTHER_PARTITIONS,
+  promotionRecords,
+} from '../../metadata/mirrors.ts';
+import { type MetadataRecord, metadataRecord } from '../../metadata/records/metadata-record.ts';
+import { note } from '../shared/notes.ts';
+import { mirrorOf } from './alter-mirror.ts';
+
+/** A topic's record has room for this many reasons. One more stops all of its partitions. */
+const STOPS_MAX = 50;
+const REASON_MAX = 400;
+
+type WantedCopy = UpdateMirrorRequest['topics'][number];
+
+/** Decides one request of a broker about a mirror. The request may be late, so each part checks the present state. */
+export class MirrorUpdate {
+  private readonly image: MetadataImage;
+  private readonly managers: ControlManagers;
+  private readonly request: UpdateMirrorRequest;
+  private readonly mirror: Mirror;
+  private readonly records: MetadataRecord[] = [];
+  private readonly notes: MirrorNote[] = [];
+
+  /** Throws RESOURCE_NOT_FOUND. */
+  constructor(image: MetadataImage, managers: ControlManagers, request: UpdateMirrorRequest) {
+    this.image = image;
+    this.managers = managers;
+    this.request = request;
+    this.mirror = mirrorOf(image, request);
+  }
+
+  /** The response has the topics and ACLs that were refused. */
+  decide(random: Random): ControllerResult<MirrorNote[]> {
+    const { mirror, request, records } = this;
+    if (mirror.state === 'copying') {
+      for (const wanted of request.topics) {
+        const outcome = attempt(() =>
+          wanted.topicId === ZERO_UUID ? this.create(wanted, random) : this.follow(wanted),
+        );
+        if (outcome instanceof KafkaError)
+          this.notes.push(note('problem', outcome.message, { topic: wanted.name }));
+      }
+      if (request.acls !== null) this.copyAcls(request.acls);
+    }
+    if (request.isCheckpoint && mirror.state !== 'promoting' && request.timeMs > mirror.checkpointMs)
+      records.push(mirrorRecord(mirror.name, 'checkpoint', String(request.timeMs)));
+    this.stop();
+    this.promote();
+    return { records, response: this.notes, atomic: request.halted.length === 0 };
+  }
+
+  private copyWithId(topicId: Uuid) {
+    const topic = this.image.topics.topicById(topicId);
+    const copy = topic && this.mirror.copies.get(topic.name);
+    return copy && { name: topic.name, partitionCount: topic.partitions.length, copy };
+  }
+
+  private create(wanted: WantedCopy, random: Random): void {
+    const { name, sourceTopicId, partitionCount: numPartitions, replicationFactor, settings } = wanted;
+    const { image, mirror } = this;
+    if (mirror.copies.has(name) || mirror.promotions.has(name)) return;
+    const topic = { name, numPartitions, replicationFactor, assignments: [], configs: [...settings] };
+    const created = this.managers.topics.createTopics(image, [topic], false, NO_PARTITION_CHANGE_QUOTA);
+    const { errorCode, errorMessage } = created.response[0]!;
+    if (errorMessage !== null) throw new KafkaError(errorCode, `the copy cannot be created: ${errorMessage}`);
+    const mask = 1 + (random.bytes(4).readUInt32BE() % PRODUCER_MASK_MAX);
+    const sinceMs = Math.max(Number(this.request.timeMs), mirror.checkpointMs) + 1;
+    this.records.push(
+      ...created.records,
+      copyRecord(name, { mirror: mirror.name, sourceTopicId, mask, sinceMs }),
+    );
+  }
+
+  private follow({ topicId, partitionCount: count, settings }: WantedCopy): void {
+    const { image, managers } = this;
+    const found = this.copyWithId(topicId);
+    if (found === undefined || isPromoting(this.mirror, found.copy)) return;
+    const { name } = found;
+    if (count - found.partitionCount > MAX_PARTITIONS_PER_REQUEST)
+      throw invalidRequest(`the source has added more than ${MAX_PARTITIONS_PER_REQUEST} partitions`);
+    if (count > found.partitionCount) {
+      const growth = { name, count, assignments: null };
+      this.records.push(...managers.topics.addPartitions(image, growth, NO_PARTITION_CHANGE_QUOTA));
+    }
+    const wanted = new Map(settings.map(each => [each.name, each.value]));
+    const own = image.configs.topic(name);
+    const alterations = [...MIRRORED_KEYS]
+      .filter(key => wanted.get(key) !== own.get(key))
+      .map(key => {
+        const value = wanted.get(key) ?? null;
+        return { name: key, value, operation: value === null ? ConfigOperation.DELETE : ConfigOperation.SET };
+      });
+    if (alterations.length === 0) return;
+    const resource = { type: ConfigResourceType.TOPIC, name };
+    this.records.push(...managers.configs.alter(image, resource, alterations, { isOfMirror: true }));
+  }
+
+  /** An ACL that the source has dropped is deleted only if this mirror has created it. */
+  private copyAcls(acls: readonly Acl[]): void {
+    const { image, records } = this;
+    const resource = `${this.mirror.name}/${ACLS_PART}`;
+    const wanted = new Set(acls.map(aclKey));
+    for (const id of image.configs.values(ConfigResourceType.MIRROR, resource).keys()) {
+      const acl = image.acls.acls.get(id as Uuid);
+      if (acl !== undefined && wanted.has(aclKey(acl))) continue;
+      if (acl !== undefined) records.push(metadataRecord('RemoveAccessControlEntryRecord', { id: acl.id }));
+      records.push(mirrorRecord(resource, id, null));
+    }
+    const created = this.managers.acls.createAcls(image, acls);
+    for (const record of created.records) {
+      if (record.type === 'AccessControlEntryRecord')
+        records.push(record, mirrorRecord(resource, record.data.id, ''));
+    }
+    const refusal = created.response.find(({ error }) => error !== undefined)?.error;
+    if (refusal !== undefined)
+      this.notes.push(note('problem', `an ACL cannot be copied: ${refusal.message}`));
+  }
+
+  private stop(): void {
+    for (const [topicId, stopped] of groupBy(this.request.stops, each => each.topicId)) {
+      const found = this.copyWithId(topicId);
+      if (found === undefined) continue;
+      const stops = { ...found.copy.stops };
+      for (const { partition, reason } of stopped) {
+        if (partition in stops || Object.keys(stops).length < STOPS_MAX)
+          stops[partition] ??= reason.slice(0, REASON_MAX);
+        else stops[OTHER_PARTITIONS] = `more than ${STOPS_MAX} partitions of the topic have stopped`;
+      }
+      this.records.push(copyRecord(found.name, { ...found.copy, stops }));
+    }
+  }
+
+  /** The ends are stored before the leaders abort open transactions, because the markers move those ends. */
+  private promote(): void {
+    const { mirror, records } = this;
+    for (const { topicId, isSealed, ends } of this.request.halted) {
+      const found = this.copyWithId(topicId);
+      if (found === undefined || !isPromoting(mirror, found.copy) || ends.length !== found.partitionCount)
+        continue;
+      const promotion = { checkpointMs: checkpointOf(mirror, found.copy), ends };
+      if (!mirror.promotions.has(found.name))
+        records.push(...promotionRecords(mirror.name, found.name, promotion));
+      if (isSealed) records.push(copyRecord(found.name, undefined));
+    }
+  }
+}

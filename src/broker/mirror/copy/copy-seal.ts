@@ -1,0 +1,95 @@
+import { add64, compare64, type Offset } from '../../../common/base/int64.ts';
+import { RESTORE_BATCHES_MAX } from '../../../common/protocol/messages/30003-restore-partition.ts';
+import type { CopyState } from '../../../common/protocol/mirror-structs.ts';
+import { TimestampType } from '../../../common/record/record.ts';
+import { RecordBatch } from '../../../common/record/record-batch.ts';
+import { transactionMarkerBatch } from '../../../common/record/transaction-marker.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import { installBatches } from '../../replication/append/install-batches.ts';
+import type { Partition } from '../../replication/partition/partition.ts';
+import type { MirrorBroker } from '../shared/mirror-broker.ts';
+import { reasonOf } from '../shared/notes.ts';
+
+/** A leader's part in a promotion: it ends the copy so that no later leader can have an open transaction of the source. */
+export class CopySeal {
+  private readonly broker: MirrorBroker;
+  private readonly partition: Partition;
+  private flushedEnd: Offset = -1;
+  private isBusy = false;
+  private failure = '';
+
+  constructor(broker: MirrorBroker, partition: Partition) {
+    this.broker = broker;
+    this.partition = partition;
+  }
+
+  stateOf(log: UnifiedLog): { readonly state: CopyState; readonly reason: string } {
+    const reason = this.awaitedReplicas(log);
+    if (reason !== undefined) return { state: 'waiting', reason };
+    const isSealed =
+      log.producerState.firstUndecidedOffset === undefined && this.flushedEnd === log.stagedEndOffset;
+    return isSealed ? { state: 'sealed', reason: '' } : { state: 'halted', reason: this.failure };
+  }
+
+  /** Begins the next step, unless one is running. `mayAbort`: the controller has stored where the copy has ended. */
+  advance(log: UnifiedLog, mayAbort: boolean): void {
+    if (this.isBusy || this.stateOf(log).state !== 'halted') return;
+    const isOpen = log.producerState.firstUndecidedOffset !== undefined;
+    if (isOpen && !mayAbort) return;
+    this.isBusy = true;
+    void (isOpen ? this.abortOpenTransactions(log) : this.flush(log))
+      .catch((error: unknown) => {
+        this.failure = reasonOf(error, this.broker.logger);
+      })
+      .finally(() => {
+        this.isBusy = false;
+      });
+  }
+
+  /** A follower that has not fetched from this leader may still have a longer log, from an earlier one. */
+  private awaitedReplicas(log: UnifiedLog): string | undefined {
+    const { partition } = this;
+    if (partition.isUnderMinIsr) return 'the promotion waits for min.insync.replicas replicas in sync';
+    const end = log.stagedEndOffset;
+    const { maximalIsr } = partition.partitionState;
+    const late = maximalIsr.find(id => (partition.replica(id)?.logEndOffset ?? end) !== end);
+    if (late !== undefined) return `the promotion waits for the replica on broker ${late}`;
+    return log.highWatermark < end ? 'the promotion waits until the last records are committed' : undefined;
+  }
+
+  /** Once the topic is writable, nothing would write a marker again that a power failure has taken. */
+  private async flush(log: UnifiedLog): Promise<void> {
+    const end = log.stagedEndOffset;
+    await log.flush();
+    this.flushedEnd = end;
+  }
+
+  private async abortOpenTransactions(log: UnifiedLog): Promise<void> {
+    const { clock, timers } = this.broker.runtime;
+    const { stagedEndOffset: fromOffset, logStartOffset } = log;
+    const open = [...log.producerState.activeProducers.values()]
+      .filter(each => each.currentTxnFirstOffset !== undefined)
+      .sort((a, b) => compare64(a.currentTxnFirstOffset!, b.currentTxnFirstOffset!))
+      .slice(0, RESTORE_BATCHES_MAX);
+    const markers = open.map(({ producerId, producerEpoch }, slot) => {
+      const marker = {
+        producerId,
+        producerEpoch,
+        coordinatorEpoch: 0,
+        isCommit: false,
+        transactionVersion: 0,
+      };
+      const batch = new RecordBatch(transactionMarkerBatch(marker, clock.wallMs()));
+      // In a topic with a delay, a batch with CreateTime would make all earlier ones due.
+      if (log.config.deliveryDelayMs > 0)
+        batch.setMaxTimestamp(TimestampType.LOG_APPEND_TIME, batch.maxTimestamp);
+      batch.setBaseOffset(add64(fromOffset, slot));
+      return batch.bytes;
+    });
+    await installBatches(timers, this.partition, {
+      fromOffset,
+      logStartOffset,
+      records: Buffer.concat(markers),
+    });
+  }
+}

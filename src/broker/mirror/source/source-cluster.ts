@@ -1,0 +1,159 @@
+import { chunksOf, groupBy } from '../../../common/base/collections/lists.ts';
+import type { LeaderEpoch, Offset } from '../../../common/base/int64.ts';
+import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
+import { ConfigType, type ConfigEntry, describeConfigs } from '../../../common/client/admin/configs.ts';
+import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
+import { LATEST, offsetsAt } from '../../../common/client/cluster/list-offsets.ts';
+import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import { addressKey, type HostAndPort } from '../../../common/client/connection/network-client.ts';
+import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
+import type { CopyRecord } from '../../metadata/mirrors.ts';
+import type { MirrorBroker } from '../shared/mirror-broker.ts';
+import { openSource } from './source-file.ts';
+
+const METADATA = { request: MetadataRequest, response: MetadataResponse };
+const TOPICS_PER_REQUEST = 200;
+
+/** Where a partition of the source is led. */
+export interface SourceLeader {
+  readonly address: HostAndPort;
+  readonly leaderEpoch: LeaderEpoch;
+}
+
+export interface SourceTopic {
+  readonly name: string;
+  /** TOPIC_AUTHORIZATION_FAILED says nothing about whether the topic exists. */
+  readonly errorCode: number;
+  /** The zero id before Apache Kafka 2.8. */
+  readonly id: Uuid;
+  /** By the number of the partition. */
+  readonly leaders: readonly (SourceLeader | undefined)[];
+}
+
+/** One answer of the source to the question for its topics. */
+export interface SourceView {
+  readonly clusterId: string;
+  readonly brokers: readonly HostAndPort[];
+  readonly topics: ReadonlyMap<string, SourceTopic>;
+}
+
+/** The file of a mirror leads to another cluster than the one that was copied so far. */
+export class OtherClusterError extends KafkaError {
+  constructor(found: string, expected: string) {
+    super(
+      Errors.INCONSISTENT_CLUSTER_ID,
+      `the source has the cluster id ${found}, not ${expected}. Correct the mirror's file, or promote the copy with --force`,
+    );
+  }
+}
+
+/** Whether `topic` is the one that `copy` was made of, as far as ids can tell. */
+export function isOriginalOf({ id }: SourceTopic, { sourceTopicId }: CopyRecord): boolean {
+  return id === sourceTopicId || id === ZERO_UUID || sourceTopicId === ZERO_UUID;
+}
+
+/** Reads what a mirror needs from its source, except records and groups. Methods reject with `KafkaError`. */
+export class SourceCluster {
+  private readonly broker: MirrorBroker;
+  private readonly name: string;
+  private readonly clusterId: string | undefined;
+  private opened: ClusterClient | undefined;
+  private isClosed = false;
+
+  /** Without `clusterId`, any cluster is taken for the source. */
+  constructor(broker: MirrorBroker, name: string, clusterId?: string) {
+    this.broker = broker;
+    this.name = name;
+    this.clusterId = clusterId;
+  }
+
+  get client(): ClusterClient {
+    if (this.isClosed) throw new KafkaError(Errors.BROKER_NOT_AVAILABLE, 'this broker has left the mirror');
+    this.opened ??= openSource(this.broker, this.name);
+    return this.opened;
+  }
+
+  /** Closes the connections. The next request reads the mirror's file again. */
+  disconnect(): void {
+    this.opened?.close();
+    this.opened = undefined;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.disconnect();
+  }
+
+  /** The topics `names`, each with its error code; for null, all topics that the login may see. */
+  async describe(names: readonly string[] | null): Promise<SourceView> {
+    const { client } = this;
+    const body = { topics: names?.map(name => ({ name })) ?? null, allowAutoTopicCreation: false };
+    const answer = await client.ask('reach the source', METADATA, body, topLevel);
+    const clusterId = answer.clusterId ?? '';
+    // A broker of a ZooKeeper cluster answers like this while it starts, and knows no topics then.
+    if (answer.brokers.length === 0 || clusterId === '')
+      throw new KafkaError(Errors.BROKER_NOT_AVAILABLE, 'the source names no brokers, or no cluster id');
+    if (clusterId !== (this.clusterId ?? clusterId)) throw new OtherClusterError(clusterId, this.clusterId!);
+    const brokers = new Map(answer.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
+    const topics = new Map<string, SourceTopic>();
+    for (const { name, errorCode, topicId: id, partitions } of answer.topics) {
+      const leaders: (SourceLeader | undefined)[] = partitions.map(() => undefined);
+      for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
+        const address = brokers.get(leaderId);
+        if (address !== undefined && partitionIndex in leaders)
+          leaders[partitionIndex] = { address, leaderEpoch };
+      }
+      if (name !== null) topics.set(name, { name, errorCode, id, leaders });
+    }
+    return { clusterId, brokers: [...brokers.values()], topics };
+  }
+
+  /** All topics. Those of `known` that are not listed are asked for by name, to tell hidden ones from deleted ones. */
+  async describeAll(known: Iterable<string>): Promise<SourceView> {
+    const view = await this.describe(null);
+    const unlisted = [...known].filter(name => !view.topics.has(name));
+    if (unlisted.length === 0) return view;
+    return { ...view, topics: new Map([...view.topics, ...(await this.describe(unlisted)).topics]) };
+  }
+
+  /** The effective values of `keys`, by topic. A topic is missing if the source has refused to describe it. */
+  async settings(
+    topics: readonly string[],
+    keys: readonly string[] = [...MIRRORED_KEYS],
+  ): Promise<Map<string, readonly ConfigEntry[]>> {
+    const settings = new Map<string, readonly ConfigEntry[]>();
+    for (const names of chunksOf(topics, TOPICS_PER_REQUEST)) {
+      const described = await describeConfigs(this.client, ConfigType.topic, names, {
+        keys,
+        skipsRefused: true,
+      });
+      for (const [name, entries] of described) settings.set(name, entries);
+    }
+    return settings;
+  }
+
+  /**
+   * The high watermarks of all partitions of `topics`, or their offsets for another `timestamp`, by `partitionKey`. A
+   * partition is missing if its leader has not told it.
+   */
+  async offsets(
+    topics: readonly SourceTopic[],
+    { timestamp = LATEST, ignoresDelay = false } = {},
+  ): Promise<Map<string, Offset>> {
+    const queries = topics.flatMap(({ name: topic, leaders }) =>
+      leaders.flatMap((leader, partition) => (leader ? [{ topic, partition, timestamp, ...leader }] : [])),
+    );
+    const offsets = new Map<string, Offset>();
+    const asked = Array.from(groupBy(queries, each => addressKey(each.address)).values(), async own => {
+      const answers = new Map(await offsetsAt(this.client, own[0]!.address, own, false, ignoresDelay));
+      for (const key of own.map(({ topic, partition }) => partitionKey(topic, partition))) {
+        const answer = answers.get(key);
+        if (answer !== undefined && 'offset' in answer && answer.offset >= 0) offsets.set(key, answer.offset);
+      }
+    });
+    await Promise.allSettled(asked);
+    return offsets;
+  }
+}

@@ -1,0 +1,180 @@
+import { chunksOf } from '../../../common/base/collections/lists.ts';
+import { add64, type Int64, sub64 } from '../../../common/base/int64.ts';
+import { listAcls } from '../../../common/client/admin/acls.ts';
+import type { ConfigEntry } from '../../../common/client/admin/configs.ts';
+import { fetchFrom } from '../../../common/client/cluster/fetch.ts';
+import { EARLIEST } from '../../../common/client/cluster/list-offsets.ts';
+import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
+import { Errors, errorCodeOf, errorName, KafkaError } from '../../../common/protocol/errors.ts';
+import type { CheckMirrorResponse } from '../../../common/protocol/messages/30009-check-mirror.ts';
+import type { MirrorNote, MirrorSelection } from '../../../common/protocol/mirror-structs.ts';
+import type { Input } from '../../../common/protocol/schema.ts';
+import { mirrorsOf } from '../../metadata/mirrors.ts';
+import type { MirrorBroker } from '../shared/mirror-broker.ts';
+import { note, reasonOf } from '../shared/notes.ts';
+import { literalNames, selectsTopic } from '../shared/selection.ts';
+import { SourceCluster, type SourceTopic, type SourceView } from './source-cluster.ts';
+import { readGroups } from './source-groups.ts';
+import { copiedSettings, NAME_IS_TAKEN, NO_SETTINGS } from './source-settings.ts';
+
+/** Fetch has leader epochs and zstd from this version on, which came with Apache Kafka 2.1. */
+export const FETCH_VERSION_MIN = 10;
+/** No log is that long, so a trial fetch returns no records. */
+const FAR_OFFSET = 2n ** 62n;
+const TOPICS_PER_FETCH = 500;
+const SHORT_DELETE_RETENTION_MS = 3_600_000;
+
+export type Survey = Input<typeof CheckMirrorResponse> & { readonly notes: readonly MirrorNote[] };
+
+/**
+ * Tries the requests that a mirror would send, and copies nothing. Without `selection` it only checks that this broker
+ * reaches all brokers of the source.
+ */
+export async function surveySource(
+  broker: MirrorBroker,
+  name: string,
+  selection?: MirrorSelection,
+): Promise<Survey> {
+  const source = new SourceCluster(
+    broker,
+    name,
+    mirrorsOf(broker.metadata().configs).get(name)?.sourceClusterId,
+  );
+  const notes: MirrorNote[] = [];
+  try {
+    const view = await (selection ? source.describeAll(literalNames(selection.topics)) : source.describe([]));
+    if (view.clusterId === broker.clusterId)
+      throw new KafkaError(Errors.INVALID_CONFIG, 'the source is this cluster');
+    const query = { positions: [], maxBytes: 0 };
+    await Promise.all(
+      view.brokers.map(address =>
+        fetchFrom(source.client, 'fetch from the source', address, query, { minVersion: FETCH_VERSION_MIN }),
+      ),
+    );
+    if (selection === undefined) return { sourceClusterId: view.clusterId, notes };
+    const topics = await surveyTopics(broker, source, view, name, selection, notes);
+    const groups = await readGroups(source, selection, []);
+    notes.push(...groups.notes);
+    for (const group of groups.shareGroups)
+      notes.push(note('warning', 'a share group stays behind', { group }));
+    await surveyAcls(source, selection, notes);
+    return { ...topics, sourceClusterId: view.clusterId, groupCount: groups.groups.length, notes };
+  } catch (error) {
+    return { notes: [...notes, note('problem', reasonOf(error, broker.logger))] };
+  } finally {
+    source.close();
+  }
+}
+
+async function surveyTopics(
+  broker: MirrorBroker,
+  source: SourceCluster,
+  view: SourceView,
+  name: string,
+  selection: MirrorSelection,
+  notes: MirrorNote[],
+) {
+  const image = broker.metadata();
+  const mirror = mirrorsOf(image.configs).get(name);
+  const topics: SourceTopic[] = [];
+  for (const each of view.topics.values()) {
+    const { name: topic, errorCode } = each;
+    if (!selectsTopic(selection, topic) || mirror?.promotions.has(topic)) continue;
+    if (errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
+      notes.push(note('problem', 'the login needs Read and DescribeConfigs on this topic', { topic }));
+    else if (errorCode !== Errors.NONE)
+      notes.push(note('warning', `it is copied once the source has it (${errorName(errorCode)})`, { topic }));
+    else if (image.topics.topic(topic) !== undefined && !mirror?.copies.has(topic))
+      notes.push(note('problem', NAME_IS_TAKEN, { topic }));
+    else topics.push(each);
+  }
+  if (topics.length === 0) notes.push(note('warning', 'the source shows this login no topic to copy'));
+  const names = topics.map(each => each.name);
+  // A broker checks the right before it looks for the partition.
+  for (const chunk of chunksOf(names, TOPICS_PER_FETCH)) {
+    const query = {
+      positions: chunk.map(topic => ({ topic, partition: 0, offset: FAR_OFFSET })),
+      maxBytes: 1,
+    };
+    for (const { topic, errorCode } of await fetchFrom(
+      source.client,
+      'fetch from the source',
+      view.brokers[0]!,
+      query,
+    )) {
+      if (errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
+        notes.push(note('problem', 'the login needs Read on this topic', { topic }));
+    }
+  }
+  const settings = await source.settings(names, [...MIRRORED_KEYS, 'remote.storage.enable']);
+  for (const topic of names) {
+    const entries = settings.get(topic);
+    if (entries === undefined) notes.push(note('problem', NO_SETTINGS, { topic }));
+    else
+      notes.push(
+        ...copiedSettings(broker.config(), topic, entries).notes,
+        ...risksOf(topic, entries, selection),
+      );
+  }
+  const [starts, ends] = [
+    await source.offsets(topics, { timestamp: EARLIEST }),
+    await source.offsets(topics),
+  ];
+  let offsetCount: Int64 = 0;
+  for (const [key, end] of ends) offsetCount = add64(offsetCount, sub64(end, starts.get(key) ?? end));
+  const partitionCount = topics.reduce((sum, { leaders }) => sum + leaders.length, 0);
+  return { topics: names.map(each => ({ name: each })), partitionCount, offsetCount };
+}
+
+function risksOf(
+  topic: string,
+  entries: readonly ConfigEntry[],
+  { localSettings }: MirrorSelection,
+): MirrorNote[] {
+  const textOf = (key: string): string => entries.find(({ name }) => name === key)?.value ?? '';
+  const risks: string[] = [];
+  if (
+    textOf('remote.storage.enable') === 'true' &&
+    !localSettings.some(({ name }) => name === 'remote.storage.enable')
+  )
+    risks.push(
+      'the source keeps it in a tier. Without --config remote.storage.enable=true, the disks here get all of it',
+    );
+  const keptMs = Number.parseInt(textOf('delete.retention.ms'), 10);
+  if (textOf('cleanup.policy').includes('compact') && keptMs >= 0 && keptMs < SHORT_DELETE_RETENTION_MS)
+    risks.push(
+      `its copy stops if it falls behind by more than delete.retention.ms, ${keptMs}, also in the first copy`,
+    );
+  if (Number(textOf('delivery.delay.ms')) > 0)
+    risks.push('its records are copied when they are due. A forced promotion loses those that still wait');
+  return risks.map(text => note('warning', text, { topic }));
+}
+
+/** The right that ACLs need, Describe on the cluster, also lets the login list every group. */
+async function surveyAcls(
+  source: SourceCluster,
+  selection: MirrorSelection,
+  notes: MirrorNote[],
+): Promise<void> {
+  const { copiesAcls } = selection;
+  try {
+    const acls = await listAcls(source.client);
+    if (!copiesAcls && acls.length > 0)
+      notes.push(note('warning', `the source has ${acls.length} ACLs. They stay behind without --acls`));
+  } catch (error) {
+    const code = errorCodeOf(error);
+    if (code === Errors.NETWORK_EXCEPTION || code === Errors.REQUEST_TIMED_OUT) throw error;
+    const isDenied = code === Errors.CLUSTER_AUTHORIZATION_FAILED;
+    const cause = isDenied
+      ? 'the login needs Describe on the cluster'
+      : `the source answers ${errorName(code)}`;
+    if (copiesAcls) notes.push(note('problem', `ACLs cannot be copied: ${cause}`));
+    else if (isDenied)
+      notes.push(
+        note(
+          'warning',
+          'without Describe on the cluster, groups that the login may not describe stay behind unnoticed',
+        ),
+      );
+  }
+}

@@ -1,0 +1,83 @@
+import { chunksOf } from '../../../common/base/collections/lists.ts';
+import { diff64, type Offset, sub64 } from '../../../common/base/int64.ts';
+import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import type { CopyProgress, MirrorNote } from '../../../common/protocol/mirror-structs.ts';
+import { isPromoting, type Mirror } from '../../metadata/mirrors.ts';
+import { type MirrorBroker, updateMirror } from '../shared/mirror-broker.ts';
+import { note } from '../shared/notes.ts';
+import type { SourceCluster, SourceView } from '../source/source-cluster.ts';
+import { NO_LEADER_HERE, originalsOf } from './checkpoint.ts';
+import type { MirrorPeers } from './mirror-peers.ts';
+
+const TOPICS_PER_REQUEST = 100;
+
+/** The ends of a partition at the source, before and after the last checkpoint, which took `elapsedMs`. */
+interface Ends {
+  readonly before: Offset | undefined;
+  readonly after: Offset | undefined;
+  readonly elapsedMs: number;
+}
+
+/** Why a planned promotion of a partition would lose records; `undefined` if the copy is complete. */
+export function obstacleOf(
+  copy: CopyProgress | undefined,
+  { before, after, elapsedMs }: Ends,
+): string | undefined {
+  if (copy === undefined) return NO_LEADER_HERE;
+  if (copy.state !== 'copying') return copy.reason || `it is ${copy.state}`;
+  if (before === undefined || after === undefined) return 'the source does not tell its end';
+  if (before !== after) return 'it still gets records at the source. Stop its producers';
+  if (copy.endOffset !== after) return `it is copied up to offset ${copy.endOffset} of ${after}`;
+  if (copy.stableOffset < after)
+    return `a transaction is open at the source from offset ${copy.stableOffset} on`;
+  return copy.isFirstCopy || copy.lagMs > elapsedMs
+    ? 'its leader has not heard from the source lately'
+    : undefined;
+}
+
+/** Tells the controller of the topics whose partitions have all halted. It needs no source. Rejects with `KafkaError`. */
+export async function advancePromotions(
+  broker: MirrorBroker,
+  peers: MirrorPeers,
+  mirror: Mirror,
+): Promise<void> {
+  const promoting = [...mirror.copies].filter(([, copy]) => isPromoting(mirror, copy));
+  if (promoting.length === 0) return;
+  const askedMs = broker.runtime.clock.wallMs();
+  const progress = await peers.progress(mirror);
+  const halted = promoting.flatMap(([name]) => {
+    const topic = broker.metadata().topics.topic(name);
+    const copies = topic?.partitions.map((_, partition) => progress.get(partitionKey(name, partition))) ?? [];
+    if (topic === undefined || !copies.every(each => each?.state === 'halted' || each?.state === 'sealed'))
+      return [];
+    const isSealed = copies.every(each => each!.state === 'sealed');
+    if (!isSealed && mirror.promotions.has(name)) return [];
+    const ends = (copies as CopyProgress[]).map(each => ({
+      ...each,
+      completeMs: each.isFirstCopy || each.lagMs < 0 ? -1 : sub64(askedMs, each.lagMs),
+    }));
+    return [{ topicId: topic.id, isSealed, ends }];
+  });
+  for (const chunk of chunksOf(halted, TOPICS_PER_REQUEST))
+    await updateMirror(broker, mirror, { halted: chunk });
+}
+
+/** Names the promoted topics in which the source has records that were not copied. */
+export async function surplusOf(
+  source: SourceCluster,
+  view: SourceView,
+  mirror: Mirror,
+): Promise<MirrorNote[]> {
+  const topics = originalsOf(mirror, view, mirror.promotions.keys());
+  const sourceEnds = await source.offsets(topics, { ignoresDelay: true });
+  return topics.flatMap(({ name: topic, leaders }) => {
+    const { ends } = mirror.promotions.get(topic)!;
+    let surplus = 0;
+    for (const partition of leaders.keys()) {
+      const end = sourceEnds.get(partitionKey(topic, partition)) ?? 0;
+      surplus += Math.max(0, diff64(end, ends[partition]?.endOffset ?? 0));
+    }
+    const text = `the source has ${surplus} offsets beyond the promoted copy. Producers may still write there`;
+    return surplus === 0 ? [] : [note('problem', text, { topic })];
+  });
+}

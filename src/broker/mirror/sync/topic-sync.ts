@@ -1,0 +1,139 @@
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
+import { listAcls } from '../../../common/client/admin/acls.ts';
+import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
+import { Errors } from '../../../common/protocol/errors.ts';
+import type { UpdateMirrorRequest } from '../../../common/protocol/messages/30010-update-mirror.ts';
+import type { MirrorNote } from '../../../common/protocol/mirror-structs.ts';
+import { PARTITIONS_PER_STEP } from '../../controller/controller-result.ts';
+import { isPromoting, type Mirror } from '../../metadata/mirrors.ts';
+import { type MirrorBroker, updateMirror } from '../shared/mirror-broker.ts';
+import { note, reasonOf } from '../shared/notes.ts';
+import { selectsAcl, selectsTopic } from '../shared/selection.ts';
+import {
+  isOriginalOf,
+  type SourceCluster,
+  type SourceTopic,
+  type SourceView,
+} from '../source/source-cluster.ts';
+import { copiedSettings, NAME_IS_TAKEN, NO_SETTINGS, newCopy } from '../source/source-settings.ts';
+
+/** The controller's work for a topic and its settings, counted in partitions. */
+const TOPIC_WEIGHT = 10;
+
+type WantedCopy = UpdateMirrorRequest['topics'][number];
+
+/** Has the controller create copies, and lets their partition counts, their settings and the ACLs follow the source. */
+export class TopicSync {
+  private readonly broker: MirrorBroker;
+  private readonly source: SourceCluster;
+  /** The findings of each topic's last look. Those of the ACLs are under the empty name. */
+  private readonly findings = new Map<string, MirrorNote[]>();
+
+  constructor(broker: MirrorBroker, source: SourceCluster) {
+    this.broker = broker;
+    this.source = source;
+  }
+
+  get notes(): MirrorNote[] {
+    return [...this.findings.values()].flat();
+  }
+
+  /**
+   * Looks at new and grown topics; with `isThorough` at all topics and the ACLs. Returns the topics that are being
+   * copied now. Rejects with `KafkaError`.
+   */
+  async run(mirror: Mirror, view: SourceView, isThorough: boolean): Promise<Set<string>> {
+    const { findings } = this;
+    const image = this.broker.metadata();
+    const copied = new Set(
+      [...mirror.copies].flatMap(([name, copy]) => (isPromoting(mirror, copy) ? [] : [name])),
+    );
+    for (const name of findings.keys()) if (name !== '' && !copied.has(name)) findings.delete(name);
+    const due: SourceTopic[] = [];
+    for (const topic of view.topics.values()) {
+      const { name, errorCode } = topic;
+      const local = image.topics.topic(name);
+      if (copied.has(name)) {
+        const hasGrown = topic.leaders.length > (local?.partitions.length ?? 0);
+        const isThere = errorCode === Errors.NONE && isOriginalOf(topic, mirror.copies.get(name)!);
+        if (isThere && (isThorough || hasGrown)) due.push(topic);
+      } else if (
+        selectsTopic(mirror.selection, name) &&
+        !mirror.copies.has(name) &&
+        !mirror.promotions.has(name)
+      ) {
+        if (errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
+          this.refuse(name, 'the login needs Read on this topic');
+        else if (errorCode !== Errors.NONE) continue;
+        else if (local !== undefined) this.refuse(name, NAME_IS_TAKEN);
+        else due.push(topic);
+      }
+    }
+    const wanted = await this.wantedCopies(mirror, due);
+    for (const topics of inSteps(wanted)) {
+      const refusals = await updateMirror(this.broker, mirror, { topics });
+      for (const refusal of refusals) findings.get(refusal.topic)?.push(refusal);
+      for (const { name } of topics) if (!refusals.some(({ topic }) => topic === name)) copied.add(name);
+    }
+    if (isThorough) findings.set('', await this.copyAcls(mirror));
+    return copied;
+  }
+
+  private refuse(topic: string, text: string): void {
+    this.findings.set(topic, [note('problem', text, { topic })]);
+  }
+
+  /** The topics to create, and the copies that differ from their source. */
+  private async wantedCopies(mirror: Mirror, topics: readonly SourceTopic[]): Promise<WantedCopy[]> {
+    const { broker } = this;
+    const described = await this.source.settings(topics.map(({ name }) => name));
+    const wanted: WantedCopy[] = [];
+    await broker.runtime.turns.background.each(topics, ({ name, id: sourceTopicId, leaders }) => {
+      const entries = described.get(name);
+      if (entries === undefined) return this.refuse(name, NO_SETTINGS);
+      const { settings, notes } = copiedSettings(broker.config(), name, entries);
+      this.findings.set(name, notes);
+      const topic = { name, sourceTopicId, partitionCount: leaders.length };
+      const image = broker.metadata();
+      const local = mirror.copies.has(name) ? image.topics.topic(name) : undefined;
+      if (local === undefined) {
+        wanted.push({ ...topic, topicId: ZERO_UUID, ...newCopy(broker, mirror.selection, settings) });
+        return;
+      }
+      const own = image.configs.topic(name);
+      const isSame =
+        settings.every(each => own.get(each.name) === each.value) &&
+        settings.length === [...own.keys()].filter(key => MIRRORED_KEYS.has(key)).length;
+      if (!isSame || leaders.length > local.partitions.length)
+        wanted.push({ ...topic, topicId: local.id, replicationFactor: -1, settings });
+    });
+    return wanted;
+  }
+
+  /** A source that does not list its ACLs leaves the copied ones as they are. */
+  private async copyAcls(mirror: Mirror): Promise<MirrorNote[]> {
+    const { selection } = mirror;
+    if (!selection.copiesAcls) return [];
+    try {
+      const acls = (await listAcls(this.source.client)).filter(acl => selectsAcl(selection, acl));
+      return [...(await updateMirror(this.broker, mirror, { acls }))];
+    } catch (error) {
+      return [note('problem', `ACLs are not copied: ${reasonOf(error, this.broker.logger)}`)];
+    }
+  }
+}
+
+/** Divides the topics into requests that each take the controller about one turn. */
+function* inSteps(topics: readonly WantedCopy[]): Generator<WantedCopy[]> {
+  let step: WantedCopy[] = [];
+  let weight = 0;
+  for (const topic of topics) {
+    step.push(topic);
+    weight += TOPIC_WEIGHT + topic.partitionCount;
+    if (weight < PARTITIONS_PER_STEP) continue;
+    yield step;
+    step = [];
+    weight = 0;
+  }
+  if (step.length > 0) yield step;
+}

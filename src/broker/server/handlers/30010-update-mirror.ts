@@ -1,0 +1,18 @@
+import {
+  UpdateMirrorRequest,
+  UpdateMirrorResponse,
+} from '../../../common/protocol/messages/30010-update-mirror.ts';
+import { MirrorUpdate } from '../../mirror/control/update-mirror.ts';
+import { defineControllerHandler } from './handler.ts';
+
+/** UpdateMirror, 0: stores what a broker has found at the source of a mirror. */
+export const updateMirror = defineControllerHandler({
+  request: UpdateMirrorRequest,
+  response: UpdateMirrorResponse,
+  authorize: ['ClusterAction Cluster'],
+  handle: async (_context, request, { controller, runtime }) => ({
+    notes: await controller.decide('updateMirror', undefined, (image, managers) =>
+      new MirrorUpdate(image, managers, request).decide(runtime.random),
+    ),
+  }),
+});

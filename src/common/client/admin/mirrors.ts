@@ -1,0 +1,173 @@
+import { compareText } from '../../base/collections/lists.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../protocol/errors.ts';
+import {
+  AlterMirrorRequest,
+  AlterMirrorResponse,
+  type MirrorAction,
+} from '../../protocol/messages/30007-alter-mirror.ts';
+import { DESCRIBE_MIRRORS, type DescribedMirror } from '../../protocol/messages/30008-describe-mirrors.ts';
+import { CheckMirrorRequest, CheckMirrorResponse } from '../../protocol/messages/30009-check-mirror.ts';
+import type { CopyProgress, MirrorNote, MirrorSelection } from '../../protocol/mirror-structs.ts';
+import { randomUuid } from '../../base/uuid.ts';
+import type { Input } from '../../protocol/schema.ts';
+import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
+import { comparePartitions, partitionKey } from '../cluster/topic-partition.ts';
+import type { HostAndPort } from '../connection/network-client.ts';
+
+const ALTER_MIRROR = { request: AlterMirrorRequest, response: AlterMirrorResponse };
+const CHECK_MIRROR = { request: CheckMirrorRequest, response: CheckMirrorResponse };
+/** A broker may need several attempts of its own to find out that the source does not answer. */
+const CHECK_TIMEOUT_MS = 120_000;
+const DESCRIBE_TIMEOUT_MS = 5_000;
+
+/** A mirror with the reports of all brokers. `partitions` has every partition of the topics that are not promoted. */
+export type MirrorStatus = DescribedMirror;
+
+/** Describes the mirror `name`, or all. A partition whose leader does not answer is `waiting`, without offsets. */
+export async function describeMirrors(client: ClusterClient, name = ''): Promise<MirrorStatus[]> {
+  const what = 'describe the mirrors';
+  const { mirrors } = await client.ask(what, DESCRIBE_MIRRORS, { name }, topLevel);
+  if (mirrors.length === 0) return [];
+  const reports = new Map<number, readonly DescribedMirror[]>();
+  const asked = Array.from(await client.brokers(), async ([id, address]) => {
+    const options = { timeoutMs: DESCRIBE_TIMEOUT_MS };
+    reports.set(
+      id,
+      (await client.send(what, address, DESCRIBE_MIRRORS, { name, isBrief: true }, options)).mirrors,
+    );
+  });
+  await Promise.allSettled(asked);
+  return mirrors.map(mirror => merged(mirror, reports)).sort((a, b) => compareText(a.name, b.name));
+}
+
+function merged(
+  mirror: DescribedMirror,
+  reports: ReadonlyMap<number, readonly DescribedMirror[]>,
+): MirrorStatus {
+  const own = (report: readonly DescribedMirror[] = []) =>
+    report.find(each => each.mirrorId === mirror.mirrorId);
+  const reported = new Map<string, CopyProgress>();
+  for (const each of [...reports.values()].flatMap(report => own(report)?.partitions ?? [])) {
+    const key = partitionKey(each.topicId, each.partition);
+    // A former leader may still answer.
+    if (each.endOffset >= (reported.get(key)?.endOffset ?? -1)) reported.set(key, each);
+  }
+  const partitions = mirror.topics.flatMap(({ name: topic, topicId, state, partitionCount }) =>
+    Array.from(
+      { length: state === 'promoted' ? 0 : partitionCount },
+      (_, partition) =>
+        reported.get(partitionKey(topicId, partition)) ?? { topic, topicId, partition, ...UNREPORTED },
+    ),
+  );
+  const notes = own(reports.get(mirror.coordinatorId))?.notes ?? [NO_COORDINATOR];
+  const topics = mirror.topics.toSorted((a, b) => compareText(a.name, b.name));
+  return { ...mirror, topics, notes, partitions: partitions.sort(comparePartitions) };
+}
+
+const UNREPORTED = {
+  state: 'waiting',
+  reason: 'no leader in this cluster answers for it',
+  startOffset: -1,
+  endOffset: -1,
+  stableOffset: -1,
+  sourceEndOffset: -1,
+  lagMs: -1,
+  isFirstCopy: false,
+  isUnverified: false,
+};
+
+const NO_COORDINATOR: MirrorNote = {
+  level: 'warning',
+  topic: '',
+  group: '',
+  text: 'no broker copies topics and offsets now, or ends a promotion: that needs the leaders of __consumer_offsets',
+};
+
+/** Rejects with RESOURCE_NOT_FOUND if there is no such mirror. */
+export async function describeMirror(client: ClusterClient, name: string): Promise<MirrorStatus> {
+  const [mirror] = name === '' ? [] : await describeMirrors(client, name);
+  if (mirror !== undefined) return mirror;
+  throw new KafkaError(
+    Errors.RESOURCE_NOT_FOUND,
+    `there is no mirror '${name}'. 'odradek mirror status' lists them`,
+  );
+}
+
+export async function alterMirror(
+  client: ClusterClient,
+  { name, mirrorId }: Pick<MirrorStatus, 'name' | 'mirrorId'>,
+  action: MirrorAction,
+  fields: Input<typeof AlterMirrorRequest> = {},
+): Promise<void> {
+  const body = { name, mirrorId, action, timeoutMs: REQUEST_TIMEOUT_MS - 1_000, ...fields };
+  await client.ask(`${action === 'select' ? 'change' : action} the mirror`, ALTER_MIRROR, body, topLevel);
+}
+
+/** `sourceClusterId` comes from {@link checkSource}. */
+export function createMirror(
+  client: ClusterClient,
+  name: string,
+  sourceClusterId: string,
+  selection: MirrorSelection,
+): Promise<void> {
+  const mirrorId = randomUuid(size => client.runtime.random.bytes(size));
+  return alterMirror(client, { name, mirrorId }, 'create', { sourceClusterId, selection });
+}
+
+/** Has one broker look at what `selection` would copy, and all others try their own files. */
+export async function checkSource(
+  client: ClusterClient,
+  name: string,
+  selection: MirrorSelection,
+): Promise<CheckMirrorResponse> {
+  const brokers = [...(await client.brokers())];
+  const answers = await Promise.all(
+    brokers.map(([, address], index) =>
+      check(client, address, { name, kind: index === 0 ? 'survey' : 'access', selection }),
+    ),
+  );
+  const survey = answers[0]!;
+  const notes = [...survey.notes];
+  for (const [index, { sourceClusterId, notes: own }] of answers.entries()) {
+    const prefix = `broker ${brokers[index]![0]}: `;
+    const texts = own.map(({ text }) => text).filter(text => !survey.notes.some(each => each.text === text));
+    if (own.length === 0 && sourceClusterId !== (survey.sourceClusterId || sourceClusterId))
+      texts.push(`its file leads to another cluster than that of broker ${brokers[0]![0]}`);
+    for (const text of texts)
+      notes.push({
+        level: 'problem',
+        topic: '',
+        group: '',
+        text: text.startsWith(prefix) ? text : prefix + text,
+      });
+  }
+  return { ...survey, notes };
+}
+
+/** Has the coordinator take a last checkpoint. Without notes, a promotion of the answer's topics loses nothing. */
+export async function checkPromotion(
+  client: ClusterClient,
+  { name, coordinatorId }: MirrorStatus,
+  topics: readonly string[] | null,
+): Promise<Pick<CheckMirrorResponse, 'topics' | 'notes'>> {
+  const address = (await client.brokers()).get(coordinatorId);
+  try {
+    if (address !== undefined)
+      return await check(client, address, { name, kind: 'promotion', topics: topics && [...topics] });
+  } catch (error) {
+    const hasMoved: readonly number[] = [
+      Errors.NOT_COORDINATOR,
+      Errors.NETWORK_EXCEPTION,
+      Errors.REQUEST_TIMED_OUT,
+    ];
+    if (!hasMoved.includes(errorCodeOf(error))) throw error;
+  }
+  return { topics: [], notes: [NO_COORDINATOR] };
+}
+
+async function check(client: ClusterClient, address: HostAndPort, body: Input<typeof CheckMirrorRequest>) {
+  const what = 'check the mirror';
+  const answer = await client.send(what, address, CHECK_MIRROR, body, { timeoutMs: CHECK_TIMEOUT_MS });
+  failOn(what, answer);
+  return answer;
+}

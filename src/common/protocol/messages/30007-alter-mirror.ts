@@ -1,0 +1,38 @@
+import { MirrorSelection, MirrorTopicId } from '../mirror-structs.ts';
+import { array, f, message, type Infer } from '../schema.ts';
+
+export type MirrorAction = 'create' | 'select' | 'pause' | 'resume' | 'promote' | 'recopy' | 'delete';
+
+/** An Odradek-only API for an operator's changes to a mirror. A request may be repeated. */
+export const AlterMirrorRequest = message(
+  'AlterMirrorRequest',
+  { kind: 'request', apiKey: 30_007, versions: '0', flexible: '0+', listeners: ['broker', 'controller'] },
+  {
+    name: f('string', '0+'),
+    /** The client draws it for `create`. It keeps a late request away from a later mirror of the same name. */
+    mirrorId: f('uuid', '0+'),
+    /** A {@link MirrorAction}. */
+    action: f('string', '0+'),
+    timeoutMs: f('int32', '0+'),
+    /** For `create`. */
+    sourceClusterId: f('string', '0+'),
+    /** For `create` and `select`. */
+    selection: f(MirrorSelection, '0+'),
+    /** The copies to promote or to discard. Null stands for all that the mirror has. */
+    topics: f(array(MirrorTopicId), '0+', { nullable: '0+' }),
+    /** For `promote`: the mirror ends. It must have no other copies than `topics`. */
+    isLast: f('bool', '0+'),
+  },
+);
+export type AlterMirrorRequest = Infer<typeof AlterMirrorRequest>;
+
+export const AlterMirrorResponse = message(
+  'AlterMirrorResponse',
+  { kind: 'response', apiKey: 30_007, versions: '0', flexible: '0+' },
+  {
+    throttleTimeMs: f('int32', '0+'),
+    errorCode: f('int16', '0+'),
+    errorMessage: f('string', '0+', { nullable: '0+', default: null }),
+  },
+);
+export type AlterMirrorResponse = Infer<typeof AlterMirrorResponse>;

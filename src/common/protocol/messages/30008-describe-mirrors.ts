@@ -1,0 +1,67 @@
+import { CopyEnd, CopyProgress, MirrorNote, MirrorSelection } from '../mirror-structs.ts';
+import { array, f, message, struct, type Infer } from '../schema.ts';
+
+/** An Odradek-only API: the mirrors of the cluster, and what this broker knows of their progress. */
+export const DescribeMirrorsRequest = message(
+  'DescribeMirrorsRequest',
+  { kind: 'request', apiKey: 30_008, versions: '0', flexible: '0+', listeners: ['broker'] },
+  {
+    /** Empty for all mirrors. */
+    name: f('string', '0+'),
+    /** Leaves out `topics`, which every broker knows. */
+    isBrief: f('bool', '0+'),
+  },
+);
+export type DescribeMirrorsRequest = Infer<typeof DescribeMirrorsRequest>;
+
+export const DescribeMirrorsResponse = message(
+  'DescribeMirrorsResponse',
+  { kind: 'response', apiKey: 30_008, versions: '0', flexible: '0+' },
+  {
+    throttleTimeMs: f('int32', '0+'),
+    errorCode: f('int16', '0+'),
+    errorMessage: f('string', '0+', { nullable: '0+', default: null }),
+    mirrors: f(
+      array(
+        struct('DescribedMirror', {
+          name: f('string', '0+'),
+          mirrorId: f('uuid', '0+'),
+          /** `copying`, `paused`, `promoting` or `promoted`. */
+          state: f('string', '0+'),
+          sourceClusterId: f('string', '0+'),
+          selection: f(MirrorSelection, '0+'),
+          /** When the last complete checkpoint began, in ms since the epoch; -1 if there is none. */
+          checkpointMs: f('int64', '0+'),
+          /** The broker that copies settings and offsets; -1 if there is none now. */
+          coordinatorId: f('int32', '0+'),
+          /** Only the coordinator has notes. */
+          notes: f(array(MirrorNote), '0+'),
+          /** The copies that the client may not describe. */
+          hiddenTopics: f('int32', '0+'),
+          topics: f(
+            array(
+              struct('DescribedCopy', {
+                name: f('string', '0+', { entityType: 'topicName' }),
+                topicId: f('uuid', '0+'),
+                /** `copying`, `promoting` or `promoted`. */
+                state: f('string', '0+'),
+                partitionCount: f('int32', '0+'),
+                /** From the promotion on: the last checkpoint that had the topic, or -1, and the ends of the copy. */
+                checkpointMs: f('int64', '0+', { default: -1 }),
+                ends: f(array(CopyEnd), '0+'),
+              }),
+            ),
+            '0+',
+          ),
+          /** The partitions that this broker leads. */
+          partitions: f(array(CopyProgress), '0+'),
+        }),
+      ),
+      '0+',
+    ),
+  },
+);
+export type DescribeMirrorsResponse = Infer<typeof DescribeMirrorsResponse>;
+export type DescribedMirror = DescribeMirrorsResponse['mirrors'][number];
+
+export const DESCRIBE_MIRRORS = { request: DescribeMirrorsRequest, response: DescribeMirrorsResponse };

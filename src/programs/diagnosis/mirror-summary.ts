@@ -1,0 +1,88 @@
+import { groupBy } from '../../common/base/collections/lists.ts';
+import { diff64 } from '../../common/base/int64.ts';
+import type { MirrorStatus } from '../../common/client/admin/mirrors.ts';
+import type { CopyProgress, MirrorNote } from '../../common/protocol/mirror-structs.ts';
+
+/** The state of a topic is the first of these that one of its partitions has. */
+const STATES = ['stopped', 'waiting', 'paused', 'first copy', 'copying'] as const;
+
+export interface CopySummary {
+  /** One of {@link STATES}, `promoting` or `promoted`. */
+  readonly state: string;
+  readonly partitions: number;
+  /** The share of the source's offsets that is copied, from 0 to 100; `undefined` while no end is known. */
+  readonly copiedPercent: number | undefined;
+  /** The highest lag of the partitions that have not stopped; `undefined` during a first copy, or if one is unknown. */
+  readonly lagMs: number | undefined;
+}
+
+export interface MirrorSummary extends CopySummary {
+  readonly topics: readonly (CopySummary & { readonly name: string })[];
+  /** The findings of the coordinator and of the partitions. Partitions with one reason share a note. */
+  readonly notes: readonly MirrorNote[];
+}
+
+/** Condenses the partitions of a mirror into what people read. */
+export function summarizeMirror(mirror: MirrorStatus): MirrorSummary {
+  const byTopic = groupBy(mirror.partitions, ({ topic }) => topic);
+  const topics = mirror.topics.map(({ name, state, partitionCount }) => ({
+    name,
+    ...summaryOf(byTopic.get(name) ?? []),
+    partitions: partitionCount,
+    ...(state !== 'copying' && { state, lagMs: undefined }),
+  }));
+  const whole = summaryOf(mirror.partitions);
+  const notes = [...byTopic].flatMap(([topic, partitions]) => notesOf(mirror.name, topic, partitions));
+  // One stopped topic does not stop the mirror.
+  const state = mirror.partitions.some(each => each.isFirstCopy && each.state !== 'stopped')
+    ? 'first copy'
+    : 'copying';
+  return {
+    ...whole,
+    state: mirror.state === 'copying' ? state : mirror.state,
+    topics,
+    notes: [...notes, ...mirror.notes],
+  };
+}
+
+function summaryOf(partitions: readonly CopyProgress[]): CopySummary {
+  const states = new Set(
+    partitions.map(each => (each.state === 'copying' && each.isFirstCopy ? 'first copy' : each.state)),
+  );
+  const known = partitions.filter(({ sourceEndOffset }) => sourceEndOffset >= 0);
+  const sum = (of: (each: CopyProgress) => number): number =>
+    known.reduce((total, each) => total + Math.max(0, of(each)), 0);
+  const copied = sum(each => diff64(each.endOffset, each.startOffset));
+  const missing = sum(each => diff64(each.sourceEndOffset, each.endOffset));
+  const running = partitions.filter(({ state }) => state !== 'stopped');
+  const hasLag = running.length > 0 && running.every(each => !each.isFirstCopy && each.lagMs >= 0);
+  return {
+    state: STATES.find(state => states.has(state)) ?? 'copying',
+    partitions: partitions.length,
+    copiedPercent:
+      known.length === 0 ? undefined : missing === 0 ? 100 : Math.floor((100 * copied) / (copied + missing)),
+    lagMs: hasLag ? running.reduce((most, each) => Math.max(most, Number(each.lagMs)), 0) : undefined,
+  };
+}
+
+function notesOf(mirror: string, topic: string, partitions: readonly CopyProgress[]): MirrorNote[] {
+  const reasonOf = ({ reason, isUnverified }: CopyProgress): string =>
+    reason ||
+    (isUnverified
+      ? 'unverified: the source has compacted the last copied batch away, so it was not compared'
+      : '');
+  const notes = [...groupBy(partitions, reasonOf)].flatMap(([reason, own]) => {
+    if (reason === '') return [];
+    const numbers =
+      own.length === partitions.length && own.length > 1
+        ? 'all partitions'
+        : `partition ${own.map(each => each.partition).join(', ')}`;
+    const level = own[0]!.state === 'stopped' ? 'problem' : own[0]!.reason === '' ? 'info' : 'warning';
+    return [{ level, topic, group: '', text: `${numbers}: ${reason}` }];
+  });
+  if (!notes.some(({ level }) => level === 'problem')) return notes;
+  const text =
+    `the copy is kept. 'odradek mirror recopy ${mirror} --topic ${topic}' discards it and copies what the source has now; ` +
+    `'odradek mirror promote ${mirror} --topic ${topic} --force' makes it an ordinary topic`;
+  return [...notes, { level: 'info', topic, group: '', text }];
+}

@@ -1,0 +1,291 @@
+import { copiesNamed, promoteMirror } from '../../../../common/client/admin/mirror-promotion.ts';
+import {
+  alterMirror,
+  checkSource,
+  createMirror,
+  describeMirror,
+  describeMirrors,
+} from '../../../../common/client/admin/mirrors.ts';
+import type { CheckMirrorResponse } from '../../../../common/protocol/messages/30009-check-mirror.ts';
+import type { MirrorSelection } from '../../../../common/protocol/mirror-structs.ts';
+import { counted } from '../../../diagnosis/counted.ts';
+import { summarizeMirror } from '../../../diagnosis/mirror-summary.ts';
+import { type Command, type CommandArguments, command } from '../../frame/command.ts';
+import { keyValues } from '../../frame/key-values.ts';
+import { printJson, printLines } from '../../frame/output.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
+import { noteLines, printLosses, printStatus } from './print-mirror.ts';
+
+/** The shortest time between two reports of what a promotion waits for. */
+const REPORT_MS = 5_000;
+const REPORT_LINES_MAX = 5;
+
+const NAME = {
+  name: {
+    type: 'string',
+    demandOption: true,
+    describe: 'The mirror. Brokers find its source in NAME.properties',
+  },
+} as const;
+
+const list = (describe: string) => ({ type: 'string', array: true, nargs: 1, describe }) as const;
+
+const SELECTION_OPTIONS = {
+  ...READ_OPTIONS,
+  topic: list('A topic to copy; a * at the end matches any ending. Default: all'),
+  'exclude-topic': list('A topic to leave out'),
+  group: list('A group whose offsets are copied. Default: all'),
+  'exclude-group': list('A group to leave out'),
+  acls: {
+    type: 'boolean',
+    default: false,
+    describe: 'Also copy the ACLs of topics, groups and transactional ids',
+  },
+  'replication-factor': {
+    type: 'number',
+    describe: 'Of the copies. Default: default.replication.factor, or 3',
+  },
+  config: list('key=value of replication or the tier for the copies, such as remote.storage.enable=true'),
+} as const;
+
+function selectionOf(args: CommandArguments<typeof SELECTION_OPTIONS, typeof NAME>): MirrorSelection {
+  const { replicationFactor = -1 } = args;
+  if (
+    args.replicationFactor !== undefined &&
+    !(Number.isInteger(replicationFactor) && replicationFactor > 0 && replicationFactor < 0x8000)
+  )
+    throw new ToolError('--replication-factor must be a positive whole number');
+  return {
+    topics: args.topic ?? ['*'],
+    excludedTopics: args.excludeTopic ?? [],
+    groups: args.group ?? ['*'],
+    excludedGroups: args.excludeGroup ?? [],
+    copiesAcls: args.acls,
+    replicationFactor,
+    localSettings: Array.from(keyValues('--config', args.config ?? []), ([name, value]) => ({ name, value })),
+  };
+}
+
+const hasProblem = ({ notes }: CheckMirrorResponse): boolean =>
+  notes.some(({ level }) => level === 'problem');
+
+function printSurvey(context: ToolContext, survey: CheckMirrorResponse, isJson: boolean): void {
+  const { sourceClusterId, partitionCount, offsetCount, groupCount, notes } = survey;
+  const topics = survey.topics.map(({ name }) => name);
+  if (isJson) {
+    printJson(context, {
+      ok: !hasProblem(survey),
+      sourceClusterId,
+      topics,
+      partitionCount,
+      offsetCount,
+      groupCount,
+      notes,
+    });
+    return;
+  }
+  if (sourceClusterId !== '') {
+    printLines(context, [
+      `Cluster ${sourceClusterId} has ${counted(topics.length, 'topic')} to copy, with ${counted(partitionCount, 'partition')} ` +
+        `and up to ${counted(offsetCount, 'record')}, and ${counted(groupCount, 'group')} with offsets.`,
+      'These stay behind: users and their passwords, quotas, delegation tokens, transactional ids and share groups.',
+    ]);
+  }
+  printLines(context, noteLines(notes));
+}
+
+const check = command({
+  usage: 'check <name>',
+  summary: 'show what a mirror would copy, the rights that it lacks, and what stays behind',
+  positionals: NAME,
+  options: SELECTION_OPTIONS,
+  async run(context, args) {
+    const selection = selectionOf(args);
+    const survey = await withCluster(context, args, client => checkSource(client, args.name, selection));
+    printSurvey(context, survey, args.json);
+    return hasProblem(survey) ? 1 : 0;
+  },
+});
+
+const create = command({
+  usage: 'create <name>',
+  summary: 'check a source, and start to copy it',
+  positionals: NAME,
+  options: {
+    ...SELECTION_OPTIONS,
+    update: {
+      type: 'boolean',
+      default: false,
+      describe: 'Replace the options of the mirror. Its copies go on',
+    },
+  },
+  run(context, args) {
+    const { name } = args;
+    const selection = selectionOf(args);
+    return withCluster(context, args, async client => {
+      const mirror = args.update ? await describeMirror(client, name) : undefined;
+      const survey = await checkSource(client, name, selection);
+      const isFine = !hasProblem(survey);
+      if (isFine && mirror !== undefined) await alterMirror(client, mirror, 'select', { selection });
+      else if (isFine) await createMirror(client, name, survey.sourceClusterId, selection);
+      printSurvey(context, survey, args.json);
+      if (!isFine) throw new ToolError('Nothing was changed. Solve the problems, and run the command again.');
+      if (!args.json)
+        context.print(
+          `${mirror ? 'Changed' : 'Created'} the mirror ${name}. 'odradek mirror status' shows its progress.`,
+        );
+      return 0;
+    });
+  },
+});
+
+const status = command({
+  usage: 'status [name]',
+  summary: 'show the progress and the lag of mirrors, and what holds them up',
+  positionals: { name: { type: 'string', describe: 'The mirror. Default: all' } },
+  options: READ_OPTIONS,
+  async run(context, args) {
+    const { name } = args;
+    const mirrors = await withCluster(context, args, async client =>
+      name === undefined ? describeMirrors(client) : [await describeMirror(client, name)],
+    );
+    if (args.json)
+      printJson(
+        context,
+        mirrors.map(mirror => ({ ...mirror, summary: summarizeMirror(mirror) })),
+      );
+    else if (mirrors.length === 0) context.print("There is no mirror. 'odradek mirror create' makes one.");
+    for (const [index, mirror] of args.json ? [] : mirrors.entries()) {
+      if (index > 0) context.print('');
+      printStatus(context, mirror);
+    }
+    return 0;
+  },
+});
+
+const switchCommand = (action: 'pause' | 'resume', summary: string): Command =>
+  command({
+    usage: `${action} <name>`,
+    summary,
+    positionals: NAME,
+    options: ADMIN_OPTIONS,
+    async run(context, args) {
+      await withCluster(context, args, async client =>
+        alterMirror(client, await describeMirror(client, args.name), action),
+      );
+      context.print(`The mirror ${args.name} ${action === 'pause' ? 'is paused' : 'goes on'}.`);
+      return 0;
+    },
+  });
+
+const promote = command({
+  usage: 'promote <name>',
+  summary: 'end the copy, and make its topics writable',
+  positionals: NAME,
+  options: {
+    ...READ_OPTIONS,
+    topic: list('A topic to promote. Default: all, which ends the mirror'),
+    force: {
+      type: 'boolean',
+      default: false,
+      describe: 'Fail over without the source, and print what may be missing',
+    },
+    timeout: { type: 'number', default: 120, describe: 'Seconds to wait for the source to stand still' },
+  },
+  async run(context, args) {
+    if (!(args.timeout >= 0)) throw new ToolError('--timeout must be a number of seconds');
+    const { clock } = context.runtime;
+    let reportedMs = clock.monotonicMs();
+    const { outcome, obstacles, mirror } = await withCluster(context, args, client =>
+      promoteMirror(client, args.name, {
+        topics: args.topic,
+        isForced: args.force,
+        timeoutMs: args.timeout * 1000,
+        onWait(notes) {
+          if (args.json || notes.length === 0 || clock.monotonicMs() - reportedMs < REPORT_MS) return;
+          reportedMs = clock.monotonicMs();
+          printLines(
+            context,
+            noteLines(
+              notes.map(each => ({ ...each, level: 'waiting' })),
+              REPORT_LINES_MAX,
+            ),
+          );
+        },
+      }),
+    );
+    if (args.json) printJson(context, { outcome, obstacles, topics: mirror.topics, notes: mirror.notes });
+    else printLines(context, noteLines(obstacles));
+    if (outcome === 'refused')
+      throw new ToolError(
+        'Nothing was promoted. Solve the problems and run the command again, or accept losses with --force.',
+      );
+    if (outcome === 'unfinished')
+      throw new ToolError(
+        'The promotion has begun, and goes on by itself. Run the command again to wait for its end.',
+      );
+    if (args.json) return 0;
+    if (args.force) printLosses(context, mirror);
+    printLines(context, [
+      `Promoted ${counted(mirror.topics.length, 'topic')}. Start the clients with the address of this cluster.`,
+      "Until 'odradek mirror delete', 'odradek mirror status' warns of records that only the source has.",
+    ]);
+    return 0;
+  },
+});
+
+const recopy = command({
+  usage: 'recopy <name>',
+  summary: 'discard the copy of a topic, and copy what the source has now',
+  positionals: NAME,
+  options: { ...ADMIN_OPTIONS, topic: { ...list('A topic whose copy is deleted'), demandOption: true } },
+  async run(context, args) {
+    await withCluster(context, args, async client => {
+      const mirror = await describeMirror(client, args.name);
+      const promoted = mirror.topics.find(
+        ({ name, state }) => state !== 'copying' && args.topic.includes(name),
+      );
+      if (promoted !== undefined)
+        throw new ToolError(`${promoted.name} was promoted, so it is no copy any more.`);
+      await alterMirror(client, mirror, 'recopy', { topics: copiesNamed(mirror, args.topic) });
+    });
+    context.print(
+      `Discarded ${counted(args.topic.length, 'topic')}. The mirror copies them again if the source has them.`,
+    );
+    return 0;
+  },
+});
+
+const remove = command({
+  usage: 'delete <name>',
+  summary: 'delete a mirror; its promoted topics stay',
+  positionals: NAME,
+  options: {
+    ...ADMIN_OPTIONS,
+    'discard-copies': {
+      type: 'boolean',
+      default: false,
+      describe: 'Also delete its topics that are not promoted',
+    },
+  },
+  async run(context, args) {
+    await withCluster(context, args, async client => {
+      const mirror = await describeMirror(client, args.name);
+      await alterMirror(client, mirror, 'delete', { topics: args.discardCopies ? null : [] });
+    });
+    context.print(`Deleted the mirror ${args.name}.`);
+    return 0;
+  },
+});
+
+export const MIRROR_COMMANDS: readonly Command[] = [
+  check,
+  create,
+  status,
+  switchCommand('pause', 'stop copying for a while'),
+  switchCommand('resume', 'go on after a pause'),
+  promote,
+  recopy,
+  remove,
+];

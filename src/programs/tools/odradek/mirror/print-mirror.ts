@@ -1,0 +1,94 @@
+import { groupBy } from '../../../../common/base/collections/lists.ts';
+import { durationText, formatTime } from '../../../../common/base/text/time-text.ts';
+import type { MirrorStatus } from '../../../../common/client/admin/mirrors.ts';
+import type { MirrorNote } from '../../../../common/protocol/mirror-structs.ts';
+import { type CopySummary, summarizeMirror } from '../../../diagnosis/mirror-summary.ts';
+import { someOf } from '../../../diagnosis/some-of.ts';
+import { printLines, printTable } from '../../frame/output.ts';
+import type { ToolContext } from '../../frame/tool-context.ts';
+
+const NOTES_MAX = 40;
+const LEVELS = ['problem', 'warning', 'info'];
+
+/** One line for each finding, the gravest first. Topics or groups with the same finding share a line. */
+export function noteLines(notes: readonly MirrorNote[], max = NOTES_MAX): string[] {
+  const sorted = notes.toSorted((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
+  const lines = Array.from(groupBy(sorted, ({ level, text }) => `${level} ${text}`).values(), own => {
+    const subjects = (['group', 'topic'] as const).flatMap(kind => {
+      const names = [...new Set(own.map(each => each[kind]))].filter(name => name !== '');
+      return names.length === 0 ? [] : [`${kind} ${someOf(names)}`];
+    });
+    return [own[0]!.level, ...subjects, own[0]!.text].join(': ');
+  });
+  return lines.length <= max
+    ? lines
+    : [...lines.slice(0, max), `and ${lines.length - max} more; --json has all`];
+}
+
+function lagText({ lagMs }: CopySummary): string {
+  if (lagMs === undefined) return '-';
+  return lagMs < 10_000 ? `${(lagMs / 1000).toFixed(1)} s` : durationText(lagMs);
+}
+
+const percentText = ({ copiedPercent }: CopySummary): string =>
+  copiedPercent === undefined ? '-' : `${copiedPercent} %`;
+
+export function printStatus(context: ToolContext, mirror: MirrorStatus): void {
+  const summary = summarizeMirror(mirror);
+  const { name, checkpointMs, hiddenTopics } = mirror;
+  const facts = [`Mirror ${name} of cluster ${mirror.sourceClusterId}: ${summary.state}`];
+  if (summary.state === 'first copy') facts.push(`${percentText(summary)} done`);
+  else if (summary.lagMs !== undefined && mirror.state !== 'promoting') facts.push(`lag ${lagText(summary)}`);
+  context.print(facts.join(', '));
+  if (mirror.state !== 'promoted') {
+    const ageMs = Math.max(0, context.runtime.clock.wallMs() - Number(checkpointMs));
+    context.print(
+      `Offsets of groups: ${checkpointMs < 0 ? 'not copied yet' : `copied ${durationText(ageMs)} ago`}`,
+    );
+  }
+  if (summary.topics.length > 0) {
+    printTable(
+      context,
+      ['topic', 'partitions', 'state', 'copied', 'lag'],
+      summary.topics.map(each => [each.name, each.partitions, each.state, percentText(each), lagText(each)]),
+    );
+  }
+  if (hiddenTopics > 0) context.print(`You may not describe ${hiddenTopics} more of its topics.`);
+  printLines(context, noteLines(summary.notes));
+}
+
+/** Prints what a forced promotion may have lost or repeated. */
+export function printLosses(context: ToolContext, { topics, notes }: MirrorStatus): void {
+  const time = (ms: number | bigint, otherwise: string): string =>
+    ms < 0 ? otherwise : formatTime(Number(ms));
+  printTable(
+    context,
+    [
+      'topic',
+      'partition',
+      'may lack offsets from',
+      'last known end',
+      'aborted from',
+      'complete as of',
+      'groups as of',
+    ],
+    topics.flatMap(({ name, ends, checkpointMs }) =>
+      ends.map(({ partition, endOffset, stableOffset, sourceEndOffset, completeMs }) => [
+        name,
+        partition,
+        String(endOffset),
+        sourceEndOffset < 0 ? 'unknown' : String(sourceEndOffset),
+        stableOffset < endOffset ? String(stableOffset) : '-',
+        time(completeMs, 'unknown'),
+        time(checkpointMs, 'never'),
+      ]),
+    ),
+  );
+  printLines(context, [
+    "Records that the source got after 'complete as of' may be missing, as may topics that it got after 'groups as of'.",
+    "Open transactions were aborted here, although the source may have committed them. Groups go on from 'groups as of'.",
+    'Later transactions can be lost, processed again, or committed in only some partitions. Kafka Streams applications',
+    'that were running then may need a reset of their state.',
+    ...noteLines(notes),
+  ]);
+}
