@@ -1,6 +1,6 @@
 import { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import { countWhile } from '../../../common/base/collections/count-while.ts';
-import { diff64, type Offset, readInt64, sub64 } from '../../../common/base/int64.ts';
+import { diff64, INT64_MAX, type Offset, readInt64, sub64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import {
@@ -151,7 +151,9 @@ export class DiskReader {
     if (!this.log.corruption.trustsEpochsIn(segment)) return [];
     const { entries } = this.log.leaderEpochCache;
     const begun = countWhile(entries.length, slot => entries[slot]!.startOffset <= segment.baseOffset);
-    return entries.slice(Math.max(0, begun - 1));
+    const end = this.log.segments.higher(segment.baseOffset)?.baseOffset ?? INT64_MAX;
+    const count = countWhile(entries.length, slot => entries[slot]!.startOffset < end);
+    return entries.slice(Math.max(0, begun - 1), count);
   }
 
   /** Decides which reads get `sendfile`. */
