@@ -9,7 +9,8 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
 /** The layers: a folder imports only from folders of lower rank. */
 const RANKS: readonly (readonly string[])[] = [
-  ['common/base', 'common/runtime'],
+  ['common/base'],
+  ['common/runtime'],
   ['common/config', 'common/compression', 'common/protocol'],
   ['common/record', 'common/security', 'common/schemas'],
   ['broker/log', 'broker/raft'],

@@ -15,6 +15,11 @@ export interface Addon {
   zstdDecompress(frame: Buffer, output: Buffer): number;
   /** Like `zstdDecompress`, but also checks the size of each block, and returns -1 instead of throwing. */
   zstdStream(frame: Buffer, output: Buffer): number;
+  /**
+   * See `native-batch-check.ts`. An empty `target` gets no bytes. Absent on Windows, and wherever `crc32c` is. An addon
+   * that was built from older sources lacks it too, so a change of the numbers or the rules needs a new name.
+   */
+  readonly checkBatches?: (search: readonly number[], target: Buffer) => Promise<number[]>;
 }
 
 export const ADDON_PATH = `src/native/build/${process.platform}-${process.arch}.node`;

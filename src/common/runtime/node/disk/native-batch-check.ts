@@ -1,28 +1,9 @@
-import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
 import { getSystemErrorName } from 'node:util';
+import { addon } from '../../../base/addon.ts';
 import { type BatchSearch, type CheckedRun, RUN_STOPS } from '../../checked-run.ts';
 
-/**
- * The addon's `checkBatches`. An empty `target` gets no bytes. An addon that was built from older sources lacks the
- * function, so a change of the numbers or the rules needs a new name.
- */
-export type NativeCheck = (search: readonly number[], target: Buffer) => Promise<number[]>;
-
-/** `undefined` without the addon, on Windows, and on a processor without instructions for CRC-32C. */
-function loadNativeCheck(): NativeCheck | undefined {
-  // Deno's descriptors need not be those of the system.
-  if (process.versions.deno !== undefined) return undefined;
-  try {
-    const require = createRequire(import.meta.url);
-    const root = dirname(require.resolve('odradek/package.json'));
-    return require(join(root, `src/native/build/${process.platform}-${process.arch}.node`)).checkBatches;
-  } catch {
-    return undefined;
-  }
-}
-
-const checkBatches = loadNativeCheck();
+// Deno's descriptors need not be those of the system.
+const checkBatches = process.versions.deno === undefined ? addon?.checkBatches : undefined;
 const NO_TARGET = Buffer.alloc(0);
 
 export const hasNativeBatchCheck = checkBatches !== undefined;

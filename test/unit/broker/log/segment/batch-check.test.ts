@@ -7,10 +7,7 @@ import { addon } from '../../../../../src/common/base/addon.ts';
 import { INT64_MAX } from '../../../../../src/common/base/int64.ts';
 import { batchesOf, RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { type BatchSearch, RUN_STOPS } from '../../../../../src/common/runtime/checked-run.ts';
-import {
-  hasNativeBatchCheck,
-  type NativeCheck,
-} from '../../../../../src/common/runtime/node/disk/native-batch-check.ts';
+import { hasNativeBatchCheck } from '../../../../../src/common/runtime/node/disk/native-batch-check.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { checkByReading } from '../../../../support/check-by-reading.ts';
 import { batchOf } from '../log-fixture.ts';
@@ -126,11 +123,7 @@ test('a run has only valid, ordered and wanted batches, and is the same with the
   expect([...stops].sort()).toEqual([...RUN_STOPS].sort());
 });
 
-const { checkBatches } = (addon ?? {}) as { checkBatches?: NativeCheck };
-
-test('the runtime finds the addon that the codecs use', () => {
-  expect(hasNativeBatchCheck).toBe(checkBatches !== undefined);
-});
+const checkBatches = addon?.checkBatches;
 
 describe.runIf(hasNativeBatchCheck)('the addon', () => {
   const batch = batchOf();
