@@ -323,7 +323,8 @@ export class UnifiedLog {
     isolation: FetchIsolation = 'highWatermark',
   ): TimestampAndOffset | undefined | Promise<TimestampAndOffset | undefined> {
     const { LATEST, EARLIEST, EARLIEST_LOCAL } = ListOffsetsTimestamp;
-    if (target !== LATEST) this.cutter.forgetRemovedSegments();
+    // A search for a time finds out by its read that a segment was removed.
+    if (target < LATEST) this.cutter.forgetRemovedSegments();
     const isLocal = !this.isTiered || target === LATEST || target === EARLIEST || target === EARLIEST_LOCAL;
     return (isLocal ? this.queries : this.remotePart!).fetchOffsetByTimestamp(target, isolation);
   }

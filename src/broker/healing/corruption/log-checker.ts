@@ -61,7 +61,7 @@ export class LogChecker implements CorruptionChecker {
   }
 
   onSuspect(foundBy: CorruptionFinder): void {
-    if (foundBy === 'read') this.log.start.forgetRemovedSegments();
+    if (foundBy === 'read' || foundBy === 'lookup') this.log.start.forgetRemovedSegments();
     this.tend();
   }
 

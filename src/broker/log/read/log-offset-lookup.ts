@@ -120,6 +120,7 @@ function* searchSegment(
   });
   if (fault === undefined) return found;
   log.corruption.suspect(segment, position, 'lookup');
+  if (segment.deleted) throw new SegmentGoneError();
   const message = `${segment.log.path} is corrupt at position ${position}: ${fault.evidence}`;
   throw new KafkaError(Errors.CORRUPT_MESSAGE, message);
 }

@@ -31,25 +31,26 @@ export interface TimePlace extends TimestampOffset {
   readonly isLast: boolean;
 }
 
+/** An entry of the offset index, with the header at its position if that was read to confirm it. */
+type ConfirmedEntry = OffsetPosition & { readonly header?: RecordBatch | undefined };
+
 /** The last confirmed entry whose offset is below `offset`. */
 export function* entryBelow(
   segment: SearchedSegment,
   offsets: OffsetIndex,
   offset: Offset,
-): ReadSteps<OffsetPosition | undefined> {
+): ReadSteps<ConfirmedEntry | undefined> {
   for (let slot = (yield* offsets.countBelow(offset)) - 1, back = 1; slot >= 0; slot -= back, back *= 2) {
     const entry = yield* offsets.entry(slot);
-    if (
-      offsets.isOwn(slot) ||
-      (entry.offset < offset && (yield* unlessUnreadable(startsBatch(segment, entry))))
-    )
-      return entry;
+    if (offsets.isOwn(slot)) return entry;
+    const confirmed = entry.offset < offset && (yield* unlessUnreadable(confirmEntry(segment, entry)));
+    if (confirmed) return confirmed;
   }
   return undefined;
 }
 
 /** A bad block confirms nothing. The read of the records finds out whether the whole disk has failed. */
-function* unlessUnreadable(confirmation: ReadSteps<boolean>): ReadSteps<boolean> {
+function* unlessUnreadable<T>(confirmation: ReadSteps<T>): ReadSteps<T | false> {
   try {
     return yield* confirmation;
   } catch (error) {
@@ -58,11 +59,15 @@ function* unlessUnreadable(confirmation: ReadSteps<boolean>): ReadSteps<boolean>
   }
 }
 
-function* startsBatch(segment: SearchedSegment, { offset, position }: OffsetPosition): ReadSteps<boolean> {
+/** Returns `false` unless the entry names the start of a batch. */
+function* confirmEntry(
+  segment: SearchedSegment,
+  { offset, position }: OffsetPosition,
+): ReadSteps<ConfirmedEntry | false> {
   const header = yield* segment.headerSteps(position);
   // A message of an old format begins with its last offset.
   if (header && (header.magic === MAGIC_V2 ? header.lastOffset : readInt64(header.buffer, 0)) === offset)
-    return true;
+    return { offset, position, header };
   // Older versions of Apache Kafka index several batches as one: the first position with the last offset.
   let isBatch = false;
   yield* segment.scanSteps(
@@ -73,7 +78,7 @@ function* startsBatch(segment: SearchedSegment, { offset, position }: OffsetPosi
       return false;
     },
   );
-  return isBatch;
+  return isBatch && { offset, position, header };
 }
 
 /** The last confirmed one of the counted entries for which `fits` holds; (-1, base offset) if there is none. */
@@ -88,31 +93,31 @@ export function* lastTime(
     const entry = yield* times.entry(slot);
     const isOwn = times.isOwn(slot);
     const { timestamp, offset } = entry;
-    const position = (yield* entryBelow(segment, offsets, offset))?.position ?? 0;
-    if (isOwn || (fits(entry) && (yield* unlessUnreadable(isFirstWithTime(segment, entry, position)))))
-      return { timestamp, offset, position, isLast: back === 1 };
+    const below = yield* entryBelow(segment, offsets, offset);
+    if (isOwn || (fits(entry) && (yield* unlessUnreadable(isFirstWithTime(segment, entry, below)))))
+      return { timestamp, offset, position: below?.position ?? 0, isLast: back === 1 };
   }
   return { timestamp: -1, offset: segment.baseOffset, position: 0, isLast: count === 0 };
 }
 
-/** Whether the entry names the first batch from `position` on that reaches its timestamp, and has exactly that one. */
+/** Whether the entry names the first batch from `from` on that reaches its timestamp, and has exactly that one. */
 function* isFirstWithTime(
   segment: SearchedSegment,
   { timestamp, offset }: TimestampOffset,
-  position: number,
+  from: ConfirmedEntry | undefined,
 ): ReadSteps<boolean> {
   let isRight = false;
   const goesOn = ({ lastOffset, maxTimestamp }: RecordBatch): boolean => {
     isRight = lastOffset >= offset && maxTimestamp === timestamp;
     return lastOffset < offset && maxTimestamp < timestamp;
   };
-  for (let at = position; ; ) {
-    const header = yield* segment.headerSteps(at);
-    if (header?.magic !== MAGIC_V2 || header.sizeInBytes < SMALL_BATCH_BYTES) {
-      yield* segment.scanSteps(at, segment.writtenBytes, goesOn);
-      return isRight;
-    }
+  let at = from?.position ?? 0;
+  let header = from?.header ?? (yield* segment.headerSteps(at));
+  while (header?.magic === MAGIC_V2 && header.sizeInBytes >= SMALL_BATCH_BYTES) {
     if (!goesOn(header)) return isRight;
     at += header.sizeInBytes;
+    header = yield* segment.headerSteps(at);
   }
+  yield* segment.scanSteps(at, segment.writtenBytes, goesOn);
+  return isRight;
 }

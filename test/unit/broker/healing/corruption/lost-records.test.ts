@@ -88,6 +88,13 @@ describe.each(['running', 'open', 'stop', 'kill'] as const)(
   },
 );
 
+test.each([/0[01]0\.log/, /0[01]0\./])('a look-up by time passes the removed files %s', async files => {
+  const own = await (await filled()).restart('stop');
+  remove(own, files);
+  const found = await own.until(Promise.resolve(own.log.fetchOffsetByTimestamp(0, 'logEnd')));
+  expect([found?.offset, own.log.logStartOffset]).toEqual([20, 20]);
+});
+
 test.each(LOSSES)(
   'an only copy that has lost %s reports it, and serves the rest',
   async (_, change, first, end) => {
