@@ -15,7 +15,7 @@ import { reasonOf } from '../shared/notes.ts';
 import type { SourceLeader } from '../source/source-cluster.ts';
 import { CopyLag } from './copy-lag.ts';
 import { CopySeal } from './copy-seal.ts';
-import { type Comparison, compareBatches, hasGap, runsToInstall } from './source-batches.ts';
+import { type Comparison, compareBatches, lastGapEnd, runsToInstall } from './source-batches.ts';
 
 const RETRY = new Backoff(100, 5_000);
 /** So long a source may show further offsets and return no records, before the copy says so. */
@@ -302,11 +302,13 @@ export class PartitionCopy {
   private async append(link: Link, log: UnifiedLog, records: Buffer): Promise<void> {
     const { cleanupPolicy, deleteRetentionMs } = log.config;
     const end = log.stagedEndOffset;
+    const gapEnd = lastGapEnd(records, end);
     // A tombstone or marker that the copy needs was written after this time, and stays for delete.retention.ms.
     const safeMs = Math.max(this.completeMs(log), this.copy.sinceMs, this.emptyMs);
     const isLate =
       log.logStartOffset < end && this.broker.runtime.clock.wallMs() - safeMs > deleteRetentionMs;
-    if (isLate && cleanupPolicy.has('compact') && hasGap(records, end)) {
+    if (gapEnd > this.sourceEnd) throw new MalformedError(`offset ${gapEnd} lies beyond the end of its log`);
+    if (isLate && cleanupPolicy.has('compact') && gapEnd >= 0) {
       this.stop(
         `the copy was more than delete.retention.ms behind, so the source may have removed tombstones or transaction markers from offset ${end} on`,
       );
@@ -314,7 +316,7 @@ export class PartitionCopy {
     }
     const committed = this.install(link, log, records, this.positionOf(link, log));
     // A refusal must end the link before the next run, which would otherwise leave a gap.
-    if (log.stagedEndOffset <= new RecordBatch(records).baseOffset) await committed;
+    if (log.stagedEndOffset < new RecordBatch(records).nextOffset) await committed;
   }
 
   /** The log's start follows the source's up to `startLimit`. Resolves when the records are committed, or have failed. */

@@ -57,14 +57,18 @@ function maskProducer(batch: RecordBatch, mask: number): void {
   batch.updateCrc();
 }
 
-/** Whether compaction has removed anything from `offset` to the end of the batches. */
-export function hasGap(records: Buffer, offset: Offset): boolean {
+/**
+ * The base offset of the last batch that follows a gap or lacks records; -1 if the batches have all offsets from
+ * `offset` on. A gap cannot end beyond the source's high watermark, unless that base offset is corrupt.
+ */
+export function lastGapEnd(records: Buffer, offset: Offset): Offset {
   let expected = offset;
+  let gapEnd: Offset = -1;
   for (const batch of batchesOf(records)) {
-    if (batch.baseOffset > expected || batch.count <= batch.lastOffsetDelta) return true;
+    if (batch.baseOffset > expected || batch.count <= batch.lastOffsetDelta) gapEnd = batch.baseOffset;
     expected = batch.nextOffset;
   }
-  return false;
+  return gapEnd;
 }
 
 export type Comparison = 'same' | 'different' | 'unknown';

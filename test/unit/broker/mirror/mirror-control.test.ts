@@ -1,0 +1,198 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
+import { mirrorsOf, stopOf } from '../../../../src/broker/metadata/mirrors.ts';
+import { alterMirror } from '../../../../src/broker/mirror/control/alter-mirror.ts';
+import { MirrorUpdate } from '../../../../src/broker/mirror/control/update-mirror.ts';
+import { selectsAcl, selectsTopic } from '../../../../src/broker/mirror/shared/selection.ts';
+import { supportedFeatures } from '../../../../src/broker/quorum/node-endpoints.ts';
+import { type Uuid, ZERO_UUID } from '../../../../src/common/base/uuid.ts';
+import type { AlterMirrorRequest } from '../../../../src/common/protocol/messages/30007-alter-mirror.ts';
+import type { UpdateMirrorRequest } from '../../../../src/common/protocol/messages/30010-update-mirror.ts';
+import {
+  AclOperationCode,
+  AclPermission,
+  AclResourceType,
+  PatternType,
+} from '../../../../src/common/security/acl/acl.ts';
+import { CLUSTER_ID, ControllerHarness, errorOf } from '../controller/support/controller-harness.ts';
+
+const EAST = { name: 'east', mirrorId: 'AAAAAAAAAAAAAAAAAAAABA' as Uuid };
+const SELECTION = {
+  topics: ['*'],
+  excludedTopics: [],
+  groups: ['*'],
+  excludedGroups: [],
+  copiesAcls: true,
+  replicationFactor: -1,
+  localSettings: [],
+};
+const aclOf = (principal: string, resourceType: number = AclResourceType.TOPIC, resourceName = 'orders') => ({
+  resourceType,
+  resourceName,
+  patternType: PatternType.LITERAL,
+  principal,
+  host: '*',
+  operation: AclOperationCode.ALL,
+  permissionType: AclPermission.ALLOW,
+});
+
+let harness: ControllerHarness;
+
+const image = () => harness.controller.image();
+const mirror = () => mirrorsOf(image().configs).get('east')!;
+const named = (name: string) => ({ name, topicId: image().topics.topic(name)!.id });
+
+function alter(action: string, fields: Partial<AlterMirrorRequest> = {}) {
+  const request = {
+    ...EAST,
+    action,
+    timeoutMs: 1_000,
+    sourceClusterId: 'other',
+    selection: SELECTION,
+    topics: [],
+    isLast: false,
+  };
+  return harness.controller.decide('alterMirror', undefined, now =>
+    alterMirror(now, CLUSTER_ID, { ...request, ...fields }),
+  );
+}
+
+function update(fields: Partial<UpdateMirrorRequest>) {
+  const request = {
+    ...EAST,
+    timeMs: 100,
+    isCheckpoint: false,
+    topics: [],
+    stops: [],
+    halted: [],
+    acls: null,
+    ...fields,
+  };
+  return harness.controller.decide('updateMirror', undefined, (now, managers) =>
+    new MirrorUpdate(now, managers, request).decide(harness.clock.random),
+  );
+}
+
+const copy = (name: string, partitionCount = 1, topicId = ZERO_UUID) =>
+  update({
+    topics: [{ name, topicId, sourceTopicId: ZERO_UUID, partitionCount, replicationFactor: 1, settings: [] }],
+  });
+
+const halt = (name: string, endOffset: number, isSealed: boolean) => {
+  const ends = [{ partition: 0, endOffset, stableOffset: 2, sourceEndOffset: 9, completeMs: 7 }];
+  return update({ halted: [{ topicId: named(name).topicId, isSealed, ends }] });
+};
+
+describe("the controller's rules for mirrors", () => {
+  beforeEach(async () => {
+    harness = await ControllerHarness.started([]);
+    await harness.join(1, { features: supportedFeatures() });
+    await alter('create');
+  });
+
+  test('take a repeated creation, and keep late requests away from a later mirror of that name', async () => {
+    await alter('create');
+    await alter('delete');
+    const mirrorId = 'AAAAAAAAAAAAAAAAAAAACA' as Uuid;
+    await alter('create', { mirrorId });
+    await alter('delete');
+    expect(await errorOf(alter('promote', { topics: null, isLast: true }))).toBe('RESOURCE_NOT_FOUND');
+    expect(await errorOf(copy('orders'))).toBe('RESOURCE_NOT_FOUND');
+    expect(mirror()).toMatchObject({ id: mirrorId, state: 'copying' });
+  });
+
+  test.each([
+    { name: '../server' },
+    { name: 'West' },
+    { name: 'west', sourceClusterId: CLUSTER_ID },
+    { name: 'west', selection: { ...SELECTION, topics: ['a*b'] } },
+    { name: 'west', selection: { ...SELECTION, topics: ['a'.repeat(31_000)] } },
+    { name: 'west', selection: { ...SELECTION, localSettings: [{ name: 'retention.ms', value: '1' }] } },
+    {
+      name: 'west',
+      selection: { ...SELECTION, localSettings: [{ name: 'backup.restore.in.progress', value: 'x' }] },
+    },
+  ])('refuse a bad definition (%#)', async fields => {
+    expect(await errorOf(alter('create', fields))).toBe('INVALID_REQUEST');
+  });
+
+  test('keep mirrors and nodes without them apart', async () => {
+    expect(await errorOf(harness.join(2))).toBe('UNSUPPORTED_VERSION');
+    await alter('delete');
+    await harness.join(2);
+    expect(await errorOf(alter('create'))).toBe('UNSUPPORTED_VERSION');
+  });
+
+  test('never turn a local topic into a copy', async () => {
+    await harness.createTopics('orders');
+    expect(await copy('orders')).toMatchObject([{ level: 'problem', topic: 'orders' }]);
+    expect(mirror().copies.size).toBe(0);
+  });
+
+  test('discard a copy only once for a repeated request', async () => {
+    await copy('orders');
+    const topics = [named('orders')];
+    await alter('recopy', { topics });
+    await copy('orders');
+    await alter('recopy', { topics });
+    expect([...mirror().copies.keys()]).toEqual(['orders']);
+  });
+
+  test('refuse to end a mirror that has got a topic since its last check', async () => {
+    await copy('orders');
+    const topics = [named('orders')];
+    await copy('new');
+    expect(await errorOf(alter('promote', { topics, isLast: true }))).toBe('INVALID_REQUEST');
+  });
+
+  test('freeze a topic from its promotion on, and keep the ends from before the aborts', async () => {
+    await copy('orders');
+    await halt('orders', 1, true);
+    await update({ isCheckpoint: true, timeMs: 200 });
+    await alter('promote', { topics: [named('orders')] });
+    await update({ isCheckpoint: true, timeMs: 300 });
+    await copy('orders', 2, named('orders').topicId);
+    await halt('orders', 4, false);
+    expect(mirror().copies.has('orders')).toBe(true);
+    await halt('orders', 5, true);
+    expect(image().configs.topic('orders').size).toBe(0);
+    expect(mirror().promotions.get('orders')).toEqual({
+      checkpointMs: 200,
+      ends: [{ partition: 0, endOffset: 4, stableOffset: 2, sourceEndOffset: 9, completeMs: 7 }],
+    });
+    await alter('delete');
+    expect([...image().configs.ofType(ConfigResourceType.MIRROR)]).toEqual([]);
+    expect(image().topics.topic('orders')?.partitions).toHaveLength(1);
+  });
+
+  test('stop all partitions of a topic whose record has no room for more reasons', async () => {
+    await copy('orders', 60);
+    const stop = (partition: number) => ({
+      topicId: named('orders').topicId,
+      partition,
+      reason: 'x'.repeat(5_000),
+    });
+    await update({ stops: Array.from({ length: 50 }, (_, partition) => stop(partition)) });
+    expect(stopOf(mirror().copies.get('orders')!, 59)).toBeUndefined();
+    await update({ stops: [stop(50)] });
+    expect(stopOf(mirror().copies.get('orders')!, 59)).toContain('more than 50 partitions');
+  });
+
+  test('delete only the ACLs that the mirror has created', async () => {
+    await harness.controller.createAcls([aclOf('User:local'), aclOf('User:both')]);
+    const principals = () => Array.from(image().acls.acls.values(), ({ principal }) => principal).sort();
+    await update({ acls: [aclOf('User:both'), aclOf('User:source')] });
+    expect(principals()).toEqual(['User:both', 'User:local', 'User:source']);
+    await update({ acls: [] });
+    expect(principals()).toEqual(['User:both', 'User:local']);
+  });
+});
+
+test("a selection leaves out the source's own state, and the rights of its administrators", () => {
+  const topics = ['orders', '_schemas', '__consumer_offsets', '__own', '_confluent-metrics'];
+  expect(topics.filter(name => selectsTopic(SELECTION, name))).toEqual(['orders', '_schemas']);
+  expect(topics.filter(name => selectsTopic({ ...SELECTION, topics }, name))).toEqual(topics.toSpliced(2, 1));
+  expect(selectsAcl(SELECTION, aclOf('User:app'))).toBe(true);
+  expect(selectsAcl(SELECTION, aclOf('User:admin', AclResourceType.CLUSTER, 'kafka-cluster'))).toBe(false);
+  expect(selectsAcl({ ...SELECTION, excludedTopics: ['ord*'] }, aclOf('User:app'))).toBe(false);
+});
