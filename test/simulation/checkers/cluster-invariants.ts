@@ -19,8 +19,8 @@ export interface ReplicaSnapshot {
   /** What is written; not what waits for it. */
   readonly logEndOffset: Offset;
   readonly logStartOffset: Offset;
-  /** The log is tiered and nobody counts on it, so it may be emptied to start after a remote segment. */
-  readonly mayStartFromTier?: boolean;
+  /** Nobody counts on the log, so it may be emptied: to start after a remote segment, or to make room for its new copy. */
+  readonly mayBeEmptied?: boolean;
   /** Of a leader: the ISR it counts with, pending members among them. */
   readonly maximalIsr: readonly number[];
   readonly partitionEpoch: number;
@@ -204,7 +204,7 @@ export class ClusterInvariants {
     const sameProcess = before?.incarnation === replica.incarnation;
     const sameLog = before !== undefined && (sameProcess ? before.log === replica.log : true);
     if (before !== undefined && sameLog && before.losses === replica.losses && !this.mayLose) {
-      if (logEndOffset < before.highWatermark && !startsInBatch && replica.mayStartFromTier !== true) {
+      if (logEndOffset < before.highWatermark && !startsInBatch && replica.mayBeEmptied !== true) {
         findings.add(
           'R8',
           atMs,

@@ -299,7 +299,8 @@ export class Probe {
       // Computed here again: the partition's own word is what is looked at.
       const minIsr = Math.min(log.config.minInsyncReplicas, partition.registration.replicas.length);
       const key = partitionKey(partition.topicId, topicPartition.partition);
-      const known = log.isTiered ? this.newest?.partitions.get(key) : undefined;
+      const known = this.newest?.partitions.get(key);
+      const isSpare = known !== undefined && ![...known.isr, ...known.elr].includes(node.id);
       replicas.push({
         node: node.id,
         incarnation,
@@ -308,7 +309,7 @@ export class Probe {
         log: this.numberOf(log),
         partition: key,
         name: `${topicPartition.topic}-${topicPartition.partition}`,
-        mayStartFromTier: known !== undefined && ![...known.isr, ...known.elr].includes(node.id),
+        mayBeEmptied: isSpare && (log.isTiered || (log.mayBeCompacted && known.isr.length >= minIsr)),
         isLeader,
         leaderEpoch,
         highWatermark: log.highWatermark,
