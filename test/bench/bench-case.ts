@@ -75,6 +75,8 @@ interface CaseInfo {
   readonly about: string;
   /** The commit of an earlier release, which runs beside the other brokers. */
   readonly baseline?: string;
+  /** A part of Apache Kafka that takes the place of its broker in the comparison. It works with a broker of Odradek. */
+  readonly rival?: string;
   /** A round takes `sustainedSeconds`, and counts as three rounds. */
   readonly isSustained?: boolean;
   readonly figures: Readonly<Record<string, FigureInfo>>;

@@ -91,7 +91,7 @@ async function launchesFor(cases: readonly AnyBenchCase[]): Promise<Map<AnyBench
   const hasKafka = against.includes('apache-kafka') && values.broker !== 'odradek';
   const kafka = hasKafka ? [await apacheKafka('4.4.0', SHIPPED_FLAGS)] : [];
   if (values.broker === 'apache-kafka')
-    return new Map(cases.map(bench => [bench, 'runPart' in bench ? [] : kafka]));
+    return new Map(cases.map(bench => [bench, 'runPart' in bench || bench.rival ? [] : kafka]));
   say(`preparing ${INSTALLATIONS[installation]}`);
   const ours = await installed(installation);
   const launches = new Map<AnyBenchCase, BrokerLaunch[]>();
@@ -99,7 +99,10 @@ async function launchesFor(cases: readonly AnyBenchCase[]): Promise<Map<AnyBench
     const commit = values.against || values.broker ? commits[0] : bench.baseline;
     const release =
       commit === undefined || 'odradekProperties' in bench ? [] : [await releasedOdradek(commit)];
-    launches.set(bench, 'runPart' in bench ? [odradek()] : [...kafka, ...release, ours]);
+    const others = bench.rival
+      ? kafka.map(() => ({ ...ours, name: `apache-kafka-${bench.rival}` }))
+      : [...kafka, ...release];
+    launches.set(bench, 'runPart' in bench ? [odradek()] : [...others, ours]);
   }
   return launches;
 }

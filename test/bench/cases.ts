@@ -1,6 +1,7 @@
 import type { AnyBenchCase } from './bench-case.ts';
 import { firstFetch, oldData, rawFetch } from './fetch-cases.ts';
 import { connections, manyPartitions, start } from './footprint-cases.ts';
+import { mirrorCopy, mirrorMemory } from './mirror-cases.ts';
 import { oldRequests, oldRestart } from './old-broker-cases.ts';
 import { CODEC_CASES, REQUEST_CASES, rawProduceOverTls, sustainedProduce } from './produce-cases.ts';
 import { everyday, production } from './service-cases.ts';
@@ -14,6 +15,7 @@ export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   requests: [...REQUEST_CASES, sustainedProduce, rawProduceOverTls],
   'valid-records': VALID_RECORDS_CASES,
   'old-broker': [oldRequests, oldRestart],
+  mirror: [mirrorCopy, mirrorMemory],
   footprint: [start, connections, manyPartitions],
 };
 

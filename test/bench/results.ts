@@ -111,7 +111,7 @@ export function rowsOf(bench: AnyBenchCase, { figures }: Pick<CaseResult, 'figur
       return [{ bar: `${isMore ? '≥' : '≤'} ${bar} ${unit}`, met }];
     };
     const targets = [
-      ...target(info.barRatio, '× Apache Kafka', result.ratio),
+      ...target(info.barRatio, `× ${bench.rival ?? 'Apache Kafka'}`, result.ratio),
       ...target(info.barBaseline, '× the release', releaseRatio),
       ...target(info.barFloor, '× the floor', floorRatio),
       ...target(info.barValue, info.unit, result.odradek?.[0]),

@@ -40,7 +40,8 @@ const COLUMNS: readonly Column[] = [
   ['× the floor', row => row.floorRatio?.toFixed(2) ?? '-'],
 ];
 
-const headsOf = (columns: readonly Column[]): string[] => columns.map(([head]) => head);
+const headsOf = (columns: readonly Column[], measured: Measured | undefined): string[] =>
+  columns.map(([head]) => head.replace('Apache Kafka', kafka => measured?.bench.rival ?? kafka));
 const cellsOf = (columns: readonly Column[], row: FigureRow): string[] =>
   columns.map(([, cellOf]) => cellOf(row));
 const filledColumns = (rows: readonly FigureRow[]): Column[] =>
@@ -55,7 +56,7 @@ export function terminalTable(measured: Measured): string {
   const rows = rowsOf(measured.bench, measured.result);
   const columns = filledColumns(rows);
   const table = [
-    ['', ...headsOf(columns), 'target'],
+    ['', ...headsOf(columns, measured), 'target'],
     ...rows.map(row => [`${row.figure} (${row.unit})`, ...cellsOf(columns, row), targetsOf(row)]),
   ];
   const pad = (cell: string, column: number) => {
@@ -90,7 +91,7 @@ export function figureTable(all: readonly Measured[]): string {
       targetsOf(row),
     ]),
   );
-  return `${markdown(['case', 'figure', ...headsOf(columns), 'target'], 2, rows)}\n\n${conditions(all)}`;
+  return `${markdown(['case', 'figure', ...headsOf(columns, all[0]), 'target'], 2, rows)}\n\n${conditions(all)}`;
 }
 
 /** One line for each commit, machine and number of rounds, with its cases. */

@@ -20,6 +20,8 @@ export interface Setup {
   readonly nodes: 1 | 3;
   /** Each broker has a listener with TLS beside its usual ones. Three nodes also replicate through it. */
   readonly hasTls?: boolean;
+  /** For one node that must not be taken for the usual cluster. */
+  readonly clusterId?: string;
   readonly properties?: Readonly<Record<string, string>>;
 }
 
@@ -89,6 +91,7 @@ export class WarmBrokers implements LoadTarget {
         ? [
             await BrokerProcess.create(launch, {
               ...tls?.options,
+              ...(setup.clusterId && { clusterId: setup.clusterId }),
               workDirectory,
               properties: { ...tls?.options.properties, ...properties },
             }),

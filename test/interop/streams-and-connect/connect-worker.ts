@@ -34,6 +34,10 @@ export interface WorkerOptions {
   readonly replicationFactor: number;
   /** Of all its clients: how they log in. */
   readonly security?: Readonly<Record<string, string>>;
+  /** Default: {@link CONNECT_FLAGS}. */
+  readonly javaFlags?: readonly string[];
+  /** Settings that replace or follow the usual ones. */
+  readonly properties?: Readonly<Record<string, string>>;
 }
 
 /** A connector or one of its tasks, as a worker says. */
@@ -65,7 +69,14 @@ export class ConnectWorker extends ServerProcess {
     const lines = Object.entries(propertiesOf(options, this.url)).map(([key, value]) => `${key}=${value}\n`);
     writeFileSync(file, lines.join(''));
     const main = 'org.apache.kafka.connect.cli.ConnectDistributed';
-    this.args = [...CONNECT_FLAGS, ...quietLogging(), '-cp', `${libraries}/*`, main, file];
+    this.args = [
+      ...(options.javaFlags ?? CONNECT_FLAGS),
+      ...quietLogging(),
+      '-cp',
+      `${libraries}/*`,
+      main,
+      file,
+    ];
   }
 
   static async create(options: WorkerOptions): Promise<ConnectWorker> {
@@ -145,5 +156,6 @@ function propertiesOf(options: WorkerOptions, url: string): Record<string, strin
     // The tasks of a dead worker wait so long for it to come back.
     'scheduled.rebalance.max.delay.ms': '1000',
     'plugin.discovery': 'service_load',
+    ...options.properties,
   };
 }
