@@ -26,6 +26,8 @@ const PARTITION_BYTES_MAX = 4 * 1024 * 1024;
 /** The least time from one fetch to the next if the answer was small. Records then arrive in fewer, larger answers. */
 const LINGER_MS = 25;
 const SMALL_ANSWER_BYTES = 32 * 1024;
+/** An answer also shows that the partitions which it omits have nothing new. They learn that at most this often. */
+const SWEEP_MS = MAX_WAIT_MS / 2;
 
 const SESSION_ERRORS: ReadonlySet<number> = new Set([
   Errors.FETCH_SESSION_ID_NOT_FOUND,
@@ -54,6 +56,9 @@ export class FetchLoop {
   private readonly ended = new AbortController();
   private client: ClusterClient | undefined;
   private hasOtherMembers = false;
+  /** The members that the last answer has concerned. Only their positions can have moved. */
+  private visited: readonly Member[] = [];
+  private sweptMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     broker: MirrorBroker,
@@ -147,17 +152,21 @@ export class FetchLoop {
     pace.onAnswer(bytes, clock.monotonicMs() - begunMs);
     this.onFetched(bytes);
     memory.responses.take(bytes);
+    const isSweep = clock.monotonicMs() - this.sweptMs >= SWEEP_MS;
+    if (isSweep) this.sweptMs = clock.monotonicMs();
     let committed: Promise<unknown>;
     try {
-      await this.askBounds(client, await this.takeAnswers(answers, askedMs));
+      const { answered, outside } = await this.takeAnswers(answers, askedMs);
+      this.visited = isSweep ? members : answered;
+      await this.askBounds(client, outside);
       // A source that throttles answers as if nothing had changed.
       if (answers.length > 0 || response.throttleTimeMs === 0) {
-        for (const { copy, link } of members)
+        for (const { copy, link } of this.visited)
           copy.attempt(link, log => copy.onAnswered(link, log, timeMs, bytes < maxBytes / 2));
       }
     } finally {
       frame?.release();
-      const commits = members.flatMap(({ copy }) => copy.commits.splice(0));
+      const commits = this.visited.flatMap(({ copy }) => copy.commits.splice(0));
       committed = Promise.all(commits).then(() => memory.responses.release(bytes));
     }
     const lingerMs = bytes < SMALL_ANSWER_BYTES ? begunMs + LINGER_MS - clock.monotonicMs() : 0;
@@ -170,7 +179,7 @@ export class FetchLoop {
     if (this.hasOtherMembers) session.reset();
     this.hasOtherMembers = false;
     if (session.isFull) asked.clear();
-    const positions = members.flatMap(member => {
+    const positions = (session.isFull ? members : this.visited).flatMap(member => {
       const { copy, link } = member;
       const offset = copy.attempt(link, log => copy.positionOf(link, log));
       if (offset === undefined || (offset === member.sentOffset && !session.isFull)) return [];
@@ -181,7 +190,8 @@ export class FetchLoop {
         asked.set(name, member).set(partitionKey(`:${topicId}`, topicPartition.partition), member);
       return [
         {
-          ...topicPartition,
+          topic: topicPartition.topic,
+          partition: topicPartition.partition,
           offset,
           currentLeaderEpoch: link.leader.leaderEpoch,
           ...(topicId && { topicId }),
@@ -198,8 +208,8 @@ export class FetchLoop {
     });
   }
 
-  /** Returns the members whose end the source does not have. */
-  private async takeAnswers(answers: readonly PartitionAnswer[], askedMs: number): Promise<Member[]> {
+  /** Returns the members that have an answer, and those among them whose end the source does not have. */
+  private async takeAnswers(answers: readonly PartitionAnswer[], askedMs: number) {
     const { background } = this.broker.runtime.turns;
     const isOver = background.begin();
     const outside: Member[] = [];
@@ -221,7 +231,7 @@ export class FetchLoop {
       }
       if (isOver()) await background.next();
     }
-    return outside;
+    return { answered: [...seen], outside };
   }
 
   /** Unlike a fetch, ListOffsets never gives the old high watermark of a new leader. */

@@ -177,7 +177,7 @@ export class PartitionCopy {
     return false;
   }
 
-  /** Follows each answer of the link's leader. `hadRoom`: it would have had this partition's records, if any. */
+  /** Follows an answer of the link's leader. `hadRoom`: it would have had this partition's records, if any. */
   onAnswered(link: Link, log: UnifiedLog, timeMs: number, hadRoom: boolean): void {
     if (!link.isHeard) return;
     const nowMs = this.broker.runtime.clock.monotonicMs();
@@ -239,7 +239,8 @@ export class PartitionCopy {
     const knownMs = this.stopReason === undefined ? completeMs : this.lag.completeMs(log.highWatermark);
     const sinceMs = completeMs < 0 ? copy.sinceMs : knownMs;
     return {
-      ...partition.topicPartition,
+      topic: partition.topicPartition.topic,
+      partition: partition.topicPartition.partition,
       topicId: partition.topicId,
       state,
       reason,
