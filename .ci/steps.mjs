@@ -87,6 +87,8 @@ const MONTH_PARTS = 4;
 const MONTHS = 20;
 const GATE_BACKUP_SEEDS = 4;
 const FULL_BACKUP_SEEDS = 60;
+const GATE_MIRROR_SEEDS = 2;
+const FULL_MIRROR_SEEDS = 100;
 
 /** @type {readonly Omit<Step, 'isGate'>[]} */
 const GATE = [
@@ -122,12 +124,13 @@ const GATE = [
   },
   {
     name: 'simulation',
-    summary: `the simulator: its canary, ${GATE_SIMULATION_SEEDS} seeds, ${GATE_BACKUP_SEEDS} with a restore and ${GATE_ROUTINE_SEEDS} of routine`,
+    summary: `the simulator: its canary, ${GATE_SIMULATION_SEEDS} seeds, ${GATE_BACKUP_SEEDS} with a restore, ${GATE_MIRROR_SEEDS} with a mirror and ${GATE_ROUTINE_SEEDS} of routine`,
     limitMinutes: 10,
     concerns: [...BROKER, ...tests('simulation')],
     run: async (run, seed) => {
       await simulate(run, seed, GATE_SIMULATION_SEEDS);
       await simulate(run, seed, GATE_BACKUP_SEEDS, '--backup', '--verify', '0');
+      await simulate(run, seed, GATE_MIRROR_SEEDS, '--mirror', '--verify', '0');
       await simulate(run, seed, GATE_ROUTINE_SEEDS, '--routine', '--verify', '0');
       await findCanary(run);
     },
@@ -422,6 +425,13 @@ const FULL = [
     limitMinutes: 20,
     concerns: [...BROKER, ...programs('nodes', 'restore'), ...tests('simulation')],
     run: (run, seed) => simulate(run, seed + GATE_BACKUP_SEEDS, FULL_BACKUP_SEEDS, '--backup'),
+  },
+  {
+    name: 'mirror-simulation',
+    summary: `${FULL_MIRROR_SEEDS} more seeds of the simulator with a mirror and its promotion`,
+    limitMinutes: 20,
+    concerns: [...BROKER, ...common('client'), ...tests('simulation')],
+    run: (run, seed) => simulate(run, seed + GATE_MIRROR_SEEDS, FULL_MIRROR_SEEDS, '--mirror'),
   },
   {
     name: 'console',

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import { prepareCodecs } from '../../src/common/compression/codecs.ts';
 import { ClusterLife } from './backup/cluster-life.ts';
-import { Stage } from './backup/stage.ts';
+import { BackupStage } from './backup/backup-stage.ts';
 import type { World } from './world.ts';
 
 const SEEDS = Number(process.env['SEEDS'] ?? 2);
 
 /** Returns the next stage with a fast pace, and a cluster whose partitions can change their leaders. */
-function drawStage(index: number): { stage: Stage; world: World } {
+function drawStage(index: number): { stage: BackupStage; world: World } {
   for (let seed = 1_000 * index; ; seed++) {
-    const stage = new Stage(seed);
+    const stage = new BackupStage(seed);
     if (stage.options.pace > 1) continue;
     const world = stage.addCluster('A', 3);
     if (world.options.replicationFactor > 1) return { stage, world };

@@ -17,8 +17,8 @@ import type { NodeOptions, WorldOptions } from './world-options.ts';
 export const BROKER_PORT = 9092;
 export const CONTROLLER_PORT = 9093;
 
-export function hostOfNode(id: number): string {
-  return `10.0.0.${id}`;
+export function hostOfNode(id: number, { subnet = 0 }: WorldOptions): string {
+  return `10.${subnet}.0.${id}`;
 }
 
 /** The store of a tier. */
@@ -169,7 +169,7 @@ export class ClusterNode implements SimNode {
         .filter(node => node.isController)
         .map(node => ({
           id: node.id,
-          host: hostOfNode(node.id),
+          host: hostOfNode(node.id, this.world),
           port: CONTROLLER_PORT,
           directoryId: this.identity.directoryIds.get(node.id)!,
         })),
@@ -215,14 +215,14 @@ function propertiesOf(node: NodeOptions, world: WorldOptions): Map<string, strin
     if (value === undefined) properties.delete(key);
     else properties.set(key, value);
   }
-  const host = hostOfNode(node.id);
+  const host = hostOfNode(node.id, world);
   const roles = [...(node.isBroker ? ['broker'] : []), ...(node.isController ? ['controller'] : [])];
   const listeners = [
     ...(node.isBroker ? [`PLAINTEXT://${host}:${BROKER_PORT}`] : []),
     ...(node.isController ? [`CONTROLLER://${host}:${CONTROLLER_PORT}`] : []),
   ];
   const controllers = world.nodes.filter(each => each.isController);
-  const address = ({ id }: NodeOptions): string => `${hostOfNode(id)}:${CONTROLLER_PORT}`;
+  const address = ({ id }: NodeOptions): string => `${hostOfNode(id, world)}:${CONTROLLER_PORT}`;
   properties.set('process.roles', roles.join(','));
   properties.set('node.id', String(node.id));
   properties.set('listeners', listeners.join(','));

@@ -2,7 +2,7 @@ import { mutants } from './mutants/index.ts';
 import { type RunOptions, runSeed, type SeedResult } from './run-seed.ts';
 
 /** The kinds of seeds. One number gives another run in each kind. */
-export type SeedKind = 'plain' | 'tiered' | 'backup' | 'replacement' | 'routine';
+export type SeedKind = 'plain' | 'tiered' | 'backup' | 'mirror' | 'replacement' | 'routine';
 
 /** One seed to run. */
 export interface SeedTask {
@@ -31,6 +31,7 @@ export async function runSeedOfKind(
   options: Pick<RunOptions, 'onTrace'> = {},
 ): Promise<SeedResult> {
   if (kind === 'backup') return (await import('./backup/run-backup-seed.ts')).runBackupSeed(seed, options);
+  if (kind === 'mirror') return (await import('./mirror/run-mirror-seed.ts')).runMirrorSeed(seed, options);
   return runSeed(seed, {
     ...options,
     tiered: kind === 'tiered',

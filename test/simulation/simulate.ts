@@ -17,6 +17,7 @@ import {
  *                     --minutes 10        runs new seeds for so long
  *                     --tiered            with any of these: clusters with tiered storage (tier/)
  *                     --backup            or clusters that are lost, and restored from their backup (backup/)
+ *                     --mirror            or two clusters, of which one mirrors the other and is promoted (mirror/)
  *                     --replacement       or clusters that replace lost replicas by themselves (replacement/)
  *                     --routine           or clusters that meet routine events only, and must end up tidy (routine/)
  *                     --scale             measures the controller of a large cluster instead (scale/scale.ts)
@@ -149,6 +150,26 @@ const WANTED_BACKUP = [
   'the original was restored after a take-over',
   'a restored cluster was restored',
 ];
+/** As {@link WANTED}, for mirror seeds. */
+const WANTED_MIRROR = [
+  'fault kill',
+  'fault powerLoss',
+  'fault linkCut',
+  'fault linkSlow',
+  'fault linkLate',
+  'a mirror was paused',
+  'a copy was reassigned',
+  'a copy followed the start of its source',
+  'a copy got more partitions',
+  'a source was tiered',
+  'a copy was tiered',
+  'a promotion was planned',
+  'a promotion was forced',
+  'a promotion met faults',
+  'a failover lost records',
+  'a failover aborted a transaction',
+  'a group went on after a promotion',
+];
 /** As {@link WANTED}, for seeds with automatic replacement. */
 const WANTED_REPLACEMENT = [
   'a lost replica was copied',
@@ -171,6 +192,7 @@ const GOALS: Readonly<Record<SeedKind, { states: readonly string[]; seeds: numbe
   plain: { states: WANTED, seeds: 300 },
   tiered: { states: WANTED_TIERED, seeds: 300 },
   backup: { states: WANTED_BACKUP, seeds: 60 },
+  mirror: { states: WANTED_MIRROR, seeds: 100 },
   replacement: { states: WANTED_REPLACEMENT, seeds: 100 },
   routine: { states: WANTED_ROUTINE, seeds: 30 },
 };
@@ -389,6 +411,7 @@ async function main(): Promise<number> {
       'stop-on-failure': { type: 'boolean', default: false },
       tiered: { type: 'boolean', default: false },
       backup: { type: 'boolean', default: false },
+      mirror: { type: 'boolean', default: false },
       replacement: { type: 'boolean', default: false },
       routine: { type: 'boolean', default: false },
       workers: { type: 'string', default: '2' },
@@ -399,7 +422,9 @@ async function main(): Promise<number> {
     },
   });
   const { mutant } = values;
-  const asked = (['backup', 'replacement', 'routine', 'tiered'] as const).find(kind => values[kind]);
+  const asked = (['backup', 'mirror', 'replacement', 'routine', 'tiered'] as const).find(
+    kind => values[kind],
+  );
   const variant: Variant = { mutant, kind: asked ?? mutants.get(mutant ?? '')?.needs ?? 'plain' };
   if (values.seed !== undefined) return replay(Number(values.seed), variant, values.twice, values.trace);
   const minutes = values.minutes === undefined ? undefined : Number(values.minutes);

@@ -136,6 +136,8 @@ export interface WorldOptions {
   readonly isReplacing?: boolean;
   /** Only routine events happen, and the cluster must end up tidy: see `routine/`. */
   readonly isRoutine?: boolean;
+  /** The second number in the addresses of its machines. Default: 0. */
+  readonly subnet?: number;
   /** Keys of server.properties that all nodes share. */
   readonly properties: ReadonlyMap<string, string>;
   /** By node id: how its file differs from `properties`. */

@@ -17,10 +17,12 @@ type NodeChange = 'crashed' | 'corrupt' | 'powerLost' | 'started' | 'wiped';
 /** The real time of a disk's files at the start of a world: only differences of such times mean something. */
 const FILE_TIME_MS = 1_700_000_000_000;
 
-/** The parts that several clusters of one run share. Each cluster has a network of its own. */
+/** The parts that several clusters of one run share. */
 export interface Site {
   readonly scheduler: SimScheduler;
   readonly store: NodeStore;
+  /** Default: a network of its own. Clusters that share one need different subnets. */
+  readonly network?: SimNetwork | undefined;
   readonly reached: Map<string, number>;
   /** The start of the names of this cluster's nodes. */
   readonly prefix: string;
@@ -60,12 +62,14 @@ export class World implements WorldView {
     this.scheduler = site?.scheduler ?? new SimScheduler(seed);
     this.reached = site?.reached ?? new Map();
     const { latencyMaxMs, systemBufferBytes, partialReads } = this.options;
-    this.network = new SimNetwork(this.scheduler, this.random.fork('network'), {
-      latencyMinMs: 0.1,
-      latencyMaxMs,
-      systemBufferBytes,
-      partialReads,
-    });
+    this.network =
+      site?.network ??
+      new SimNetwork(this.scheduler, this.random.fork('network'), {
+        latencyMinMs: 0.1,
+        latencyMaxMs,
+        systemBufferBytes,
+        partialReads,
+      });
     const random = this.random.fork('identity');
     const uuid = (): Uuid => randomUuid(size => random.bytes(size));
     this.store = this.options.isTiered === true && site === undefined ? new SimStore(this) : undefined;
@@ -88,7 +92,7 @@ export class World implements WorldView {
     const disk = new SimDisk(this.random.fork(`${name} disk`), () => FILE_TIME_MS + Math.floor(this.nowMs));
     const process = this.createProcess(
       name,
-      hostOfNode(options.id),
+      hostOfNode(options.id, this.options),
       disk,
       options.clockRate,
       options.wallOffsetMs,
@@ -159,7 +163,7 @@ export class World implements WorldView {
   runtimeFor(name: string): Runtime {
     let runtime = this.runtimes.get(name);
     if (runtime === undefined) {
-      const host = `10.0.1.${this.clientHosts.length + 1}`;
+      const host = `10.${this.options.subnet ?? 0}.1.${this.clientHosts.length + 1}`;
       this.clientHosts.push(host);
       runtime = this.createProcess(name, host, undefined, 1, 0).start();
       this.runtimes.set(name, runtime);
@@ -170,7 +174,13 @@ export class World implements WorldView {
   /** Starts the process of an operator's machine, which has a disk. */
   addMachine(name: string): { process: SimProcess; runtime: Runtime } {
     const disk = new SimDisk(this.randomFor(`${name} disk`), () => FILE_TIME_MS + Math.floor(this.nowMs));
-    const process = this.createProcess(name, `10.0.2.${this.processes.size}`, disk, 1, 0);
+    const process = this.createProcess(
+      name,
+      `10.${this.options.subnet ?? 0}.2.${this.processes.size}`,
+      disk,
+      1,
+      0,
+    );
     return { process, runtime: process.start() };
   }
 

@@ -4,7 +4,7 @@ import type { World } from '../world.ts';
 import { Ledger } from './ledger.ts';
 import { type LedgerClient, PlainWriter, TopicKeeper, TransactionWriter } from './ledger-clients.ts';
 import { CUT_MS } from './restore-checker.ts';
-import type { Stage } from './stage.ts';
+import type { BackupStage } from './backup-stage.ts';
 
 /** The groups of the writers of {@link ClusterLife}. */
 export const GROUPS = ['plain', 'txn-0', 'txn-1'];
@@ -22,13 +22,13 @@ export class ClusterLife {
   endedMs = Infinity;
   /** Set if its last rounds were undisturbed: its backup must be complete until this time. */
   completeMs: number | undefined;
-  private readonly stage: Stage;
+  private readonly stage: BackupStage;
   private connections: ClusterClient[] = [];
   private clients: LedgerClient[] = [];
   private running: Promise<unknown> = Promise.resolve();
   private faults: Faults | undefined;
 
-  constructor(stage: Stage, name: string, world: World) {
+  constructor(stage: BackupStage, name: string, world: World) {
     this.stage = stage;
     this.name = name;
     this.world = world;

@@ -64,6 +64,8 @@ const REFUSED: readonly number[] = [Errors.CONCURRENT_TRANSACTIONS, Errors.COORD
 const RETRY_MS = 30;
 const VALUE_BYTES = 120;
 
+export type ClientOptions = Pick<BackupOptions, 'pace' | 'topics' | 'isRace' | 'keys' | 'tombstones'>;
+
 /**
  * A client that notes in the ledger what it sends and is told. It never repeats a request that may have taken effect, so
  * each record is written at most once.
@@ -71,12 +73,12 @@ const VALUE_BYTES = 120;
 export abstract class LedgerClient {
   protected readonly cluster: ClusterClient;
   protected readonly ledger: Ledger;
-  protected readonly options: BackupOptions;
+  protected readonly options: ClientOptions;
   protected abstract readonly thinkMs: number;
   private readonly coordinators = new Map<string, number>();
   private isStopping = false;
 
-  constructor(cluster: ClusterClient, ledger: Ledger, options: BackupOptions) {
+  constructor(cluster: ClusterClient, ledger: Ledger, options: ClientOptions) {
     this.cluster = cluster;
     this.ledger = ledger;
     this.options = options;
@@ -119,24 +121,28 @@ export abstract class LedgerClient {
     write: Write,
     { topic, topicId, index, leader }: KnownPartition,
     maxVersion: number,
-    producer?: { transactionalId: string; producerId: Int64; producerEpoch: number; baseSequence: number },
+    producer?: { transactionalId?: string; producerId: Int64; producerEpoch: number; baseSequence: number },
   ): Promise<number> {
     const { cluster, ledger, options } = this;
     const { random } = cluster;
-    const builder = new RecordBatchBuilder({ ...producer, isTransactional: producer !== undefined });
+    const builder = new RecordBatchBuilder({
+      ...producer,
+      isTransactional: producer?.transactionalId !== undefined,
+    });
     const records = Array.from({ length: random.between(1, 3) }, (): LedgerRecord => {
       const id = ledger.newId();
       // Few keys are hot. A cold key keeps one value for many rounds of the backup.
       const key = `${this.role} ${Math.floor(random.scaled(1, options.keys + 1))}`;
       const value = random.chance(options.tombstones) ? null : id.padEnd(VALUE_BYTES, '.');
       const headers = [{ key: 'id', value: Buffer.from(id) }];
+      const timestamp = this.nowMs;
       builder.append({
-        timestamp: this.nowMs,
+        timestamp,
         key: Buffer.from(key),
         value: value === null ? null : Buffer.from(value),
         headers,
       });
-      return { id, topicId, partition: index, key, value, offset: undefined };
+      return { id, topicId, partition: index, key, value, timestamp, offset: undefined };
     });
     write.records.push(...records);
     const body = {
@@ -154,15 +160,15 @@ export abstract class LedgerClient {
 
   /** Adds an offset of this client's group to `write`, and returns the topics of the request. */
   protected commitIn(write: Write) {
-    const [input] = this.cluster.partitionsOf(INPUT_TOPIC);
-    const commit = {
-      id: this.ledger.newId(),
-      group: this.role,
-      offset: this.ledger.endOf(input?.topicId ?? '', 0),
-    };
+    const commit = { id: this.ledger.newId(), group: this.role, offset: this.position() };
     write.commit = commit;
     const partitions = [{ partitionIndex: 0, committedOffset: commit.offset, committedMetadata: commit.id }];
     return [{ name: INPUT_TOPIC, partitions }];
+  }
+
+  /** The offset to commit. */
+  protected position(): number {
+    return this.ledger.endOf(this.cluster.partitionsOf(INPUT_TOPIC)[0]?.topicId ?? '', 0);
   }
 
   /** The client's name without that of its cluster: its group, its transactional id, and the start of its keys. */
@@ -234,11 +240,13 @@ export class PlainWriter extends LedgerClient {
 /** Writes transactions over several topics, most of them with an offset. After any failure it takes a new epoch. */
 export class TransactionWriter extends LedgerClient {
   protected readonly thinkMs = 110;
+  /** The share of the transactions that have an offset. */
+  protected readonly offsetShare: number = 0.6;
   private readonly version: 1 | 2;
   private readonly sequences = new Map<string, number>();
   private producer: { transactionalId: string; producerId: Int64; producerEpoch: number } | undefined;
 
-  constructor(cluster: ClusterClient, ledger: Ledger, options: BackupOptions, version: 1 | 2) {
+  constructor(cluster: ClusterClient, ledger: Ledger, options: ClientOptions, version: 1 | 2) {
     super(cluster, ledger, options);
     this.version = version;
   }
@@ -248,10 +256,16 @@ export class TransactionWriter extends LedgerClient {
     const all = this.partitionsOf(this.options.topics.filter(({ writes }) => writes !== 'plain'));
     const usable = all.filter(({ leader }) => leader >= 0);
     if (usable.length === 0 || (this.producer === undefined && !(await this.initialize()))) return false;
+    if (!(await this.consume())) return false;
     const chosen = usable.filter(() => random.chance(0.6));
     const isDone = await this.transaction(chosen.length > 0 ? chosen : [random.pick(usable)]);
     if (!isDone) this.producer = undefined;
     return isDone;
+  }
+
+  /** Reads the input of the next transaction, and resolves with whether there is any. */
+  protected async consume(): Promise<boolean> {
+    return true;
   }
 
   private async initialize(): Promise<boolean> {
@@ -281,7 +295,7 @@ export class TransactionWriter extends LedgerClient {
       if (count === 0) return false;
       sequences.set(partition.key, baseSequence + count);
     }
-    if (random.chance(0.6) && !(await this.addOffset(write))) return false;
+    if (random.chance(this.offsetShare) && !(await this.addOffset(write))) return false;
     if (random.chance(0.1)) await cluster.sleep(this.options.pace * random.scaled(20, 800));
     const committed = random.chance(0.85);
     if (committed) write.sentMs = this.nowMs;

@@ -25,6 +25,7 @@ export interface LedgerRecord {
   readonly key: string;
   /** `null` for a tombstone. */
   readonly value: string | null;
+  readonly timestamp?: number;
   /** `undefined` unless a broker has acknowledged the record. */
   offset: number | undefined;
 }
@@ -61,7 +62,9 @@ export interface ReadPartition {
   readonly topicId: Uuid;
   readonly partition: number;
   readonly endOffset: number;
-  readonly records: readonly (Pick<LedgerRecord, 'id' | 'key' | 'value'> & { readonly offset: number })[];
+  readonly records: readonly (Pick<LedgerRecord, 'id' | 'key' | 'value' | 'timestamp'> & {
+    readonly offset: number;
+  })[];
 }
 
 /** The topic whose offsets the groups commit. */

@@ -91,10 +91,11 @@ export class ClusterReader {
         }
         const offsets = new Set(committed.records.map(({ offset }) => offset));
         for (const batch of batchesOf(fetched!.records!)) {
-          for (const { offset, key, value, headers } of batch.records()) {
+          for (const { offset, timestamp, key, value, headers } of batch.records()) {
             if (!offsets.has(offset)) continue;
             const id = String(headers[0]?.value);
-            records.push({ offset: Number(offset), id, key: String(key), value: value && String(value) });
+            const content = { key: String(key), value: value && String(value), timestamp: Number(timestamp) };
+            records.push({ offset: Number(offset), id, ...content });
           }
         }
         return Number(committed.position);

@@ -7,7 +7,8 @@ import type { Reading } from './ledger.ts';
 import { type CommandResult, runClusterCommand } from './operator-command.ts';
 import { ClusterReader } from './read-cluster.ts';
 import { checkRestore, type Report } from './restore-checker.ts';
-import { SeedFailure, type Stage } from './stage.ts';
+import { SeedFailure } from '../stage.ts';
+import type { BackupStage } from './backup-stage.ts';
 
 export interface RestoreOrder {
   /** The cluster whose backup is restored. */
@@ -36,7 +37,10 @@ const NO_BACKUP = /has no backup|goes back only to/;
  * Restores a backup onto new machines as the manual says, starts the nodes, reads everything and compares it with the
  * ledger. Resolves with `undefined` if the command refuses for a good reason.
  */
-export async function tryRestore(stage: Stage, order: RestoreOrder): Promise<RestoredCluster | undefined> {
+export async function tryRestore(
+  stage: BackupStage,
+  order: RestoreOrder,
+): Promise<RestoredCluster | undefined> {
   const { of, untilMs, isHarmed } = order;
   const name = String.fromCharCode('A'.charCodeAt(0) + stage.worlds.length);
   const world = stage.addCluster(name, order.nodesMax);
@@ -65,7 +69,11 @@ export async function tryRestore(stage: Stage, order: RestoreOrder): Promise<Res
   return { name, world, report, reading };
 }
 
-async function restoreNodes(stage: Stage, world: World, order: RestoreOrder): Promise<Report | undefined> {
+async function restoreNodes(
+  stage: BackupStage,
+  world: World,
+  order: RestoreOrder,
+): Promise<Report | undefined> {
   const { of, untilMs, isHarmed } = order;
   const args = ['--json', `--from=${of.world.identity.clusterId}`];
   if (untilMs !== undefined) args.push(`--until=${new Date(untilMs).toISOString()}`);
@@ -110,7 +118,7 @@ async function restoreNodes(stage: Stage, world: World, order: RestoreOrder): Pr
 }
 
 function begin(
-  stage: Stage,
+  stage: BackupStage,
   world: World,
   { id, process }: ClusterNode,
   args: readonly string[],
@@ -121,7 +129,7 @@ function begin(
 }
 
 async function restoreNode(
-  stage: Stage,
+  stage: BackupStage,
   world: World,
   node: ClusterNode,
   args: readonly string[],
@@ -137,7 +145,7 @@ async function restoreNode(
 }
 
 async function interrupt(
-  stage: Stage,
+  stage: BackupStage,
   world: World,
   node: ClusterNode,
   args: readonly string[],
@@ -155,7 +163,7 @@ async function interrupt(
 }
 
 function* statesOf(
-  stage: Stage,
+  stage: BackupStage,
   order: RestoreOrder,
   world: World,
   report: Report,

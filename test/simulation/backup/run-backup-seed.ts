@@ -1,63 +1,34 @@
 import { copySizes } from '../../../src/broker/backup/copy/partition-copier.ts';
 import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import type { RunOptions, SeedResult } from '../run-seed.ts';
-import type { Violation } from '../simulation-types.ts';
 import { ClusterLife, switchOff } from './cluster-life.ts';
 import { runClusterCommand } from './operator-command.ts';
 import { type RestoredCluster, type RestoreOrder, tryRestore } from './restore-trial.ts';
-import { SeedFailure, Stage } from './stage.ts';
+import { SeedFailure } from '../stage.ts';
+import { BackupStage } from './backup-stage.ts';
 import { runSize } from '../../../src/programs/restore/topic/batch-runs.ts';
 import { tryTopicRestore } from './topic-trial.ts';
-
-const TIMELINE_LINES = 50;
 
 /** Runs a seed in which clusters are lost and restored. */
 export async function runBackupSeed(
   seed: number,
-  { onTrace }: Pick<RunOptions, 'onTrace'> = {},
+  run: Pick<RunOptions, 'onTrace'> = {},
 ): Promise<SeedResult> {
   await prepareCodecs();
-  const stage = new Stage(seed);
-  const { scheduler, worlds, options } = stage;
-  scheduler.trace.listener = onTrace && (item => onTrace(`${scheduler.nowMs.toFixed(0)} ${item}`));
-  const onRejection = (error: unknown): void => {
-    const node = worlds
-      .flatMap(({ nodes }) => nodes)
-      .find(({ process }) => process.name === scheduler.current);
-    // A process that died in the middle of its turn rejects what it was doing.
-    if (node?.process.isAlive !== false) worlds[0]!.uncaught(scheduler.current, error);
-  };
-  process.on('unhandledRejection', onRejection);
+  const stage = new BackupStage(seed);
+  const { options } = stage;
   const usualSizes = { ...copySizes };
   Object.assign(copySizes, { objectBytes: options.objectBytes, sealedMinBytes: options.objectBytes / 2 });
   const usualRunBytes = runSize.bytes;
   runSize.bytes = options.objectBytes / 4;
-  let violations: readonly Violation[] = [];
+  const { topics, ...rest } = options;
+  const heading = JSON.stringify({ ...rest, topics: topics.map(({ name }) => name) });
   try {
-    await new Story(stage).play();
-  } catch (error) {
-    violations =
-      error instanceof SeedFailure
-        ? error.violations
-        : [{ invariant: 'X10', message: String((error as Error).stack) }];
+    return await stage.play(() => new Story(stage).play(), heading, run);
   } finally {
-    process.off('unhandledRejection', onRejection);
     Object.assign(copySizes, usualSizes);
     runSize.bytes = usualRunBytes;
   }
-  const { topics, ...rest } = options;
-  return {
-    seed,
-    digest: scheduler.trace.digest,
-    violations,
-    timeline: [
-      JSON.stringify({ ...rest, topics: topics.map(({ name }) => name) }),
-      ...scheduler.trace.timeline(TIMELINE_LINES - 1),
-    ],
-    reached: stage.reached,
-    events: scheduler.eventCount,
-    virtualMs: scheduler.nowMs,
-  };
 }
 
 /**
@@ -66,10 +37,10 @@ export async function runBackupSeed(
  * the store over.
  */
 class Story {
-  private readonly stage: Stage;
+  private readonly stage: BackupStage;
   private isHarmed = false;
 
-  constructor(stage: Stage) {
+  constructor(stage: BackupStage) {
     this.stage = stage;
   }
 

@@ -5,7 +5,8 @@ import { type CommandResult, runTopicRestore } from './operator-command.ts';
 import { ClusterReader } from './read-cluster.ts';
 import { checkRestore, type Report } from './restore-checker.ts';
 import type { RestoredCluster } from './restore-trial.ts';
-import { SeedFailure, type Stage } from './stage.ts';
+import { SeedFailure } from '../stage.ts';
+import type { BackupStage } from './backup-stage.ts';
 
 const DISTURBED_RUNS = 5;
 
@@ -13,7 +14,11 @@ const DISTURBED_RUNS = 5;
  * Restores a topic of the cluster `of`, which has ended, twice into a running one: once in calm, and once while the
  * command and the nodes fail. The second copy must agree with the ledger, and with the first.
  */
-export async function tryTopicRestore(stage: Stage, of: ClusterLife, into: RestoredCluster): Promise<void> {
+export async function tryTopicRestore(
+  stage: BackupStage,
+  of: ClusterLife,
+  into: RestoredCluster,
+): Promise<void> {
   const { world } = into;
   const random = stage.random.fork('topic restore');
   const filled = into.reading.partitions.filter(({ records }) => records.length > 0);

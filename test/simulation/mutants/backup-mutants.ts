@@ -2,13 +2,7 @@ import { CleanerHolds } from '../../../src/broker/backup/copy/cleaner-holds.ts';
 import { CompactionCheck } from '../../../src/programs/restore/cut/compaction-check.ts';
 import { OwnSegments } from '../../../src/programs/restore/source/own-segments.ts';
 import { Lineage } from '../../../src/broker/tiered/lineage.ts';
-import { type Inner, type Mutant, patch } from './mutant.ts';
-
-function all(...undos: (() => void)[]): () => void {
-  return () => {
-    for (const undo of undos) undo();
-  };
-}
+import { all, type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of the backup and the restore. Only seeds with `--backup` can find them. */
 export const backupMutants: readonly Mutant[] = [

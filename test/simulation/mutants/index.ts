@@ -4,6 +4,7 @@ import { corruptionMutants } from './corruption-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
 import { handoverMutants } from './handover-mutants.ts';
 import { logMutants } from './log-mutants.ts';
+import { mirrorMutants } from './mirror-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { raftMutants } from './raft-mutants.ts';
 import { repairMutants } from './repair-mutants.ts';
@@ -36,6 +37,7 @@ const list: readonly Mutant[] = [
   ...shareMutants,
   ...tierMutants,
   ...backupMutants,
+  ...mirrorMutants,
   ...serverMutants,
 ];
 

@@ -6,7 +6,7 @@ export interface Mutant {
   /** The invariants that ought to show it; others may do so as well. */
   readonly caughtBy: readonly string[];
   /** Only seeds of this kind can show it. */
-  readonly needs?: 'tiered' | 'backup' | 'replacement';
+  readonly needs?: 'tiered' | 'backup' | 'mirror' | 'replacement';
   /** Puts the defect in, for all nodes of this process; returns how it is taken out again. */
   apply(): () => void;
 }
@@ -46,4 +46,11 @@ export function patchGetter(
     throw new Error(`${target.name} has no getter ${property}: the mutant has to be adapted`);
   Object.defineProperty(target.prototype, property, { ...descriptor, get: make(original) });
   return () => Object.defineProperty(target.prototype, property, descriptor);
+}
+
+/** Joins the functions that undo several patches. */
+export function all(...undos: (() => void)[]): () => void {
+  return () => {
+    for (const undo of undos) undo();
+  };
 }

@@ -1,0 +1,65 @@
+import { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
+import { CopySeal } from '../../../src/broker/mirror/copy/copy-seal.ts';
+import { PartitionCopy } from '../../../src/broker/mirror/copy/partition-copy.ts';
+import { Checkpoint } from '../../../src/broker/mirror/sync/checkpoint.ts';
+import { FOREIGN_PRODUCER_ID_MIN } from '../../../src/common/record/foreign-producer.ts';
+import { batchesOf, PRODUCER_ID_POSITION } from '../../../src/common/record/record-batch.ts';
+import { all, type Inner, type Mutant, patch } from './mutant.ts';
+
+/** Defects of the mirror. Only seeds with `--mirror` can find them. */
+export const mirrorMutants: readonly Mutant[] = [
+  {
+    name: 'copy-without-mask',
+    description: 'A copy keeps the producer ids of its source, which its own cluster hands out again.',
+    caughtBy: ['mirror-loss'],
+    needs: 'mirror',
+    apply: () =>
+      all(
+        patch(
+          UnifiedLog,
+          'appendAsFollower',
+          original =>
+            function (this: Inner, records: Buffer, ...rest: Inner[]) {
+              for (const batch of batchesOf(records)) {
+                if (batch.producerId < FOREIGN_PRODUCER_ID_MIN) continue;
+                records.writeInt32BE(0, batch.position + PRODUCER_ID_POSITION);
+                batch.updateCrc();
+              }
+              return original.call(this, records, ...rest);
+            },
+        ),
+        // The comparison with the source would notice the other ids.
+        patch(
+          PartitionCopy,
+          'onCompared',
+          original =>
+            function (this: Inner, link: Inner, log: Inner) {
+              original.call(this, link, log, 'same');
+            },
+        ),
+      ),
+  },
+  {
+    name: 'checkpoint-before-marks',
+    description: 'A checkpoint commits its offsets without waiting for the copies to reach its marks.',
+    caughtBy: ['mirror-loss', 'mirror-offsets'],
+    needs: 'mirror',
+    apply: () => patch(Checkpoint, 'awaited', () => () => []),
+  },
+  {
+    name: 'promoted-with-open-transactions',
+    description: 'A forced promotion makes a topic writable without aborting its open transactions.',
+    caughtBy: ['liveness'],
+    needs: 'mirror',
+    apply: () =>
+      patch(
+        CopySeal,
+        'stateOf',
+        original =>
+          function (this: Inner, log: Inner) {
+            const found = original.call(this, log);
+            return found.state === 'halted' ? { state: 'sealed', reason: '' } : found;
+          },
+      ),
+  },
+];
