@@ -210,6 +210,24 @@ describe('a forced promotion', () => {
     expect(await west.offsetsOf('billing')).toMatchObject([{ offset: 0 }]);
   });
 
+  test('does not call the copy complete as of the arrival of a late answer', async () => {
+    const { east, west } = await TrialSite.startBoth();
+    await west.mirror();
+    const { network } = east.world;
+    const [from, to] = [east.leaderOf().host, west.leaderOf().host];
+    network.block(from, to);
+    await east.stage.pass(2_000);
+    await east.write(['lost']);
+    const writtenMs = east.stage.wallMs;
+    await east.stage.pass(1_000);
+    network.block(to, from);
+    network.unblock(from, to);
+    await east.stage.pass(100);
+    const [end] = (await west.promote('forced')).topics[0]!.ends;
+    expect(end!.endOffset).toBe(0);
+    expect(end!.completeMs).toBeLessThan(writtenMs);
+  });
+
   test('names a partition without a leader, and ends by itself when that has one', async () => {
     const { east, west } = await TrialSite.startBoth({ target: { brokers: 3 } });
     await east.write(['a']);

@@ -147,8 +147,9 @@ export class FetchLoop {
     session.onAnswer(response.sessionId);
     const answers = partitionAnswersOf(response);
     const bytes = answers.reduce((sum, each) => sum + each.bytes.length, 0);
-    // An answer with records may have been on its way for long.
-    const timeMs = bytes === 0 ? clock.wallMs() : askedMs;
+    // Any answer may have been on its way for long. The source holds back only one without records and errors.
+    const wasHeld = bytes === 0 && answers.every(({ errorCode }) => errorCode === Errors.NONE);
+    const timeMs = wasHeld ? Math.min(clock.wallMs(), askedMs + MAX_WAIT_MS) : askedMs;
     pace.onAnswer(bytes, clock.monotonicMs() - begunMs);
     this.onFetched(bytes);
     memory.responses.take(bytes);
