@@ -140,6 +140,7 @@ describe('the answers of a source', () => {
     'an unknown format': records => changed(records, copy => copy.writeInt8(9, 16)),
     'a negative length': records => changed(records, copy => copy.writeInt32BE(-5, 8)),
     'a length beyond the answer': records => changed(records, copy => copy.writeInt32BE(2 ** 30, 8)),
+    'an offset that no log has': records => changed(records, copy => copy.writeBigInt64BE(2n ** 63n - 1n)),
     'an offset beyond its high watermark': records => changed(records, copy => copy.writeBigInt64BE(1_000n)),
     'a negative offset': records => changed(records, copy => copy.writeBigInt64BE(-7n)),
     'random bytes': records => random.bytes(records.length),

@@ -6,6 +6,7 @@ import type { KafkaRecord } from '../../../common/record/record.ts';
 import { batchesOf, PRODUCER_ID_POSITION, type RecordBatch } from '../../../common/record/record-batch.ts';
 import { inFormatV2, storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import { REGISTRY_PRODUCER_ID } from '../../../common/schemas/topic/topic-records.ts';
+import { OFFSET_MAX } from '../../replication/append/install-batches.ts';
 
 /** A run ends when it has converted this many bytes of old formats, which may have to be decompressed. */
 const CONVERTED_BYTES_MAX = 64 * 1024;
@@ -31,6 +32,7 @@ export function* runsToInstall(bytes: Buffer, mask: number, maxDecompressedBytes
       // The new checksum would hide a wrong one.
       if (!stored.isValid())
         throw new MalformedError(`the batch at offset ${stored.baseOffset} has a wrong checksum`);
+      if (stored.baseOffset > OFFSET_MAX) throw new MalformedError(`no log has offset ${stored.baseOffset}`);
       const batch = inFormatV2(stored, undefined, maxDecompressedBytes);
       if (batch !== stored) convertedBytes += stored.sizeInBytes;
       maskProducer(batch, mask);

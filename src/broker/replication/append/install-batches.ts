@@ -17,7 +17,7 @@ import { lacksRoom } from '../partition/write-gate.ts';
 
 const REPLICATION_TIMEOUT_MS = 10_000;
 /** Later records must find room below the largest 64-bit offset. */
-const OFFSET_MAX = 2n ** 62n;
+export const OFFSET_MAX = 2n ** 62n;
 
 /** The next part of another log, for a partition that is a copy of that log. */
 export interface Installation {
