@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { createAcls, deleteAcls, listAcls } from '../../../src/common/client/admin/acls.ts';
+import { ElectionType, electLeaders } from '../../../src/common/client/admin/elections.ts';
+import { reassign } from '../../../src/common/client/admin/reassignments.ts';
 import { batchesOf, type RecordBatch } from '../../../src/common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../src/common/record/stored-batch.ts';
 import {
@@ -10,6 +12,7 @@ import {
   PatternType,
 } from '../../../src/common/security/acl/acl.ts';
 import { oldFormatLog, recordsIn } from '../../support/old-format-log.ts';
+import type { ClusterNode } from '../sim-node.ts';
 import { SimRandom } from '../sim-random.ts';
 import { TOPIC, TrialSite } from './mirror-trial.ts';
 
@@ -60,6 +63,29 @@ describe('a source that has lost its last records', () => {
     expect(await west.values()).toEqual(['a', 'b', 'c']);
     expect(await west.offsetsOf('billing')).toEqual([]);
   });
+});
+
+test('a deposed leader of the source that still answers the mirror costs a planned promotion no record', async () => {
+  const { east, west } = await TrialSite.startBoth({ source: { brokers: 3 } });
+  // The mirror asks the first broker of its file for metadata.
+  const [deposed, ...others] = east.world.nodes as [ClusterNode, ...ClusterNode[]];
+  await east.must(async () => {
+    await reassign(east.client, [{ topic: TOPIC, partition: 0, replicas: [1, 2, 3] }]);
+    await electLeaders(east.client, ElectionType.PREFERRED, undefined);
+  });
+  await east.stage.pass(500);
+  expect(east.leaderOf()).toBe(deposed);
+  await east.write(['a']);
+  await west.mirror();
+  for (const { host } of others) {
+    east.world.network.block(deposed.host, host);
+    east.world.network.block(host, deposed.host);
+  }
+  await east.stage.pass(5_000);
+  expect(east.leaderOf()).not.toBe(deposed);
+  await east.write(['b']);
+  await west.promote('planned');
+  expect(await west.values()).toEqual(['a', 'b']);
 });
 
 describe('a compacted source', () => {

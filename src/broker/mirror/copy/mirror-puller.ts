@@ -132,7 +132,7 @@ export class MirrorPuller {
     this.isRefreshing = true;
     try {
       const names = new Set(copies.map(({ partition }) => partition.topicPartition.topic));
-      const { topics } = await this.source.describe([...names]);
+      const { topics } = await this.source.describe([...names], 'one if quick');
       for (const name of new Set([...names, ...this.missingSinceMs.keys()])) {
         if (topics.get(name)?.errorCode !== Errors.UNKNOWN_TOPIC_OR_PARTITION)
           this.missingSinceMs.delete(name);

@@ -9,12 +9,14 @@ import { addressKey, type HostAndPort } from '../../../common/client/connection/
 import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
+import { within } from '../../../common/runtime/waits.ts';
 import type { CopyRecord } from '../../metadata/mirrors.ts';
 import type { MirrorBroker } from '../shared/mirror-broker.ts';
 import { openSource } from './source-file.ts';
 
 const METADATA = { request: MetadataRequest, response: MetadataResponse };
 const TOPICS_PER_REQUEST = 200;
+const QUICK_MS = 1_000;
 
 /** Where a partition of the source is led. */
 export interface SourceLeader {
@@ -60,6 +62,7 @@ export class SourceCluster {
   private readonly name: string;
   private readonly clusterId: string | undefined;
   private opened: ClusterClient | undefined;
+  private questions = 0;
   private isClosed = false;
 
   /** Without `clusterId`, any cluster is taken for the source. */
@@ -86,28 +89,39 @@ export class SourceCluster {
     this.disconnect();
   }
 
-  /** The topics `names`, each with its error code; for null, all topics that the login may see. */
-  async describe(names: readonly string[] | null): Promise<SourceView> {
+  /**
+   * The topics `names`, each with its error code; for null, all topics that the login may see.
+   *
+   * A broker that is cut off from its cluster goes on naming itself as a leader, and tells its old ends. So other
+   * brokers are asked too, and the highest leader epoch counts. With `'one if quick'`, that broker may fail to answer.
+   */
+  async describe(
+    names: readonly string[] | null,
+    others: 'one' | 'one if quick' | 'all' = 'one',
+  ): Promise<SourceView> {
     const { client } = this;
+    const what = 'reach the source';
     const body = { topics: names?.map(name => ({ name })) ?? null, allowAutoTopicCreation: false };
-    const answer = await client.ask('reach the source', METADATA, body, topLevel);
-    const clusterId = answer.clusterId ?? '';
-    // A broker of a ZooKeeper cluster answers like this while it starts, and knows no topics then.
-    if (answer.brokers.length === 0 || clusterId === '')
-      throw new KafkaError(Errors.BROKER_NOT_AVAILABLE, 'the source names no brokers, or no cluster id');
-    if (clusterId !== (this.clusterId ?? clusterId)) throw new OtherClusterError(clusterId, this.clusterId!);
-    const brokers = new Map(answer.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
-    const topics = new Map<string, SourceTopic>();
-    for (const { name, errorCode, topicId: id, partitions } of answer.topics) {
-      const leaders: (SourceLeader | undefined)[] = partitions.map(() => undefined);
-      for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
-        const address = brokers.get(leaderId);
-        if (address !== undefined && partitionIndex in leaders)
-          leaders[partitionIndex] = { address, leaderEpoch };
-      }
-      if (name !== null) topics.set(name, { name, errorCode, id, leaders });
-    }
-    return { clusterId, brokers: [...brokers.values()], topics };
+    const first = this.checked(await client.ask(what, METADATA, body, topLevel));
+    const brokers = first.brokers.map(({ host, port }) => ({ host, port }));
+    const asked = addressKey(client.knownAddresses[0]!);
+    const rest =
+      names?.length === 0 || brokers.length === 1 ? [] : brokers.filter(each => addressKey(each) !== asked);
+    const turn = this.questions++ % rest.length;
+    const asking = Promise.all(
+      rest
+        .filter((_, index) => others === 'all' || index === turn)
+        .map(async other => this.checked(await client.askAt(other, what, METADATA, body, topLevel))),
+    );
+    const { timers } = this.broker.runtime;
+    const further = await (others === 'one if quick'
+      ? within(
+          timers,
+          QUICK_MS,
+          asking.catch(() => []),
+        )
+      : asking);
+    return { clusterId: first.clusterId!, brokers, topics: topicsOf([first, ...(further ?? [])]) };
   }
 
   /** All topics. Those of `known` that are not listed are asked for by name, to tell hidden ones from deleted ones. */
@@ -156,4 +170,38 @@ export class SourceCluster {
     await Promise.allSettled(asked);
     return offsets;
   }
+
+  private checked(answer: MetadataResponse): MetadataResponse {
+    const clusterId = answer.clusterId ?? '';
+    // A broker of a ZooKeeper cluster answers like this while it starts, and knows no topics then.
+    if (answer.brokers.length === 0 || clusterId === '')
+      throw new KafkaError(Errors.BROKER_NOT_AVAILABLE, 'the source names no brokers, or no cluster id');
+    if (clusterId !== (this.clusterId ?? clusterId)) throw new OtherClusterError(clusterId, this.clusterId!);
+    return answer;
+  }
+}
+
+/** Joins the answers of several brokers. If they disagree about the id of a topic, the first one counts. */
+function topicsOf(answers: readonly MetadataResponse[]): Map<string, SourceTopic> {
+  const topics = new Map<string, SourceTopic & { readonly epochs: readonly LeaderEpoch[] }>();
+  for (const answer of answers) {
+    const brokers = new Map(answer.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
+    for (const { name, errorCode, topicId: id, partitions } of answer.topics) {
+      if (name === null) continue;
+      const known = topics.get(name);
+      const isKnown = known?.errorCode === Errors.NONE;
+      if (errorCode === Errors.NONE ? isKnown && id !== known.id : known !== undefined) continue;
+      const length = Math.max(partitions.length, isKnown ? known.leaders.length : 0);
+      const leaders = Array.from({ length }, (_, index) => (isKnown ? known.leaders[index] : undefined));
+      const epochs = isKnown ? [...known.epochs] : [];
+      for (const { partitionIndex: index, leaderId, leaderEpoch } of partitions) {
+        if (!(index in leaders) || leaderEpoch <= (epochs[index] ?? -Infinity)) continue;
+        const address = brokers.get(leaderId);
+        leaders[index] = address && { address, leaderEpoch };
+        epochs[index] = leaderEpoch;
+      }
+      topics.set(name, { name, errorCode, id, leaders, epochs });
+    }
+  }
+  return topics;
 }

@@ -245,7 +245,7 @@ export class MirrorCoordinator {
       );
     // Records that wait for their delay would be lost too.
     const readEnds = async () => {
-      const originals = originalsOf(this.mirror, await source.describe(chosen()), chosen());
+      const originals = originalsOf(this.mirror, await source.describe(chosen(), 'all'), chosen());
       return { originals, offsets: await source.offsets(originals, { ignoresDelay: true }) };
     };
     const before = await readEnds();
