@@ -41,7 +41,7 @@ const CORE = [
     'server',
   ),
 ];
-const BROKER = [...CORE, ...common('security'), ...broker('share-delivery', 'tiered', 'backup')];
+const BROKER = [...CORE, ...common('security'), ...broker('share-delivery', 'tiered', 'backup', 'mirror')];
 /** The programs around the broker. */
 const PROGRAMS = [
   ...programs(
@@ -308,6 +308,23 @@ const FULL = [
     limitMinutes: 20,
     concerns: [...PRODUCT, ...DRIVERS, ...tests('interop/migration'), 'docs/operators/MIGRATION.md'],
     ...checks({ paths: ['test/interop/migration/'], env: { QUICK: '1' } }),
+  },
+  {
+    name: 'mirror',
+    summary:
+      'clients move in from Apache Kafka 2.1, 3.9 and 4.4 by a mirror, and fail over to a second region',
+    limitMinutes: 20,
+    needsRoot: INSTALLS,
+    concerns: [
+      ...CORE,
+      ...common('security'),
+      ...broker('mirror'),
+      ...programs('diagnosis', 'tools'),
+      ...DRIVERS,
+      ...tests('interop/mirror', 'interop/migration'),
+      'docs/operators/MIRRORING.md',
+    ],
+    ...checks({ paths: ['test/interop/mirror/'] }),
   },
   {
     name: 'take-over',

@@ -10,6 +10,8 @@ const PACKAGES = {
   // The package also brings kube-controller-manager and kubectl.
   'kube-apiserver': { name: 'kubernetes-server', version: '1.34.3' },
   'docker-compose': { name: 'docker-compose', version: '5.5.1' },
+  // For Apache Kafka 2.1.
+  java: { name: 'openjdk', version: '8.0.472' },
 } as const;
 
 /** Fetches a program from conda-forge. Returns its path. */

@@ -57,11 +57,17 @@ export async function writeTopic(
   bootstrap: string,
   topic: string,
   records: readonly WrittenRecord[],
-  options: { codec?: string; partition?: number; headers?: readonly string[]; timeoutMs?: number } = {},
+  options: {
+    codec?: string;
+    partition?: number;
+    headers?: readonly string[];
+    timeoutMs?: number;
+    isIdempotent?: boolean;
+  } = {},
 ): Promise<void> {
-  const { codec = 'none', partition, headers = [], timeoutMs = 120_000 } = options;
+  const { codec = 'none', partition, headers = [], timeoutMs = 120_000, isIdempotent = true } = options;
   const input = records.map(({ key, value }) => `${key}\t${value ?? ''}\n`).join('');
-  const settings = ['enable.idempotence=true', `compression.codec=${codec}`, 'batch.size=16384'];
+  const settings = [`enable.idempotence=${isIdempotent}`, `compression.codec=${codec}`, 'batch.size=16384'];
   const args = [
     ...['-b', bootstrap, '-P', '-E', '-t', topic, '-K', '\t', '-Z'],
     ...(partition === undefined ? [] : ['-p', `${partition}`]),

@@ -1,0 +1,154 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { groupBy } from '../../../src/common/base/collections/lists.ts';
+import { apacheKafka } from '../../support/apache-kafka.ts';
+import type { BrokerLaunch } from '../../support/broker-process.ts';
+import { snippetWith } from '../../support/document-snippets.ts';
+import { odradek } from '../../support/odradek-process.ts';
+import { secured } from '../migration/security.ts';
+import { addSecuredListeners } from '../migration/site.ts';
+import { type Address, lineOf, Shop } from './shop.ts';
+import { KraftSite, PATIENCE, type Site, testFolder } from './site.ts';
+import { startWithZooKeeper } from './zookeeper.ts';
+
+/* A shop moves from Apache Kafka to Odradek with the commands of docs/operators/MIRRORING.md. */
+
+const STEPS = {
+  file: snippetWith('^# /etc/odradek/mirrors/old.properties'),
+  allow: snippetWith('^# Let the mirror read the source'),
+  copy: snippetWith('^# Copy the old cluster'),
+  promote: snippetWith('^# Switch to the new cluster'),
+  end: snippetWith('^# End the move'),
+};
+const PASSWORD = 'only-the-file-has-this';
+const SHOP_RIGHTS = [
+  'read write --topic orders',
+  'write --topic totals',
+  'all --topic counter- --prefix',
+  'read --group billing',
+  'read --group shipping',
+  'all --group counter',
+  'write --transactional-id till',
+  'write --transactional-id counter- --prefix',
+];
+const TOPICS = ['orders', 'totals', 'counter-disk-changelog', 'counter-memory-changelog'];
+
+interface Side<Kind extends Site> {
+  readonly site: Kind;
+  readonly address: Address;
+}
+
+/** Three nodes with TLS, SCRAM and ACLs. Only the administrator of the check uses the listener without a login. */
+async function startSecured(launch: BrokerLaunch, more: readonly string[] = []): Promise<Side<KraftSite>> {
+  const { nodes, formatArguments, clients } = secured(testFolder('keys'));
+  const site = await KraftSite.create({
+    launch,
+    properties: { ...nodes, 'super.users': `${nodes['super.users']};User:ANONYMOUS` },
+    formatArguments: [...formatArguments, ...more],
+  });
+  const addresses = await Promise.all(
+    site.cluster.nodes.map(node => addSecuredListeners(node.process.configFile)),
+  );
+  await site.cluster.start();
+  return { site, address: { bootstrap: addresses.join(','), login: clients.app } };
+}
+
+async function createTopics(source: Site): Promise<void> {
+  await source.must('topic create orders -p 3 -c retention.ms=86400000');
+  await source.must('topic create totals -p 2');
+}
+
+async function startReaders(shop: Shop, address: Address) {
+  const readers = await Promise.all([shop.counter(address), shop.billing(address), shop.shipping(address)]);
+  return { stop: () => Promise.all(readers.map(reader => reader.stop())) };
+}
+
+/** Runs the shop at the source, follows the manual from `copy` on, and runs the shop at the target. */
+async function move(shop: Shop, from: Side<Site>, to: Side<KraftSite>, copy: string): Promise<void> {
+  const variables = { NEW: to.site.bootstrap };
+  let [till, readers] = await Promise.all([shop.till(from.address), startReaders(shop, from.address)]);
+  await shop.until('the groups have read', () => shop.billed.length > 0 && shop.shipped.length > 0);
+  await shop.until('orders are counted', async () => (await from.site.read('totals')).length > 0);
+
+  expect(await to.site.follow(copy, variables)).toContain('has 5 topics to copy');
+  await to.site.caughtUp('old');
+  expect((await to.site.run('produce orders early')).stderr).toContain("mirror 'old'");
+  const early = await to.site.run('mirror promote old --timeout 0');
+  expect(early).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('Stop its consumers') });
+
+  // The readers stop first, so that they must continue in the middle of the logs.
+  await readers.stop();
+  await shop.sold(6);
+  await till.stop();
+  expect(await to.site.follow(STEPS.promote, variables)).toContain('Promoted 5 topics');
+  await to.site.expectCopyOf(from.site, TOPICS);
+  expect(await to.site.must('config show topic orders')).toMatch(/retention\.ms\W+86400000/);
+
+  [till, readers] = await Promise.all([shop.till(to.address), startReaders(shop, to.address)]);
+  await shop.sold(10);
+  await till.stop();
+  const committed = shop.committed.sort();
+  await shop.until('the groups have read all', () =>
+    committed.every(line => shop.billed.includes(line) && shop.shipped.includes(line)),
+  );
+  await shop.until(
+    'all is counted',
+    async () => (await to.site.read('totals')).length >= 2 * committed.length,
+  );
+  await readers.stop();
+
+  const orders = await to.site.read('orders');
+  expect(orders.map(lineOf).sort()).toEqual(committed);
+  expect(shop.billed.sort()).toEqual(committed);
+  expect(shop.shipped.sort()).toEqual(committed);
+  const totals = groupBy(await to.site.read('totals'), ({ key }) => key);
+  for (const [key, own] of groupBy(orders, order => order.key)) {
+    const counts = own.map((_, index) => `${index + 1}`);
+    for (const store of ['disk', 'memory'])
+      expect(totals.get(`${store}-${key}`)?.map(({ value }) => value)).toEqual(counts);
+  }
+
+  expect((await to.site.status('old')).summary.notes).toEqual([]);
+  await from.site.must('produce orders forgotten');
+  await expect.poll(() => to.site.must('mirror status old'), PATIENCE).toContain('Producers may still write');
+  expect(await to.site.follow(STEPS.end, variables)).toContain('Deleted the mirror old');
+  expect(await to.site.read('orders')).toEqual(orders);
+}
+
+test('a shop moves from a secured Apache Kafka 4.4, with its ACLs', { timeout: 900_000 }, async () => {
+  const user = ['--add-scram', `SCRAM-SHA-256=[name=mirror,password=${PASSWORD}]`];
+  const from = await startSecured(await apacheKafka('4.4.0'), user);
+  const to = await startSecured(odradek());
+  await createTopics(from.site);
+  for (const rights of SHOP_RIGHTS) await from.site.must(`acl allow User:app ${rights}`);
+  const file = STEPS.file.replace('old-1:9094,old-2:9094', from.address.bootstrap);
+  to.site.place('old.properties', file.replace('change-me', PASSWORD));
+  to.site.place('old-authority.pem', readFileSync(from.address.login!['ssl.truststore.location']!, 'utf8'));
+
+  await from.site.must('acl allow User:mirror describe --topic orders');
+  const lacks = await to.site.run('mirror check old --acls --topic orders --topic totals --group billing');
+  expect(lacks.exitCode).toBe(1);
+  expect(lacks.stdout.split('\n').filter(line => line.startsWith('problem'))).toEqual([
+    'problem: topic totals: the login needs Read and DescribeConfigs on this topic',
+    'problem: topic orders: the login needs Read on this topic',
+    'problem: topic orders: the login needs DescribeConfigs on this topic',
+    'problem: group billing: the login needs Describe on this group. Its offsets are not copied',
+    'problem: ACLs cannot be copied: the login needs Describe on the cluster',
+  ]);
+  await from.site.follow(STEPS.allow, { OLD: from.site.bootstrap });
+
+  await move(new Shop(true), from, to, STEPS.copy);
+  const acls = 'acl list -p User:app --json';
+  expect(await to.site.must(acls)).toBe(await from.site.must(acls));
+  expect(to.site.placesOf('counter-disk-changelog').length).toBeGreaterThan(3);
+  expect(to.site.placesOf(PASSWORD)).toEqual([]);
+});
+
+test('a shop moves from Apache Kafka 3.9 with ZooKeeper', { timeout: 900_000 }, async () => {
+  const [source, target] = [await startWithZooKeeper('3.9.1'), await KraftSite.create()];
+  await target.cluster.start();
+  await createTopics(source);
+  target.place('old.properties', `bootstrap.servers=${source.bootstrap}\n`);
+  const copy = STEPS.copy.replaceAll(' --acls', '');
+  await move(new Shop(), { site: source, address: source }, { site: target, address: target }, copy);
+});

@@ -1,0 +1,173 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Kafka, logLevel } from 'kafkajs';
+import { expect, onTestFinished } from 'vitest';
+import { compileAgainst, fetchKafkaStreams, fetchPython, JAVA_FLAGS } from '../../support/client-tools.ts';
+import type { ReadRecord } from '../../support/kcat-records.ts';
+import { projectRoot } from '../../support/project.ts';
+import { startCommand } from '../../support/run-command.ts';
+import type { Properties } from '../migration/security.ts';
+import { PATIENCE, propertiesText, testFolder } from './site.ts';
+
+const HERE = join(projectRoot, 'test/interop/mirror');
+const LIFE_MAX_MS = 900_000;
+const LOGIN = { username: 'app', password: 'app-secret' };
+
+/** Where the applications connect. */
+export interface Address {
+  readonly bootstrap: string;
+  /** The Java client's settings for TLS and the user `app`, as `secured` makes them. */
+  readonly login?: Properties;
+}
+
+/** A record of "orders" as the till was told of it. */
+export interface Order {
+  readonly partition: number;
+  readonly offset: number;
+  readonly number: number;
+  readonly isCommitted: boolean;
+  /** When its transaction had ended. */
+  readonly timeMs: number;
+}
+
+export interface Application {
+  stop(): Promise<void>;
+  kill(): Promise<void>;
+}
+
+/** Partition, offset and value: the form in which orders are compared. */
+export function lineOf(order: Order | ReadRecord): string {
+  return `${order.partition} ${order.offset} ${'number' in order ? order.number : order.value}`;
+}
+
+/** Applications of three kinds of client, and the ledger of what they wrote and read in any cluster. */
+export class Shop {
+  readonly orders: Order[] = [];
+  /** What the groups of librdkafka and of kafkajs have read, as {@link lineOf} writes it. */
+  readonly billed: string[] = [];
+  readonly shipped: string[] = [];
+  private readonly folder = testFolder('shop');
+  private readonly hasNewProtocols: boolean;
+  private tills = 0;
+  private failure: unknown;
+
+  /** `hasNewProtocols`: librdkafka joins a consumer group of KIP-848, and Kafka Streams a streams group. */
+  constructor(hasNewProtocols = false) {
+    this.hasNewProtocols = hasNewProtocols;
+  }
+
+  get committed(): string[] {
+    return this.orders.filter(({ isCommitted }) => isCommitted).map(lineOf);
+  }
+
+  /** Starts the transactional producer. Its numbers follow those of all earlier ones. */
+  till(address: Address): Promise<Application> {
+    return this.java(address, 'sell', [`${100_000 * this.tills++}`], {}, line => {
+      const [number, outcome, timeMs, ...offsets] = line.split(' ');
+      const common = { number: Number(number), isCommitted: outcome === 'committed', timeMs: Number(timeMs) };
+      this.orders.push(
+        ...offsets.map((offset, partition) => ({ ...common, partition, offset: Number(offset) })),
+      );
+    });
+  }
+
+  /** Starts Kafka Streams, which keeps its directory from one start to the next. */
+  counter(address: Address): Promise<Application> {
+    const protocol = this.hasNewProtocols ? 'streams' : 'classic';
+    return this.java(address, 'count', [], { 'state.dir': this.folder, 'group.protocol': protocol });
+  }
+
+  async billing({ bootstrap, login }: Address): Promise<Application> {
+    const settings = {
+      'bootstrap.servers': bootstrap,
+      'group.protocol': this.hasNewProtocols ? 'consumer' : 'classic',
+      ...(login && {
+        'security.protocol': 'SASL_SSL',
+        'ssl.ca.location': login['ssl.truststore.location'],
+        'sasl.mechanism': 'SCRAM-SHA-256',
+        'sasl.username': LOGIN.username,
+        'sasl.password': LOGIN.password,
+      }),
+    };
+    const args = [join(HERE, 'billing.py'), JSON.stringify(settings)];
+    return this.start(await fetchPython('2.16.2'), args, line => this.billed.push(line));
+  }
+
+  async shipping({ bootstrap, login }: Address): Promise<Application> {
+    const consumer = new Kafka({
+      brokers: bootstrap.split(','),
+      logLevel: logLevel.NOTHING,
+      connectionTimeout: 30_000,
+      retry: { maxRetryTime: 2_000, retries: 60 },
+      ...(login && {
+        ssl: { ca: readFileSync(login['ssl.truststore.location']!) },
+        sasl: { mechanism: 'scram-sha-256', ...LOGIN },
+      }),
+    }).consumer({ groupId: 'shipping', maxWaitTimeInMs: 500 });
+    consumer.on(consumer.events.CRASH, ({ payload }) => {
+      if (!payload.restart) this.failure ??= payload.error;
+    });
+    const stop = () => consumer.disconnect();
+    onTestFinished(stop);
+    await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+    await consumer.run({
+      eachMessage: async ({ partition, message }) => {
+        this.shipped.push(`${partition} ${message.offset} ${message.value}`);
+      },
+    });
+    return { stop, kill: stop };
+  }
+
+  /** Waits until `isSo` holds. Rejects at once if an application has failed. */
+  async until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
+    for (const endMs = Date.now() + PATIENCE.timeout; !(await isSo()); await sleep(PATIENCE.interval)) {
+      if (this.failure !== undefined) throw this.failure;
+      expect(Date.now(), `waiting until ${what}`).toBeLessThan(endMs);
+    }
+  }
+
+  /** Waits until the till has ended `count` more transactions. */
+  sold(count: number): Promise<void> {
+    const wanted = this.orders.length + 3 * count;
+    return this.until('the till has sold more', () => this.orders.length >= wanted);
+  }
+
+  private async java(
+    { bootstrap, login }: Address,
+    role: 'sell' | 'count',
+    more: readonly string[],
+    settings: Properties,
+    onLine: (line: string) => void = () => {},
+  ): Promise<Application> {
+    const classPath = await compileAgainst(await fetchKafkaStreams(), join(HERE, 'java'), 'mirror');
+    const file = join(this.folder, `${role}.properties`);
+    writeFileSync(file, propertiesText({ 'bootstrap.servers': bootstrap, ...login, ...settings }));
+    // RocksDB unpacks its library into the temporary directory.
+    const flags = [...JAVA_FLAGS, `-Djava.io.tmpdir=${this.folder}`];
+    return this.start('java', [...flags, '-cp', classPath, 'Main', role, file, ...more], onLine);
+  }
+
+  private start(file: string, args: readonly string[], onLine: (line: string) => void): Application {
+    const { child, result } = startCommand(file, args, {
+      keepInputOpen: true,
+      timeoutMs: LIFE_MAX_MS,
+      onLine,
+    });
+    const ended = result.catch((error: unknown) => {
+      if (!child.killed) this.failure ??= error;
+    });
+    const kill = async () => {
+      child.kill('SIGKILL');
+      await ended;
+    };
+    onTestFinished(kill);
+    return {
+      kill,
+      async stop() {
+        child.stdin!.end();
+        await result;
+      },
+    };
+  }
+}
