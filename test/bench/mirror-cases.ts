@@ -140,6 +140,7 @@ export const mirrorMemory: PartCase = {
     'peak of accounted memory': { ...cost('% of the total'), barValue: 100 },
     'peak resident memory': cost('MB'),
     'longest turn': { ...cost('ms'), barValue: TURN_MAX_MS },
+    'most CPU time of a turn': cost('ms'),
   },
   async runPart(scale) {
     const closers: (() => unknown)[] = [];
@@ -175,24 +176,23 @@ async function copyOverSlowLink(scale: Scale, atEnd: AtEnd): Promise<Figures> {
   const client = clientOf(target.port);
   atEnd(() => client.close());
 
-  const bytes = bytesOf(filling);
-  const mirror = ownMirror(linkPort, target.port, atEnd);
-  return mirror.withCopy(filling.topic, async () => {
-    let [seconds, accounted] = [0, 0];
-    const residentBefore = target.residentBytes();
-    const { longestStallMs, peakGrowthMiB } = await probe.measure(target, async () => {
-      const copy = timed(() => awaitRecords(client, target.port, filling, recordsOf(filling), 250));
-      for (; seconds === 0; seconds = (await Promise.race([copy, sleep(SAMPLE_EVERY_MS, 0)])) / 1000)
-        accounted = Math.max(accounted, await accountedShare(metrics));
-    });
+  let [seconds, accounted] = [0, 0];
+  const copyAll = async () => {
+    const copy = timed(() => awaitRecords(client, target.port, filling, recordsOf(filling), 250));
+    for (; seconds === 0; seconds = (await Promise.race([copy, sleep(SAMPLE_EVERY_MS, 0)])) / 1000)
+      accounted = Math.max(accounted, await accountedShare(metrics));
     await checkCopy(client, target.port, filling, ({ payload }) => [payload]);
-    return {
-      'use of the link': (100 * bytes) / seconds / LINK_BYTES_PER_SECOND,
-      'peak of accounted memory': 100 * accounted,
-      'peak resident memory': (residentBefore + peakGrowthMiB * 2 ** 20) / MB,
-      'longest turn': longestStallMs,
-    };
-  });
+  };
+  const mirror = ownMirror(linkPort, target.port, atEnd);
+  const residentBefore = target.residentBytes();
+  const load = await probe.measure(target, () => mirror.withCopy(filling.topic, copyAll));
+  return {
+    'use of the link': (100 * bytesOf(filling)) / seconds / LINK_BYTES_PER_SECOND,
+    'peak of accounted memory': 100 * accounted,
+    'peak resident memory': (residentBefore + load.peakGrowthMiB * 2 ** 20) / MB,
+    'longest turn': load.longestStallMs,
+    'most CPU time of a turn': load.longestTurnMs,
+  };
 }
 
 /** A broker that shares its machine with so many others has the smallest memory total, 64 MiB. */
