@@ -74,6 +74,7 @@ export class BrokerMirrors implements MetadataPublisher {
           ...mirror,
           mirrorId: mirror.id,
           state: mirror.state === 'promoting' && mirror.copies.size === 0 ? 'promoted' : mirror.state,
+          checkpointAgeMs: this.checkpointAgeOf(mirror),
           coordinatorId: this.coordinatorOf(mirror),
           notes: running?.coordinator?.notes ?? [],
           hiddenTopics: 0,
@@ -148,6 +149,16 @@ export class BrokerMirrors implements MetadataPublisher {
   private coordinatorOf({ name }: Mirror): number {
     const { topic, partition } = coordinatingPartition(this.broker, name);
     return this.broker.metadata().topics.partition(topic, partition)?.leader ?? -1;
+  }
+
+  private checkpointAgeOf(mirror: Mirror): number {
+    const copies = [...mirror.copies.values()].filter(copy => !isPromoting(mirror, copy));
+    if (copies.length === 0) return -1;
+    const oldestMs = copies.reduce((oldest, { sinceMs }) => Math.min(oldest, sinceMs), copies[0]!.sinceMs);
+    return Math.max(
+      0,
+      Math.round(this.broker.runtime.clock.wallMs() - Math.max(mirror.checkpointMs, oldestMs)),
+    );
   }
 
   private topicsOf(mirror: Mirror): DescribedMirror['topics'] {

@@ -23,7 +23,12 @@ import { ClassicMembers } from './consumer/classic-members.ts';
 import type { ConsumerGroup } from './consumer/consumer-group.ts';
 import { ConsumerGroupManager, type ConsumerGroupSurroundings } from './consumer/consumer-group-manager.ts';
 import { describeConsumerGroup, type DescribedConsumerGroup } from './consumer/describe-consumer-group.ts';
-import { type CommittedOffset, type DeletedTopic, OffsetManager } from './offsets/offset-manager.ts';
+import {
+  type CommittedOffset,
+  type DeletedTopic,
+  hasHadMembers,
+  OffsetManager,
+} from './offsets/offset-manager.ts';
 import type { GroupRecord } from './records/group-records.ts';
 import { GroupManager } from './registry/group-manager.ts';
 import { type DescribedShareGroup, describeShareGroup } from './share/describe-share-group.ts';
@@ -45,6 +50,7 @@ export interface GroupOffsets {
   readonly groupId: string;
   /** `undefined` if the group is gone. */
   readonly state: string | undefined;
+  readonly hadMembers: boolean;
   readonly offsets: readonly CommittedOffset[];
 }
 
@@ -156,8 +162,9 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
   nextGroupOffsets(ids: Iterator<string>, committedOffset: Offset): GroupOffsets | undefined {
     const { done, value: groupId } = ids.next();
     if (done === true) return undefined;
-    const state = this.groups.find(groupId, committedOffset)?.state;
-    return { groupId, state, offsets: [...this.offsets.committed(groupId, committedOffset)] };
+    const group = this.groups.find(groupId, committedOffset);
+    const offsets = [...this.offsets.committed(groupId, committedOffset)];
+    return { groupId, state: group?.state, hadMembers: hasHadMembers(group), offsets };
   }
 
   onTopicsDeleted(topics: readonly DeletedTopic[]): Result {

@@ -10,6 +10,7 @@ import { diskMetrics } from './disk-metrics.ts';
 import { fetchMetrics } from './fetch-metrics.ts';
 import { GroupLag } from './group-lag.ts';
 import { groupMetrics } from './group-metrics.ts';
+import { mirrorMetrics } from './mirror-metrics.ts';
 import type { NodeMetrics } from './node-metrics.ts';
 import { quotaMetrics } from './quota-metrics.ts';
 import { replicaMetrics } from './replica-metrics.ts';
@@ -41,7 +42,7 @@ export class BrokerMetrics {
     registry.add(replicaMetrics(replicaManager));
     registry.add(fetchMetrics(runtime.clock, replicaManager));
     registry.add(topicStateMetrics(nodeId, broker.metadata));
-    registry.add(groupMetrics(groupCoordinator, this.groupLag));
+    registry.add(groupMetrics(groupCoordinator, this.groupLag, broker.metadata));
     registry.add(shareGroupMetrics(shareCoordinator, this.groupLag, broker.metadata));
     registry.add(page => deadLetterMetrics(broker.sharePartitions)(page));
     registry.add(transactionMetrics(runtime.clock, transactionCoordinator));
@@ -49,6 +50,7 @@ export class BrokerMetrics {
     registry.add(quotaMetrics(quotas));
     registry.add(configMetrics(broker));
     registry.add(tierMetrics(broker));
+    registry.add(mirrorMetrics(broker));
     registry.add(diskMetrics(broker));
     registry.add(corruptionMetrics(runtime.clock, logManager));
     registry.add(page => broker.recordChecks.write(page));

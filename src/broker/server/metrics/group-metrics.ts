@@ -1,7 +1,9 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import { metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
+import { MIRROR_STATE_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import type { GroupCoordinator } from '../../coordinator/group-coordinator.ts';
+import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { GroupLag, Lag } from './group-lag.ts';
 
 /** Limits, because clients choose group ids: on the sums per group and topic, and on the partitions with details. */
@@ -24,14 +26,18 @@ interface Sum {
 }
 
 /** The groups of this broker and their lag, under the metric names of kafka_exporter. */
-export function groupMetrics(coordinator: GroupCoordinator, groupLag: GroupLag): MetricSource {
+export function groupMetrics(
+  coordinator: GroupCoordinator,
+  groupLag: GroupLag,
+  metadata: () => MetadataImage,
+): MetricSource {
   return function* write(page) {
     const states = new Map<string, number>();
     const rows: Row[] = [];
     const sums: Sum[] = [];
     let groups = 0;
     let offsetCount = 0;
-    for (const { groupId, state, offsets } of coordinator.groupOffsets()) {
+    for (const { groupId, state, hadMembers, offsets } of coordinator.groupOffsets()) {
       groups++;
       if (state !== undefined) states.set(state, (states.get(state) ?? 0) + 1);
       offsetCount += offsets.length;
@@ -43,7 +49,9 @@ export function groupMetrics(coordinator: GroupCoordinator, groupLag: GroupLag):
           sum = { labels: metricLabels({ consumergroup: groupId, topic }), records: 0, seconds: 0 };
           if (sums.length < SUMS_MAX) sums.push(sum);
         }
-        const lag = groupLag.lagOf({ topic, partition }, committedOffset);
+        // Offsets that a mirror has copied show the age of its checkpoint, and no consumer here is behind.
+        const isCopied = !hadMembers && metadata().configs.topic(topic).has(MIRROR_STATE_KEY);
+        const lag = isCopied ? undefined : groupLag.lagOf({ topic, partition }, committedOffset);
         sum!.records += lag?.records ?? 0;
         sum!.seconds = Math.max(sum!.seconds, lag?.seconds ?? 0);
         if (rows.length >= PARTITIONS_MAX) continue;

@@ -55,6 +55,11 @@ export const DescribeMirrorsResponse = message(
           ),
           /** The partitions that this broker leads. */
           partitions: f(array(CopyProgress), '0+'),
+          /**
+           * The time since `checkpointMs`, or since the oldest copy was created if that is later. No partition that
+           * still follows its source lags more. -1 if no topic is being copied.
+           */
+          checkpointAgeMs: f('int64', '0+', { tag: 0, tagged: '0+', default: -1 }),
         }),
       ),
       '0+',

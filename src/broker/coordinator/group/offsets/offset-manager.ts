@@ -86,6 +86,11 @@ export interface DeletedTopic {
   readonly topicId: Uuid;
 }
 
+/** False for a group that only commits of offsets have created. */
+export function hasHadMembers(group: AnyGroup | undefined): boolean {
+  return group !== undefined && (group.type !== 'classic' || group.protocolType !== undefined);
+}
+
 const INVALID_OFFSET = -1;
 /** The retention time of a commit that uses the broker's retention. */
 const NO_RETENTION_TIME = -1;
@@ -207,9 +212,8 @@ export class OffsetManager {
   commitCopies(groupId: string, copies: readonly CopiedOffset[]): CoordinatorResult<string[], GroupRecord> {
     const group = this.groups.find(groupId);
     const presentOf = ({ topic, partition }: CopiedOffset) => this.offsets.get(groupId, topic, partition);
-    const hadMembers = group !== undefined && (group.type !== 'classic' || group.protocolType !== undefined);
     // A consumer that is no member of its group shows only by the leader epochs of its commits.
-    if (hadMembers || copies.some(each => (presentOf(each)?.leaderEpoch ?? NO_LEADER_EPOCH) >= 0)) {
+    if (hasHadMembers(group) || copies.some(each => (presentOf(each)?.leaderEpoch ?? NO_LEADER_EPOCH) >= 0)) {
       const behind = copies.filter(each => (presentOf(each)?.committedOffset ?? -1) < each.offset);
       return { records: [], response: [...new Set(behind.map(({ topic }) => topic))] };
     }
