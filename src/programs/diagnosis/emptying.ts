@@ -9,6 +9,7 @@ import { EARLIEST, LATEST, listOffsets } from '../../common/client/cluster/list-
 import { partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import { SCHEMAS_TOPIC } from '../../common/schemas/topic/topic-records.ts';
+import { refuseCopy } from './copies.ts';
 import { counted } from './counted.ts';
 import { ifGiven, orRefusal } from './refusals.ts';
 import { someOf } from './some-of.ts';
@@ -41,6 +42,7 @@ export async function planEmptying(client: ClusterClient, topic: TopicState): Pr
   const { name } = topic;
   if (topic.isInternal || name === InternalTopic.REMOTE_LOG_METADATA || name === SCHEMAS_TOPIC)
     throw new ToolError(`The cluster keeps its own state in ${name}, so that topic cannot be emptied.`);
+  await refuseCopy(client, name);
   const keys = ['cleanup.policy', 'remote.storage.enable', 'delivery.delay.ms'];
   const entries = (await ifGiven(describeConfigs(client, ConfigType.topic, [name], { keys })))?.get(name);
   const [policy, tiered, delay] = keys.map(key =>

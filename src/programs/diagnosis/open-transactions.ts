@@ -11,17 +11,20 @@ import {
   type ProducerState,
 } from '../../common/client/admin/transactions.ts';
 import { partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
+import { mirrorOf } from './copies.ts';
 
 /**
  * A transaction that has records in a partition and has not ended there.
  * - `live`: its coordinator will end it. An abort in one partition would tear it apart.
  * - `hanging`: no coordinator will end it in this partition.
  * - `unclear`: no coordinator has reported it, but some transactions are not visible, for the given `reason`.
+ * - `copied`: `mirror` has copied it. It ends with the source's marker, or with a forced promotion.
  */
 export type OpenTransaction = { readonly producer: ProducerState } & (
   | { readonly kind: 'live'; readonly transaction: DescribedTransaction }
   | { readonly kind: 'hanging' }
   | { readonly kind: 'unclear'; readonly reason: string }
+  | { readonly kind: 'copied'; readonly mirror: string }
 );
 
 const STATE_TOPIC = InternalTopic.TRANSACTION_STATE;
@@ -33,6 +36,8 @@ export async function openTransactions(
 ): Promise<OpenTransaction[]> {
   const open = await openProducers(client, place);
   if (open.length === 0) return [];
+  const mirror = await mirrorOf(client, place.topic);
+  if (mirror !== undefined) return open.map(producer => ({ kind: 'copied', producer, mirror }));
   const listed = await listTransactions(client, { producerIds: open.map(({ producerId }) => producerId) });
   const ids = new Map(listed.map(({ producerId, transactionalId }) => [producerId, transactionalId]));
   const reason = open.every(({ producerId }) => ids.has(producerId)) ? undefined : await whyHidden(client);

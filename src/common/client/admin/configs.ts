@@ -1,4 +1,5 @@
 import {
+  MIRROR_STATE_KEY,
   RESTORE_MARK_KEY,
   RESTORED_FROM_KEY,
   RETENTION_PAUSED_KEY,
@@ -202,6 +203,16 @@ export async function restoreMarks(
 ): Promise<Map<string, string>> {
   const resources = topics.map(name => ({ type: ConfigType.topic, name }));
   const settings = await ownSettings(client, resources, [RESTORE_MARK_KEY]);
+  return new Map(settings.map(({ name, value }) => [name, value ?? '']));
+}
+
+/** The value of `odradek.mirror.state` of each of `topics` that is a copy, and whose configuration may be read. */
+export async function mirrorStates(
+  client: ClusterClient,
+  topics: readonly string[],
+): Promise<Map<string, string>> {
+  const resources = [...new Set(topics)].map(name => ({ type: ConfigType.topic, name }));
+  const settings = await ownSettings(client, resources, [MIRROR_STATE_KEY]);
   return new Map(settings.map(({ name, value }) => [name, value ?? '']));
 }
 

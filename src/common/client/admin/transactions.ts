@@ -26,6 +26,7 @@ import { TopicLeaders } from '../cluster/topic-leaders.ts';
 import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
 import { describeCluster, nodeAddress } from '../cluster/cluster-nodes.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
+import { mirrorStates } from './configs.ts';
 
 type TransactionState = Infer<typeof DescribeTransactionsResponse>['transactionStates'][number];
 export type ProducerState = Infer<
@@ -193,7 +194,10 @@ export interface HangingTransaction extends TopicPartition {
 
 const BATCH = 500;
 
-/** Finds open transactions that have been idle for more than `timeoutMs` and are unknown to their coordinator. */
+/**
+ * Finds open transactions that have been idle for more than `timeoutMs` and are unknown to their coordinator. Those in
+ * the copies of a mirror are left out, because their coordinators are at the source.
+ */
 export async function findHanging(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
@@ -218,7 +222,12 @@ export async function findHanging(
   const ids = new Map(listed.map(({ producerId, transactionalId }) => [String(producerId), transactionalId]));
   const written = new Map<string, ReadonlySet<string>>();
   for (const id of new Set(ids.values())) written.set(id, await partitionsBeingWritten(client, id));
+  const copies = await mirrorStates(
+    client,
+    old.map(({ topic }) => topic),
+  );
   return old.filter(({ topic, partition, producer }) => {
+    if (copies.has(topic)) return false;
     const id = ids.get(String(producer.producerId));
     // If the coordinator lists the partition in the transaction, it will write the marker itself.
     return id === undefined || !written.get(id)!.has(partitionKey(topic, partition));

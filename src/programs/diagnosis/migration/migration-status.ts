@@ -31,18 +31,18 @@ export function nodeInQuestion({ nodes }: ClusterSurvey, { node, target }: Statu
   return node ?? nextNode(nodes, target);
 }
 
-/** Decides which node moves next, and whether it may be stopped now. `ofFiles` are the obstacles on its disks. */
+/** Decides which node moves next, and whether it may be stopped now. `ofStart` would keep the other program from starting. */
 export function migrationStatus(
   survey: ClusterSurvey,
   question: StatusQuestion,
-  ofFiles: readonly Obstacle[] = [],
+  ofStart: readonly Obstacle[] = [],
 ): MigrationStatus {
   const { clusterId, nodes } = survey;
   const next = nodeInQuestion(survey, question);
   const obstacles =
     next === null
       ? [...survey.gaps, ...unsettled(survey), ...unidentified(nodes)]
-      : [...obstaclesToStop(survey, next), ...unlisted(nodes, next), ...ofFiles];
+      : [...obstaclesToStop(survey, next), ...unlisted(nodes, next), ...ofStart];
   if (question.node === undefined && nodes.some(each => each.id === next && each.controller !== null))
     obstacles.push(...silentVoters(nodes));
   const deciding = (['unknown', 'wait', 'pause'] as const).find(

@@ -1,8 +1,10 @@
 import { FeatureName } from '../../../broker/metadata/features.ts';
 import { askApiVersions } from '../../../common/client/admin/features.ts';
 import { askForLogDirs } from '../../../common/client/admin/log-dirs.ts';
-import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
+import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
+import { DESCRIBE_MIRRORS } from '../../../common/protocol/messages/30008-describe-mirrors.ts';
 import { someOf } from '../some-of.ts';
 import type { SurveyedNode } from './cluster-survey.ts';
 import { releaseOf } from './node-software.ts';
@@ -11,11 +13,32 @@ import { type Obstacle, obstacleOf } from './obstacle.ts';
 /** Apache Kafka 3.6.1 is the first to know `-stray`. Feature levels do not tell it from 3.6.0. */
 const WITHOUT_STRAYS = /^3\.[0-6]$/;
 
-/**
- * Lists the directories of node `id` at which Apache Kafka would fail to start. It parses the name of every directory
- * in `log.dirs`. A broker that is down cannot be asked, and may go back at once.
- */
+/** Lists the reasons why Apache Kafka would fail to start as node `id`. */
 export async function obstaclesToGoBack(
+  client: ClusterClient,
+  nodes: readonly SurveyedNode[],
+  id: number,
+): Promise<Obstacle[]> {
+  return [...(await mirrorObstacles(client)), ...(await diskObstacles(client, nodes, id))];
+}
+
+/** A promoted mirror counts too, until it is deleted. */
+async function mirrorObstacles(client: ClusterClient): Promise<Obstacle[]> {
+  try {
+    const { mirrors } = await client.ask('list the mirrors', DESCRIBE_MIRRORS, { isBrief: true }, topLevel);
+    return mirrors.map(({ name }) => ({
+      kind: 'wait',
+      reason: `Apache Kafka cannot join the cluster while it has the mirror ${name}. Promote the mirror if you need its topics, and run 'odradek mirror delete ${name}'`,
+      names: [name],
+    }));
+  } catch (error) {
+    // A cluster has no mirror while one of its brokers does not know them.
+    return errorCodeOf(error) === Errors.UNSUPPORTED_VERSION ? [] : [obstacleOf(error)];
+  }
+}
+
+/** Apache Kafka parses the name of every directory in `log.dirs`. A broker that is down cannot be asked. */
+async function diskObstacles(
   client: ClusterClient,
   nodes: readonly SurveyedNode[],
   id: number,

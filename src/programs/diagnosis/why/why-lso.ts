@@ -43,6 +43,7 @@ function describe(open: OpenTransaction): string {
   if (open.kind === 'hanging')
     return `producer ${producerId}, for which no coordinator has a transaction here`;
   if (open.kind === 'unclear') return `producer ${producerId}`;
+  if (open.kind === 'copied') return `a producer at the source of the mirror ${open.mirror}`;
   const { transactionalId, transactionState, transactionStartTimeMs } = open.transaction;
   const since = transactionStartTimeMs < 0 ? '' : `, open since ${timeText(Number(transactionStartTimeMs))}`;
   return `the transactional id ${transactionalId} (producer ${producerId}, state ${transactionState}${since})`;
@@ -55,6 +56,12 @@ function adviceFor(
   suggest: Suggest,
 ): string[] {
   if (open.kind === 'unclear') return [`The transaction may be live: ${open.reason}, and ask again.`];
+  if (open.kind === 'copied') {
+    return [
+      'It cannot be aborted in a copy. If it lasts, end it at the source. A forced promotion aborts it too.',
+      `To see whether the copy follows its source, run: ${suggest('odradek mirror status', [open.mirror])}`,
+    ];
+  }
   if (open.kind === 'hanging') {
     const command = suggest('odradek txn abort', [topic, partition, open.producer.currentTxnStartOffset]);
     return [`It will not end by itself. To end it, run: ${command}`];

@@ -47,8 +47,8 @@ export async function showStatus(context: ToolContext, args: StatusArguments): P
       awaitAnswer(context, client, wait, async () => {
         const survey = await surveyCluster(client, controllers);
         const next = nodeInQuestion(survey, question);
-        const ofFiles = args.back && next !== null ? await obstaclesToGoBack(client, survey.nodes, next) : [];
-        return migrationStatus(survey, question, ofFiles);
+        const ofStart = args.back && next !== null ? await obstaclesToGoBack(client, survey.nodes, next) : [];
+        return migrationStatus(survey, question, ofStart);
       });
     if (controllerConfig === undefined) return ask(client);
     return withCluster(context, { ...args, commandConfig: controllerConfig }, ask);

@@ -1,4 +1,6 @@
+import { copyRecordOf } from '../../../../broker/metadata/mirrors.ts';
 import { InternalTopic } from '../../../../broker/metadata/topic-name.ts';
+import { MIRROR_STATE_KEY } from '../../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
 import { alterConfigs, ConfigType, describeConfigs, isSet } from '../../../../common/client/admin/configs.ts';
 import {
@@ -11,6 +13,7 @@ import {
   type TopicState,
 } from '../../../../common/client/admin/topics.ts';
 import { describeTopicTier } from '../../../../common/client/admin/tier.ts';
+import { copyText } from '../../../diagnosis/copies.ts';
 import { emptyTopic, planEmptying } from '../../../diagnosis/emptying.ts';
 import { waitingOffsets } from '../../../diagnosis/waiting-offsets.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
@@ -111,6 +114,7 @@ const describe = command({
           return {
             ...topic,
             configs,
+            mirror: copyRecordOf(configs[MIRROR_STATE_KEY] ?? undefined)?.mirror,
             waitingRecords,
             tier: isTiered ? await describeTopicTier(client, topic) : undefined,
           };
@@ -124,7 +128,9 @@ const describe = command({
     for (const [index, topic] of described.entries()) {
       if (index > 0) context.print('');
       context.print(heading(context, `${topic.name} (id ${topic.id})`));
-      for (const [name, value] of Object.entries(topic.configs)) context.print(`${name}=${value}`);
+      if (topic.mirror !== undefined) context.print(copyText(topic.name, topic.mirror));
+      for (const [name, value] of Object.entries(topic.configs))
+        if (name !== MIRROR_STATE_KEY) context.print(`${name}=${value}`);
       printTable(
         context,
         ['partition', 'leader', 'replicas', 'in sync', 'state'],

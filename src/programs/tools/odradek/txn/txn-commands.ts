@@ -16,6 +16,7 @@ import { suggestFor } from '../../../diagnosis/suggest.ts';
 import type { Suggest } from '../../../diagnosis/suggest.ts';
 import { formatTime } from '../../../../common/base/text/time-text.ts';
 import { ToolError } from '../../frame/tool-context.ts';
+import { refuseCopy } from '../../../diagnosis/copies.ts';
 import { openProducers, openTransactions } from '../../../diagnosis/open-transactions.ts';
 
 const MINUTE_MS = 60_000;
@@ -148,6 +149,7 @@ const abort = command({
     const { topic, partition, offset } = args;
     const name = partitionKey(topic, partition);
     await withCluster(context, args, async client => {
+      await refuseCopy(client, topic);
       const producers = args.force
         ? await openProducers(client, { topic, partition })
         : await hangingAt(client, { topic, partition }, offset, suggestFor(args));

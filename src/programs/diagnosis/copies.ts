@@ -1,0 +1,20 @@
+import { copyRecordOf } from '../../broker/metadata/mirrors.ts';
+import { ToolError } from '../../common/base/tool-error.ts';
+import { mirrorStates } from '../../common/client/admin/configs.ts';
+import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
+import { ifGiven } from './refusals.ts';
+
+/** The mirror of which `topic` is a copy; `undefined` also if the user may not describe the topic's configuration. */
+export async function mirrorOf(client: ClusterClient, topic: string): Promise<string | undefined> {
+  return copyRecordOf((await ifGiven(mirrorStates(client, [topic])))?.get(topic))?.mirror;
+}
+
+export function copyText(topic: string, mirror: string): string {
+  return `Topic ${topic} is a read-only copy of the mirror ${mirror}. Change it at the source, or run 'odradek mirror promote ${mirror}'.`;
+}
+
+/** Throws {@link ToolError} for a copy. Brokers refuse a change too, but some responses cannot say why. */
+export async function refuseCopy(client: ClusterClient, topic: string): Promise<void> {
+  const mirror = await mirrorOf(client, topic);
+  if (mirror !== undefined) throw new ToolError(copyText(topic, mirror));
+}
