@@ -252,3 +252,23 @@ groups:
           summary: "A restore would lose the last {{ $value | humanizeDuration }} of {{ $labels.instance }}"
           description: "odradek why tier names the cause."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkabackuptooold"
+      # Only a cluster with a mirror has the metrics of the following alerts. No partition lags more than the checkpoint.
+      # A first copy, or a mirror that catches up, raises no alert while its backlog shrinks.
+      - alert: KafkaMirrorBehind
+        expr: >-
+          max by (mirror) (odradek_mirror_checkpoint_age_seconds) > 600
+          unless sum by (mirror) (odradek_mirror_backlog_offsets) < sum by (mirror) (odradek_mirror_backlog_offsets offset 5m)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind, and is not catching up"
+          description: "A failover could lose or repeat the records of that time. odradek mirror status names the cause."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkamirrorbehind"
+      - alert: KafkaMirrorBlocked
+        expr: sum by (mirror) (odradek_mirror_partitions{state=~"stopped|waiting"} or odradek_mirror_problems) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} cannot copy everything"
+          description: "A partition has stopped or waits, or a topic or group is left out. odradek mirror status says why."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkamirrorblocked"

@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { scrape } from '../../unit/broker/server/metrics/scrape.ts';
 import { fetchApacheKafka, quietLogging, runKafkaTool } from '../../support/apache-kafka.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
@@ -20,6 +21,7 @@ import { type RunningCommand, runCommand, startCommand } from '../../support/run
 const folder = temporaryFolder('metrics');
 const running: RunningCommand[] = [];
 let broker: BrokerProcess;
+let source: Cluster;
 let metricsPort: number;
 let prometheusUrl: string;
 
@@ -38,6 +40,8 @@ beforeAll(async () => {
   });
   writeFileSync(join(folder.path, 'broker.pem'), privateKey + certificate);
   mkdirSync(join(folder.path, 'tier'));
+  source = await createCluster({ brokers: 1, topics: { orders: {} } });
+  writeFileSync(join(folder.path, 'east.properties'), `bootstrap.servers=${source.bootstrapServers}\n`);
   broker = await BrokerProcess.create(odradek(), {
     workDirectory: folder.path,
     port: port!,
@@ -52,12 +56,14 @@ beforeAll(async () => {
       'remote.log.storage.system.enable': 'true',
       'remote.log.storage.url': join(folder.path, 'tier'),
       'backup.key': 'a secret that is long enough for a backup',
+      'odradek.mirror.directory': folder.path,
     },
   });
   await broker.start();
   const { bootstrap } = broker;
   const tiered = ['topic', 'create', 'archive', '-c', 'remote.storage.enable=true', '-b', bootstrap];
   await runCommand(join(projectRoot, 'bin/odradek.mjs'), tiered);
+  await runCommand(join(projectRoot, 'bin/odradek.mjs'), ['mirror', 'create', 'east', '-b', bootstrap]);
   const subscription = ['--alter', '--name', 'all', '--interval', '500', '--metrics', '*'];
   await runKafkaTool('org.apache.kafka.tools.ClientMetricsCommand', [
     '--bootstrap-server',
@@ -85,6 +91,7 @@ beforeAll(async () => {
 afterAll(async () => {
   for (const { child } of running) child.kill('SIGKILL');
   await broker?.dispose();
+  await source?.close();
   folder.remove();
 });
 
@@ -166,9 +173,17 @@ test('every alert looks at something that is there', async () => {
   await expect
     .poll(async () => new Set((await rules()).map(({ health }) => health)), { timeout: 30_000 })
     .toEqual(new Set(['ok']));
-  // Without its threshold, which nothing has reached.
-  const queries = (await rules()).map(({ query }) => query.replace(/ (>|<|!=) [\d.e+]+$/, ''));
-  for (const query of queries) expect(query).not.toMatch(/[<>]/);
+  // Without its thresholds, which nothing has reached.
+  const queries = (await rules()).map(({ query }) => query.replace(/ (?:[<>]=?|!=) [\d.e+]+/g, ''));
+  for (const query of queries) expect(query).not.toMatch(/[<>]=? -?\d/);
   expect(queries.length).toBeGreaterThan(10);
-  await expectData(queries);
+  // A query with `or` or `unless` has a result even if one of its sides names a series that does not exist.
+  const selectors = queries.flatMap(
+    query => query.match(/\b(?:kafka|odradek|nodejs)_\w+(?:\{.*?\})?/g) ?? [],
+  );
+  // This family has samples only while a node is down, which alerts.check.ts stages.
+  const ofIncident = 'odradek_node_missing';
+  const page = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
+  expect(page).toContain(`# TYPE ${ofIncident} gauge\n`);
+  await expectData([...queries, ...selectors].filter(query => !query.includes(ofIncident)));
 });

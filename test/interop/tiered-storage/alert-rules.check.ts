@@ -16,7 +16,12 @@ const EPOCH = 'kafka_server_raft_metrics_current_epoch';
 const ACTIVE = 'kafka_controller_kafkacontroller_activecontrollercount';
 const COMMITTED = 'kafka_server_raft_metrics_high_watermark';
 const STALL = 'nodejs_eventloop_lag_max_seconds';
+const CHECKPOINT_AGE = 'odradek_mirror_checkpoint_age_seconds{mirror="east"}';
+const BACKLOG = 'odradek_mirror_backlog_offsets{mirror="east"}';
+const MIRROR_PROBLEMS = 'odradek_mirror_problems{mirror="east"}';
 const ALWAYS = '1x90';
+
+const copies = (state: string): string => `odradek_mirror_partitions{mirror="east",state="${state}"}`;
 
 /** The values of each series. A series without `instance` belongs to the node `a` of the job `kafka`. */
 type Series = Readonly<Record<string, string>>;
@@ -192,6 +197,42 @@ const CASES: readonly (readonly [string, Series, number, Readonly<Record<string,
     6,
     { KafkaBackupTooOld: 'critical' },
   ],
+  [
+    'a mirror is paused, or its offsets of groups are held up',
+    { [CHECKPOINT_AGE]: '0+60x30', [BACKLOG]: '0x30' },
+    22,
+    { KafkaMirrorBehind: 'warning' },
+  ],
+  [
+    'a mirror is slower than its source',
+    { [CHECKPOINT_AGE]: '0+60x30', [BACKLOG]: '0+1000x30' },
+    22,
+    { KafkaMirrorBehind: 'warning' },
+  ],
+  [
+    'a first copy comes to a standstill',
+    { [CHECKPOINT_AGE]: '0+60x60', [BACKLOG]: '9000-100x30 6000x30' },
+    46,
+    { KafkaMirrorBehind: 'warning' },
+  ],
+  [
+    'a mirrored partition has stopped',
+    { [copies('stopped')]: ALWAYS, [MIRROR_PROBLEMS]: '0x90' },
+    16,
+    { KafkaMirrorBlocked: 'warning' },
+  ],
+  [
+    'one partition of a first copy waits',
+    { [CHECKPOINT_AGE]: '0+60x30', [BACKLOG]: '9000-100x30', [copies('waiting')]: ALWAYS },
+    25,
+    { KafkaMirrorBlocked: 'warning' },
+  ],
+  [
+    'a mirror leaves a group out',
+    { [copies('stopped')]: '0x90', [MIRROR_PROBLEMS]: ALWAYS },
+    16,
+    { KafkaMirrorBlocked: 'warning' },
+  ],
 ];
 
 /** Three nodes are away for four minutes each, one after the other, and one election is seen. */
@@ -253,3 +294,14 @@ test.each(CASES)('%s', (_, series, minute, alerts) =>
 
 test('a rolling restart pages nobody', () =>
   evaluate(ROLLING_RESTART, 20, 'count_over_time(ALERTS{alertstate="firing",severity="critical"}[30m])', []));
+
+test('a long first copy raises no alert, although leaders change and the selection grows', () => {
+  const series = {
+    [CHECKPOINT_AGE]: '0+60x80 1200+60x4 5x9',
+    // A new leader does not know the source's end at first.
+    [BACKLOG]: '9000-100x20 0 6800-100x2 0 6400-100x14 9000-200x44 0x9',
+    [copies('first_copy')]: '3x80 0x15',
+    [copies('waiting')]: '0x20 3x12 0x60',
+  };
+  return evaluate(series, 90, 'count_over_time(ALERTS{alertstate="firing"}[2h])', []);
+});

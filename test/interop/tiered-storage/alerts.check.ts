@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { alterConfigs, ConfigType } from '../../../src/common/client/admin/configs.ts';
+import { describeMirror } from '../../../src/common/client/admin/mirrors.ts';
 import { createTopics } from '../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { commitOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
@@ -22,6 +23,7 @@ import { NodeClock } from '../../../src/common/runtime/node/node-clock.ts';
 import { NodeDisk } from '../../../src/common/runtime/node/disk/node-disk.ts';
 import type { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { PROBLEM_KINDS, type Problem } from '../../../src/programs/diagnosis/health/problem.ts';
+import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { freePort, freePorts } from '../../support/free-ports.ts';
 import { awaitBackup, BACKUP_KEY, filesIn, manifestsIn, RestoreSite } from '../../support/restore-site.ts';
@@ -537,4 +539,49 @@ describe('a node that checks its segments often', () => {
 
   const flip = (): void => flipBit(server);
   trouble('a bit flips in the only replica', ['KafkaRecordsDamaged'], { cause: flip, mend: flip });
+});
+
+describe('a node with a mirror', () => {
+  let east: Cluster;
+  const atSource = (line: string) => succeed(`${line} -b ${east.bootstrapServers}`);
+
+  beforeAll(async () => {
+    // The source's broker is not fenced when the clocks jump.
+    const session = { 'broker.session.timeout.ms': 3_600_000 };
+    east = await createCluster({ brokers: 1, topics: { orders: {} }, properties: session });
+    writeFileSync(join(site.root, 'east.properties'), `bootstrap.servers=${east.bootstrapServers}\n`);
+    await start(
+      'west',
+      [ports[0]!],
+      [
+        `odradek.mirror.directory=${site.root}`,
+        'odradek.mirror.interval.ms=200',
+        'broker.session.timeout.ms=3600000',
+      ],
+    );
+    await succeed(`odradek mirror create east -b ${target.address}`);
+    const isCopied = async (): Promise<boolean> => {
+      const { partitions, checkpointMs } = await describeMirror(client, 'east');
+      return checkpointMs > 0 && partitions[0]?.isFirstCopy === false;
+    };
+    await vi.waitUntil(isCopied, 60_000);
+  });
+  afterAll(async () => {
+    await site.stop();
+    await east?.close();
+  });
+
+  trouble('it is paused and forgotten', ['KafkaMirrorBehind'], {
+    cause: async () => {
+      await succeed(`odradek mirror pause east -b ${target.address}`);
+      skippedMs += 11 * MINUTE_MS;
+    },
+  });
+
+  trouble('the source creates a topic anew', ['KafkaMirrorBlocked'], {
+    cause: async () => {
+      await atSource('odradek topic delete orders');
+      await atSource('odradek topic create orders');
+    },
+  });
 });

@@ -37,6 +37,14 @@ export async function describeMirrors(client: ClusterClient, name = ''): Promise
     );
   });
   await Promise.allSettled(asked);
+  return mergeReports(mirrors, reports);
+}
+
+/** Adds the answers of all brokers, by their ids, to the `mirrors` that one has described in full. */
+export function mergeReports(
+  mirrors: readonly DescribedMirror[],
+  reports: ReadonlyMap<number, readonly DescribedMirror[]>,
+): MirrorStatus[] {
   return mirrors.map(mirror => merged(mirror, reports)).sort((a, b) => compareText(a.name, b.name));
 }
 

@@ -39,6 +39,8 @@ export const PROBLEM_KINDS = {
   'disk-nearly-full': ['warning', 'KafkaDiskNearlyFull'],
   'certificate-expires': ['warning', 'KafkaCertificateExpires'],
   'tier-partitions-failing': ['warning', 'KafkaTierPartitionsFailing'],
+  'mirror-blocked': ['warning', 'KafkaMirrorBlocked'],
+  'mirror-behind': ['warning', 'KafkaMirrorBehind'],
   'backup-degraded': ['warning', null],
   'tier-starting': ['warning', null],
   'no-redundancy': ['warning', null],

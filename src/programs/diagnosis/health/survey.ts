@@ -1,7 +1,9 @@
+import { compare64 } from '../../../common/base/int64.ts';
 import { ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
 import { describeBroker } from '../../../common/client/admin/describe-broker.ts';
 import { askApiVersions } from '../../../common/client/admin/features.ts';
 import { describeLogDirs, type LogDirDescription } from '../../../common/client/admin/log-dirs.ts';
+import { type MirrorStatus, mergeReports } from '../../../common/client/admin/mirrors.ts';
 import { type QuorumHealth, quorumHealth } from '../../../common/client/admin/quorum-health.ts';
 import { listReassignments, type Reassignment } from '../../../common/client/admin/reassignments.ts';
 import { listPartitions, type PartitionDescription } from '../../../common/client/admin/topics.ts';
@@ -32,6 +34,10 @@ import {
   DescribeHealthRequest,
   type DescribeHealthResponse,
 } from '../../../common/protocol/messages/30005-describe-health.ts';
+import {
+  DESCRIBE_MIRRORS,
+  type DescribedMirror,
+} from '../../../common/protocol/messages/30008-describe-mirrors.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import { fullDirectories, healthAt } from '../full-directories.ts';
 import { ifGiven, orRefusal } from '../refusals.ts';
@@ -69,6 +75,7 @@ export interface BrokerReport {
   readonly tier: DescribeTierResponse | KafkaError;
   /** The healing of the broker, and of the controllers that are not running brokers. */
   readonly healing: readonly NodeHealing[] | KafkaError;
+  readonly mirrors: readonly DescribedMirror[] | KafkaError;
 }
 
 /** The facts from which the verdict on a cluster's health is computed. */
@@ -82,6 +89,8 @@ export interface Survey extends ClusterDescription {
   readonly minimums: ReadonlyMap<string, number>;
   /** `undefined` if unknown. */
   readonly reassigning: readonly Reassignment[] | undefined;
+  /** Empty also if no broker has described them. */
+  readonly mirrors: readonly MirrorStatus[];
 }
 
 /** The result of a survey in which no address has answered: an error for each. */
@@ -128,6 +137,7 @@ export async function surveyCluster(client: ClusterClient): Promise<Survey | Unr
     partitions,
     minimums: given(await inTime(minimumsOf(client, from, given(partitions) ?? []))) ?? new Map(),
     reassigning: given(reassigning),
+    mirrors: mirrorsOf(reports),
   };
 }
 
@@ -143,9 +153,10 @@ async function reportOf(client: ClusterClient, broker: BrokerDescription): Promi
   const tierApi = { request: DescribeTierRequest, response: DescribeTierResponse };
   const healingApi = { request: DescribeHealingRequest, response: DescribeHealingResponse };
   // The first request needs no right and no disk, so only a broker that clients cannot use fails it.
-  const [presence, causes, tier, directories, health, healing] = await Promise.all([
+  const [presence, causes, mirrors, tier, directories, health, healing] = await Promise.all([
     inTime(askApiVersions(client, from)),
     inTime(describeBroker(client, id, from)),
+    inTime(client.askAt(from, `ask broker ${id} for its mirrors`, DESCRIBE_MIRRORS, {}, topLevel)),
     inTime(client.askAt(from, `ask broker ${id} for its tier`, tierApi, { topic: null }, topLevel)),
     inTime(describeLogDirs(client, broker)),
     inTime(healthAt(client, broker, true)),
@@ -167,7 +178,16 @@ async function reportOf(client: ClusterClient, broker: BrokerDescription): Promi
     health,
     tier,
     healing: healing instanceof KafkaError ? healing : healing.nodes,
+    mirrors: mirrors instanceof KafkaError ? mirrors : mirrors.mirrors,
   };
+}
+
+/** The broker with the latest checkpoint has the newest metadata. */
+function mirrorsOf(reports: readonly BrokerReport[]): MirrorStatus[] {
+  const answered = reports.filter(({ silence }) => silence === undefined);
+  const answers = new Map(answered.map(({ broker, mirrors }) => [broker.id, given(mirrors) ?? []]));
+  const oldestFirst = [...answers.values()].flat().sort((a, b) => compare64(a.checkpointMs, b.checkpointMs));
+  return mergeReports([...new Map(oldestFirst.map(each => [each.name, each])).values()], answers);
 }
 
 /** Asks through several brokers, because the first may be cut off from the controllers. */

@@ -2,6 +2,7 @@ import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.t
 import { counted } from '../counted.ts';
 import { someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
+import { mirrorProblems } from './mirror-problems.ts';
 import {
   brokerProblems,
   certificateProblems,
@@ -33,6 +34,7 @@ export function problemsOf(survey: Survey, suggest: Suggest): Problem[] {
     ...diskProblems(answered, suggest),
     ...healingProblems(answered, suggest),
     ...tierProblems(answered, suggest),
+    ...mirrorProblems(answered, suggest),
     ...gaps(answered, suggest),
   ]);
 }
@@ -91,10 +93,13 @@ function* gaps(survey: Survey, suggest: Suggest): Iterable<Problem> {
   };
   if (quorum instanceof KafkaError && !isPassing(quorum)) note('the quorum', undefined, quorum.code);
   if (partitions instanceof KafkaError) note('the partitions', undefined, partitions.code);
-  for (const { broker, directories, health, healing, tier } of reports) {
+  for (const { broker, directories, health, healing, tier, mirrors } of reports) {
     const parts = { disks: directories, certificates: health, corruption: healing, 'the backup': tier };
     for (const [part, answer] of Object.entries(parts))
       if (answer instanceof KafkaError) note(part, broker.id, answer.code);
+    // A cluster has no mirror while one of its brokers does not know them.
+    if (mirrors instanceof KafkaError && mirrors.code !== Errors.UNSUPPORTED_VERSION)
+      note('mirrors', broker.id, mirrors.code);
   }
   for (const voter of votersOf(survey))
     if (voter.errorCode !== Errors.NONE && !isAbsent(voter))

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import type { MirrorStatus } from '../../../../../src/common/client/admin/mirrors.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
+import type { CopyProgress } from '../../../../../src/common/protocol/mirror-structs.ts';
 import type { BrokerReport, Survey } from '../../../../../src/programs/diagnosis/health/survey.ts';
 import { problemsOf, statusOf } from '../../../../../src/programs/diagnosis/health/verdict.ts';
 import { suggestFor } from '../../../../../src/programs/diagnosis/suggest.ts';
@@ -29,7 +31,7 @@ function verdictOn(changes: Partial<Survey>) {
         directories: [],
         fullDirectories: [],
       },
-      ...{ health: UNSUPPORTED, tier: UNSUPPORTED, healing: UNSUPPORTED },
+      ...{ health: UNSUPPORTED, tier: UNSUPPORTED, healing: UNSUPPORTED, mirrors: UNSUPPORTED },
     }),
   );
   const survey: Survey = {
@@ -40,7 +42,7 @@ function verdictOn(changes: Partial<Survey>) {
       quorum: quorumOf([1, 2, 3].map(voter)),
       configuredVoters: undefined,
     },
-    ...{ partitions: [orders], minimums: new Map([['orders', 2]]), reassigning: [], ...changes },
+    ...{ partitions: [orders], minimums: new Map([['orders', 2]]), reassigning: [], mirrors: [], ...changes },
   };
   return problemsOf(survey, suggest);
 }
@@ -86,4 +88,45 @@ test('a quorum fails the check while it cannot lose a controller', () => {
   expect(kindsOf({ quorum: quorumOf([voter(1)]) })).toEqual(['no-redundancy']);
   const behind = { ...voter(3), lag: 900, behindMs: -1 };
   expect(kindsOf({ quorum: quorumOf([voter(1), voter(2), behind]) })).toEqual(['voter-behind']);
+});
+
+const HOUR_MS = 3_600_000;
+const FIRST_COPY = { isFirstCopy: true, lagMs: HOUR_MS };
+
+test.each<[string, Partial<MirrorStatus>, Partial<CopyProgress>, string[]]>([
+  ['runs its first copy for an hour', { checkpointAgeMs: HOUR_MS }, FIRST_COPY, []],
+  ['follows a new leader', {}, { state: 'waiting' }, []],
+  ['was just paused', { state: 'paused' }, { state: 'paused' }, []],
+  ['has old offsets of groups', { checkpointAgeMs: HOUR_MS }, {}, ['mirror-behind']],
+  [
+    'was paused during its first copy',
+    { state: 'paused', checkpointAgeMs: HOUR_MS },
+    { ...FIRST_COPY, state: 'paused' },
+    ['mirror-behind'],
+  ],
+  [
+    'waits in its first copy',
+    { checkpointAgeMs: HOUR_MS },
+    { ...FIRST_COPY, state: 'waiting' },
+    ['mirror-blocked', 'mirror-behind'],
+  ],
+  [
+    'leaves a group out',
+    { notes: [{ level: 'problem', topic: '', group: 'billing', text: 'no right' }] },
+    {},
+    ['mirror-blocked'],
+  ],
+])('the verdict on a mirror that %s', (_, ofMirror, ofPartition, kinds) => {
+  const partitions = [
+    { topic: 'orders', partition: 0, state: 'copying', reason: '', lagMs: 900, ...ofPartition },
+  ];
+  const mirror = {
+    name: 'east',
+    state: 'copying',
+    checkpointAgeMs: 5_000,
+    partitions,
+    notes: [],
+    ...ofMirror,
+  };
+  expect(kindsOf({ mirrors: [mirror as MirrorStatus] })).toEqual(kinds);
 });
