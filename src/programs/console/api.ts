@@ -181,6 +181,23 @@ export interface Cluster {
   partitions: { total: number; offline: number; underReplicated: number; reassigning: number | null };
   /** The problems that `odradek cluster status` lists, worst first. Empty if nothing is wrong. */
   troubles: Trouble[];
+  mirrors: MirrorRow[];
+}
+
+export interface MirrorRow {
+  name: string;
+  sourceClusterId: string;
+  /** `first copy`, `copying`, `paused`, `promoting` or `promoted`. */
+  state: string;
+  topics: number;
+  /** The share of the source's offsets that is copied, from 0 to 100. */
+  copiedPercent: number | null;
+  /** The highest lag of a partition; `null` during a first copy, and from the promotion on. */
+  lagMs: number | null;
+  /** The age of the copied offsets of groups. */
+  checkpointAgeMs: number | null;
+  /** The first findings of `odradek mirror status`. `level` is `problem`, `warning` or `info`. */
+  notes: { level: string; text: string }[];
 }
 
 export interface BrokerRow {
@@ -271,6 +288,8 @@ export interface TopicRow {
   retentionMs: Long | null;
   /** Whether `remote.storage.enable` is set. */
   tiered: boolean | null;
+  /** The mirror of which the topic is a read-only copy. */
+  mirror: string | null;
 }
 
 export interface Topic extends TopicRow {

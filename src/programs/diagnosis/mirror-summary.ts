@@ -2,9 +2,11 @@ import { groupBy } from '../../common/base/collections/lists.ts';
 import { diff64 } from '../../common/base/int64.ts';
 import type { MirrorStatus } from '../../common/client/admin/mirrors.ts';
 import type { CopyProgress, MirrorNote } from '../../common/protocol/mirror-structs.ts';
+import { someOf } from './some-of.ts';
 
 /** The state of a topic is the first of these that one of its partitions has. */
 const STATES = ['stopped', 'waiting', 'paused', 'first copy', 'copying'] as const;
+const LEVELS = ['problem', 'warning', 'info'];
 
 export interface CopySummary {
   /** One of {@link STATES}, `promoting` or `promoted`. */
@@ -43,6 +45,18 @@ export function summarizeMirror(mirror: MirrorStatus): MirrorSummary {
     topics,
     notes: [...notes, ...mirror.notes],
   };
+}
+
+/** The findings, the gravest first. Topics or groups with the same finding share a text, which names them. */
+export function condensedNotes(notes: readonly MirrorNote[]): Pick<MirrorNote, 'level' | 'text'>[] {
+  const sorted = notes.toSorted((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
+  return Array.from(groupBy(sorted, ({ level, text }) => `${level} ${text}`).values(), own => {
+    const subjects = (['group', 'topic'] as const).flatMap(kind => {
+      const names = [...new Set(own.map(each => each[kind]))].filter(name => name !== '');
+      return names.length === 0 ? [] : [`${kind} ${someOf(names)}`];
+    });
+    return { level: own[0]!.level, text: [...subjects, own[0]!.text].join(': ') };
+  });
 }
 
 function summaryOf(partitions: readonly CopyProgress[]): CopySummary {

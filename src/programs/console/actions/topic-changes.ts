@@ -50,7 +50,7 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
     topicRows(session, [topic]),
     ifGiven(readersOf(session, name)),
   ]);
-  const { partitions, records, waitingRecords, tiered } = row!;
+  const { partitions, records, waitingRecords, tiered, mirror } = row!;
   const waiting = BigInt(waitingRecords ?? 0);
   const content = `${counted(partitions, 'partition')}${records === null || waitingRecords === null ? '' : ` and up to ${counted(BigInt(records) + waiting, 'record')}`}`;
   const groups = readers.map(({ id }) => id);
@@ -63,6 +63,9 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
       ...(name === SCHEMAS_TOPIC
         ? ['It has the schemas of the registry. Without them, no record with a schema id can be read.']
         : []),
+      ...(mirror === null
+        ? []
+        : [`It is a copy. The mirror ${mirror} copies it again, unless its selection leaves the topic out.`]),
       ...(tiered === true ? ['Its records in remote storage are deleted too.'] : []),
       ...(groups.length > 0 ? [`These groups read it: ${someOf(groups)}.`] : []),
     ],

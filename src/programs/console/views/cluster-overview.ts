@@ -1,13 +1,17 @@
 import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 import type { LogDirDescription } from '../../../common/client/admin/log-dirs.ts';
+import type { MirrorStatus } from '../../../common/client/admin/mirrors.ts';
 import { isSilent, type QuorumHealth } from '../../../common/client/admin/quorum-health.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Problem } from '../../diagnosis/health/problem.ts';
 import { surveyCluster } from '../../diagnosis/health/survey.ts';
 import { problemsOf } from '../../diagnosis/health/verdict.ts';
-import type { BrokerRow, Cluster, Disk, Quorum, Trouble } from '../api.ts';
+import { condensedNotes, summarizeMirror } from '../../diagnosis/mirror-summary.ts';
+import type { BrokerRow, Cluster, Disk, MirrorRow, Quorum, Trouble } from '../api.ts';
 import { absentFor } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
+
+const MIRROR_NOTES_MAX = 40;
 
 /** Each part that the cluster denies or cannot give is absent alone. */
 export async function clusterOverview(session: UserSession): Promise<Cluster> {
@@ -44,6 +48,23 @@ export async function clusterOverview(session: UserSession): Promise<Cluster> {
       reassigning: survey.reassigning?.length ?? null,
     },
     troubles: problemsOf(survey, session.suggest).map(troubleOf),
+    mirrors: survey.mirrors.map(mirrorRowOf),
+  };
+}
+
+function mirrorRowOf(mirror: MirrorStatus): MirrorRow {
+  const { name, sourceClusterId, checkpointMs, checkpointAgeMs } = mirror;
+  const { state, topics, copiedPercent = null, lagMs = null, notes } = summarizeMirror(mirror);
+  const isCopying = checkpointAgeMs >= 0;
+  return {
+    name,
+    sourceClusterId,
+    state,
+    topics: topics.length,
+    copiedPercent,
+    lagMs: isCopying ? lagMs : null,
+    checkpointAgeMs: isCopying && checkpointMs >= 0 ? Number(checkpointAgeMs) : null,
+    notes: condensedNotes(notes).slice(0, MIRROR_NOTES_MAX),
   };
 }
 

@@ -1,9 +1,11 @@
+import { copyRecordOf } from '../../../broker/metadata/mirrors.ts';
 import { type Int64, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import { ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
 import { describeTopicTier, type PartitionTier } from '../../../common/client/admin/tier.ts';
 import { describeTopics, type TopicState } from '../../../common/client/admin/topics.ts';
 import { EARLIEST, LATEST } from '../../../common/client/cluster/list-offsets.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import { MIRROR_STATE_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { waitingOffsets } from '../../diagnosis/waiting-offsets.ts';
 import type { Health, Page, PartitionRow, Routes, Topic, TopicRow } from '../api.ts';
 import { ifGiven } from '../problem.ts';
@@ -22,7 +24,13 @@ import { longOf, numberOf, pageOf } from './paging.ts';
 /** The special timestamp of ListOffsets for the first offset on the leader's disk. */
 const EARLIEST_LOCAL = -4;
 const WORST_FIRST: readonly Health[] = ['offline', 'under-replicated', 'ok'];
-const SHOWN_KEYS = ['cleanup.policy', 'retention.ms', 'remote.storage.enable', 'delivery.delay.ms'];
+const SHOWN_KEYS = [
+  'cleanup.policy',
+  'retention.ms',
+  'remote.storage.enable',
+  'delivery.delay.ms',
+  MIRROR_STATE_KEY,
+];
 
 type Sizes = Awaited<ReturnType<typeof sizesOf>>;
 type Offsets = ReadonlyMap<string, Offset>;
@@ -144,6 +152,7 @@ export async function topicRows(session: UserSession, topics: readonly TopicStat
       cleanupPolicy: configs(topic.name, 'cleanup.policy'),
       retentionMs: configs(topic.name, 'retention.ms'),
       tiered: tiered === null ? null : tiered === 'true',
+      mirror: copyRecordOf(configs(topic.name, MIRROR_STATE_KEY) ?? undefined)?.mirror ?? null,
     };
   });
 }

@@ -10,6 +10,7 @@ import { anchor, badge, card, figures, firstFew, meter, muted, notice, prose } f
 import { empty, loaded } from '../ui/states.ts';
 import { type Column, rowLink, table } from '../ui/table.ts';
 import { useWhy, whyButton, whyCard } from '../ui/why.ts';
+import { mirrorCard } from './mirror-card.ts';
 
 const HEALING = { question: 'healing' } as const;
 
@@ -24,6 +25,7 @@ export function ClusterView(): View {
       ${chart({ title: 'Lag of all groups', measure: 'lag', history })}
     </div>
     ${history.data?.note && muted(history.data.note)}
+    ${mirrorCard(cluster.mirrors)}
     ${card('Brokers', table('Brokers', BROKER_COLUMNS, cluster.brokers))}
     <div class="columns">
       ${card('Groups with the most lag', loaded(history, laggards), anchor(link('/groups'), 'All groups'))}

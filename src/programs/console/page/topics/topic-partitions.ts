@@ -15,7 +15,10 @@ import { healthBadge, sizeColumn, withWaiting } from './topics-view.ts';
 export function TopicPartitions({ topic }: { topic: Topic }): View {
   const { readOnly, open } = useFrame();
   const history = useHistory({ topic: topic.name });
-  const add = button('Add partitions', () => open(addPartitionsDialog(topic)), { icon: 'plus' });
+  const add = button('Add partitions', () => open(addPartitionsDialog(topic)), {
+    icon: 'plus',
+    disabled: topic.mirror !== null,
+  });
   const list = usePagedTable(
     'GET /api/topic-partitions',
     { topic: topic.name },

@@ -18,7 +18,7 @@ import { count, size } from '../ui/format.ts';
 import { fact, heading, tabs } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
 import { usePagedTable } from '../ui/paged-table.ts';
-import { button, iconButton, muted, notice, prose } from '../ui/parts.ts';
+import { anchor, button, iconButton, muted, notice, prose } from '../ui/parts.ts';
 import { empty, loaded } from '../ui/states.ts';
 import { WhyCard, whyButton } from '../ui/why.ts';
 import { TopicPartitions } from './topic-partitions.ts';
@@ -37,6 +37,7 @@ export function TopicView({ topic }: { topic: string }): View {
       button('Produce', () => open(h(ProduceDialog, { topic, partitions: found.partitions })), {
         icon: 'send',
         kind: 'primary',
+        disabled: found.mirror !== null,
       }),
   ];
   const show = (described: Topic): View =>
@@ -52,9 +53,19 @@ export function TopicView({ topic }: { topic: string }): View {
     ]);
   return [
     heading({ title: topic, parent: ['Topics', link('/topics')], facts: found && factsOf(found), actions }),
+    found?.mirror && copyNotice(found.mirror),
     found?.tier?.problem && notice('warn', prose(found.tier.problem)),
     answer.problem?.code === 'not-found' ? missing(topic) : loaded(answer, show),
   ];
+}
+
+function copyNotice(mirror: string): View {
+  return notice('info', [
+    html`<p>This topic is a <b>read-only copy</b> of the mirror ${anchor(link('/'), mirror)}.</p>`,
+    prose(
+      `Its records, its partitions and most of its configuration follow the source. To make it writable, run: odradek mirror promote ${mirror}`,
+    ),
+  ]);
 }
 
 function missing(topic: string): View {

@@ -50,10 +50,11 @@ function columns(rows: TopicRow[]): Column<TopicRow, 'name' | 'partitions' | 'by
       title: 'Topic',
       kind: 'text',
       sort: 'name',
-      cell: ({ name, internal, tiered }) => [
+      cell: ({ name, internal, tiered, mirror }) => [
         rowLink(topicLink(name), name),
         internal && [' ', badge('Internal')],
         tiered && [' ', badge('Tiered', 'info')],
+        mirror !== null && [' ', badge('Mirrored', 'info')],
       ],
     },
     { title: 'State', sort: 'health', cell: ({ health }) => healthBadge(health) },

@@ -1,25 +1,15 @@
-import { groupBy } from '../../../../common/base/collections/lists.ts';
 import { durationText, formatTime } from '../../../../common/base/text/time-text.ts';
 import type { MirrorStatus } from '../../../../common/client/admin/mirrors.ts';
 import type { MirrorNote } from '../../../../common/protocol/mirror-structs.ts';
-import { type CopySummary, summarizeMirror } from '../../../diagnosis/mirror-summary.ts';
-import { someOf } from '../../../diagnosis/some-of.ts';
+import { type CopySummary, condensedNotes, summarizeMirror } from '../../../diagnosis/mirror-summary.ts';
 import { printLines, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 
 const NOTES_MAX = 40;
-const LEVELS = ['problem', 'warning', 'info'];
 
-/** One line for each finding, the gravest first. Topics or groups with the same finding share a line. */
+/** One line for each finding, the gravest first. */
 export function noteLines(notes: readonly MirrorNote[], max = NOTES_MAX): string[] {
-  const sorted = notes.toSorted((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
-  const lines = Array.from(groupBy(sorted, ({ level, text }) => `${level} ${text}`).values(), own => {
-    const subjects = (['group', 'topic'] as const).flatMap(kind => {
-      const names = [...new Set(own.map(each => each[kind]))].filter(name => name !== '');
-      return names.length === 0 ? [] : [`${kind} ${someOf(names)}`];
-    });
-    return [own[0]!.level, ...subjects, own[0]!.text].join(': ');
-  });
+  const lines = condensedNotes(notes).map(({ level, text }) => `${level}: ${text}`);
   return lines.length <= max
     ? lines
     : [...lines.slice(0, max), `and ${lines.length - max} more; --json has all`];
