@@ -13,7 +13,7 @@ import {
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
-import { logConfigOf, topicDefaultText } from '../../../common/config/topic/topic-config.ts';
+import { isTieredTopic, logConfigOf, topicDefaultText } from '../../../common/config/topic/topic-config.ts';
 import { TOPIC_KEYS, topicText } from '../../../common/config/keys/topic-keys.ts';
 import {
   type ConfigResource,
@@ -454,7 +454,7 @@ function checkRestoreMark(
   );
 }
 
-/** The mirror would silently undo a change to a key that follows the source. */
+/** A copy keeps its records, and the mirror would silently undo a change to a key that follows the source. */
 function checkMirrored(
   named: ReadonlySet<string>,
   old: ReadonlyMap<string, string>,
@@ -464,6 +464,13 @@ function checkMirrored(
   if (values.get(MIRROR_STATE_KEY) !== state)
     throw new KafkaError(Errors.INVALID_CONFIG, `only 'odradek mirror' changes ${MIRROR_STATE_KEY}`);
   if (state === undefined) return;
+  if (isTieredTopic(old) && !isTieredTopic(values)) {
+    throw new KafkaError(
+      Errors.POLICY_VIOLATION,
+      "without its tier, this copy would lack records that its source has. Change the mirror's --config with " +
+        "'odradek mirror create --update', and run 'odradek mirror recopy'",
+    );
+  }
   const key = [...named].find(name => MIRRORED_KEYS.has(name) && values.get(name) !== old.get(name));
   if (key !== undefined) throw new KafkaError(Errors.POLICY_VIOLATION, `${key}: ${readOnlyText(state)}`);
 }

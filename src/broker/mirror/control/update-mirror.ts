@@ -1,6 +1,8 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
+import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
 import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
+import { topicDefaultText } from '../../../common/config/topic/topic-config.ts';
 import { invalidRequest, KafkaError } from '../../../common/protocol/errors.ts';
 import type { UpdateMirrorRequest } from '../../../common/protocol/messages/30010-update-mirror.ts';
 import type { MirrorNote } from '../../../common/protocol/mirror-structs.ts';
@@ -81,7 +83,9 @@ export class MirrorUpdate {
     const { name, sourceTopicId, partitionCount: numPartitions, replicationFactor, settings } = wanted;
     const { image, mirror } = this;
     if (mirror.copies.has(name) || mirror.promotions.has(name)) return;
-    const topic = { name, numPartitions, replicationFactor, assignments: [], configs: [...settings] };
+    const excess = this.excessRetention(new Map(settings.map(each => [each.name, each.value])));
+    const configs = settings.filter(each => !excess.includes(each.name));
+    const topic = { name, numPartitions, replicationFactor, assignments: [], configs };
     const created = this.managers.topics.createTopics(image, [topic], false, NO_PARTITION_CHANGE_QUOTA);
     const { errorCode, errorMessage } = created.response[0]!;
     if (errorMessage !== null) throw new KafkaError(errorCode, `the copy cannot be created: ${errorMessage}`);
@@ -106,7 +110,8 @@ export class MirrorUpdate {
     }
     const wanted = new Map(settings.map(each => [each.name, each.value]));
     const own = image.configs.topic(name);
-    const alterations = [...MIRRORED_KEYS]
+    const local = [...own].filter(([key]) => !MIRRORED_KEYS.has(key));
+    const alterations = [...MIRRORED_KEYS, ...this.excessRetention(new Map([...local, ...wanted]))]
       .filter(key => wanted.get(key) !== own.get(key))
       .map(key => {
         const value = wanted.get(key) ?? null;
@@ -114,7 +119,25 @@ export class MirrorUpdate {
       });
     if (alterations.length === 0) return;
     const resource = { type: ConfigResourceType.TOPIC, name };
-    this.records.push(...managers.configs.alter(image, resource, alterations, { isOfMirror: true }));
+    const altered = attempt(() => managers.configs.alter(image, resource, alterations, { isOfMirror: true }));
+    if (!(altered instanceof KafkaError)) this.records.push(...altered);
+    else {
+      const advice = `To copy it with those settings, run: odradek mirror recopy ${this.mirror.name} --topic ${name}`;
+      throw new KafkaError(
+        altered.code,
+        `the copy cannot take the source's settings: ${altered.message}. ${advice}`,
+      );
+    }
+  }
+
+  /** The keys `local.retention.*` of a copy that exceed the source's retention. Without them, that is their limit. */
+  private excessRetention(values: ReadonlyMap<string, string>): string[] {
+    const config = this.managers.configs.brokerConfig(this.image);
+    return ['retention.ms', 'retention.bytes'].flatMap(key => {
+      const total = Number(values.get(key) ?? topicDefaultText(config, TOPIC_KEYS.get(key)!));
+      const local = Number(values.get(`local.${key}`));
+      return total > -1 && (local === -1 || local > total) ? [`local.${key}`] : [];
+    });
   }
 
   /** An ACL that the source has dropped is deleted only if this mirror has created it. */

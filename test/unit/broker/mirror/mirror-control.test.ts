@@ -85,7 +85,8 @@ const halt = (name: string, endOffset: number, isSealed: boolean) => {
 
 describe("the controller's rules for mirrors", () => {
   beforeEach(async () => {
-    harness = await ControllerHarness.started([]);
+    const config = { 'remote.log.storage.system.enable': 'true', 'remote.log.storage.url': 'file:///store' };
+    harness = await ControllerHarness.started([], { config });
     await harness.join(1, { features: supportedFeatures() });
     await alter('create');
   });
@@ -127,6 +128,35 @@ describe("the controller's rules for mirrors", () => {
     await harness.createTopics('orders');
     expect(await copy('orders')).toMatchObject([{ level: 'problem', topic: 'orders' }]);
     expect(mirror().copies.size).toBe(0);
+  });
+
+  test("lower a local retention to the source's, and never let a copy give up its tier", async () => {
+    const want = (name: string, values: Record<string, string>) => {
+      const settings = Object.entries(values).map(([key, value]) => ({ name: key, value }));
+      const topicId = image().topics.topic(name)?.id ?? ZERO_UUID;
+      return update({
+        topics: [
+          { name, topicId, sourceTopicId: ZERO_UUID, partitionCount: 1, replicationFactor: 1, settings },
+        ],
+      });
+    };
+    const localRetentionOf = (name: string) => image().configs.topic(name).get('local.retention.ms');
+    const local = { 'remote.storage.enable': 'true', 'local.retention.ms': '5000' };
+    expect(await want('short', { ...local, 'retention.ms': '1000' })).toEqual([]);
+    expect(await want('long', { ...local, 'retention.ms': '9000' })).toEqual([]);
+    expect(['short', 'long'].map(localRetentionOf)).toEqual([undefined, '5000']);
+    expect(await want('long', { 'retention.ms': '2000' })).toEqual([]);
+    expect(localRetentionOf('long')).toBeUndefined();
+
+    const [refusal] = await want('long', { 'cleanup.policy': 'compact' });
+    expect(refusal?.text).toContain('odradek mirror recopy east --topic long');
+    const configs = [
+      { name: 'remote.storage.enable', configOperation: 0, value: 'false' },
+      { name: 'remote.log.delete.on.disable', configOperation: 0, value: 'true' },
+    ];
+    const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: 'long', configs }];
+    const [result] = await harness.controller.incrementalAlterConfigs({ resources, validateOnly: false });
+    expect(result?.errorMessage).toContain('would lack records that its source has');
   });
 
   test('discard a copy only once for a repeated request', async () => {

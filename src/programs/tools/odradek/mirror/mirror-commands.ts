@@ -44,9 +44,9 @@ const SELECTION_OPTIONS = {
   },
   'replication-factor': {
     type: 'number',
-    describe: 'Of the copies. Default: default.replication.factor, or 3',
+    describe: 'Of new copies. Default: default.replication.factor, or 3',
   },
-  config: list('key=value of replication or the tier for the copies, such as remote.storage.enable=true'),
+  config: list('key=value of replication or the tier for new copies, such as remote.storage.enable=true'),
 } as const;
 
 function selectionOf(args: CommandArguments<typeof SELECTION_OPTIONS, typeof NAME>): MirrorSelection {
@@ -117,7 +117,7 @@ const create = command({
     update: {
       type: 'boolean',
       default: false,
-      describe: 'Replace the options of the mirror. Its copies go on',
+      describe: 'Replace the options of the mirror. Its present copies stay as they are',
     },
   },
   run(context, args) {
