@@ -42,7 +42,7 @@ export const mirrorMutants: readonly Mutant[] = [
   {
     name: 'checkpoint-before-marks',
     description: 'A checkpoint commits its offsets without waiting for the copies to reach its marks.',
-    caughtBy: ['mirror-loss', 'mirror-offsets'],
+    caughtBy: ['mirror-loss', 'mirror-offsets', 'false-stop'],
     needs: 'mirror',
     apply: () => patch(Checkpoint, 'awaited', () => () => []),
   },
