@@ -126,6 +126,27 @@ export function checkpointOf(mirror: Mirror, copy: CopyRecord): number {
   return timeMs >= copy.sinceMs ? timeMs : -1;
 }
 
+/** Whether `b` differs from `a` only in checkpoints that are less than `limitMs` later, and end no first copy. */
+export function hasOnlyNewCheckpoints(
+  a: ConfigurationsImage,
+  b: ConfigurationsImage,
+  limitMs: number,
+): boolean {
+  if (a === b) return true;
+  if (a.resources.size !== b.resources.size) return false;
+  for (const [key, later] of b.resources) {
+    const earlier = a.resources.get(key);
+    if (earlier === later) continue;
+    const { type, name } = later.resource;
+    const mirror = type === ConfigResourceType.MIRROR ? mirrorsOf(a).get(name) : undefined;
+    if (mirror === undefined || earlier!.values.get('definition') !== later.values.get('definition'))
+      return false;
+    if (Number(later.values.get('checkpoint')) - mirror.checkpointMs >= limitMs) return false;
+    if ([...mirror.copies.values()].some(copy => checkpointOf(mirror, copy) < 0)) return false;
+  }
+  return true;
+}
+
 /** Why a partition has stopped for good, if it has. */
 export function stopOf({ stops }: CopyRecord, partition: number): string | undefined {
   return stops?.[partition] ?? stops?.[OTHER_PARTITIONS];

@@ -1,6 +1,7 @@
 import { mapLimited } from '../../../common/base/slots.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import { hasOnlyNewCheckpoints } from '../../metadata/mirrors.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import type { BackupContext } from '../backup-context.ts';
 import type { BackupObject, BackupSurvey } from '../format/backup-folder.ts';
@@ -28,6 +29,8 @@ const COPIES_AT_ONCE = 4;
 /** After this time a round goes on without the partitions that need a survey. */
 const SURVEY_WAIT_MS = 3_000;
 const SURVEYS_AT_ONCE = 3;
+/** Mirrors store a checkpoint every few seconds. An older one claims less, so the backup's may be this old. */
+const CHECKPOINT_AGE_MS = 300_000;
 
 /** The outcome of a round that has written its manifest. */
 export interface RoundResult {
@@ -325,12 +328,13 @@ function hasSameContent(a: MetadataImage, b: MetadataImage): boolean {
   const parts = [
     'features',
     'topics',
-    'configs',
     'clientQuotas',
     'producerIds',
     'acls',
     'scram',
     'delegationTokens',
   ] as const;
-  return parts.every(part => a[part] === b[part]);
+  return (
+    parts.every(part => a[part] === b[part]) && hasOnlyNewCheckpoints(a.configs, b.configs, CHECKPOINT_AGE_MS)
+  );
 }
