@@ -29,6 +29,7 @@ import { PieceReader } from './source/piece-reader.ts';
 import { ReplicaFiles } from './directories/replica-files.ts';
 import type { RestoreSource } from './source/restore-source.ts';
 import { type BatchSample, writeRestoredLog } from './directories/restored-log.ts';
+import { withRestoredMirrors } from './directories/restored-mirrors.ts';
 import { cutSoundly, type SoundCut } from './cut/sound-cut.ts';
 
 const PARTITIONS_AT_ONCE = 8;
@@ -68,12 +69,13 @@ export async function restoreCluster(
   source: RestoreSource,
   options: RestoreOptions,
 ): Promise<Restored & Pick<NewCluster, 'catalogId'>> {
-  const { image, newestMs } = source;
+  const { newestMs } = source;
   const { catalogPlans, reader, ...state } = await planRestore(source, options);
   const { plans, oldestMs, cut } = state;
+  const image = await withRestoredMirrors(source, plans, oldestMs);
   // The order decides the places of the replicas.
   const all = [...plans, ...catalogPlans].sort((a, b) => compareNames(a.partition.topic, b.partition.topic));
-  const cluster = planCluster(source, options.nodes, all, options.takesOver);
+  const cluster = planCluster({ ...source, image }, options.nodes, all, options.takesOver);
   for (const directories of options.local) {
     const { node } = directories;
     await directories.begin(cluster.clusterId, path => cluster.directoryIdOf(node, path));

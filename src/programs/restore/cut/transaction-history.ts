@@ -9,6 +9,7 @@ import { isPrepared, TransactionState } from '../../../broker/coordinator/transa
 import { topicPartitionKey } from '../../../broker/log/format/topic-partition.ts';
 import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 import { ControlRecordType, controlRecordTypeId } from '../../../common/record/control-records.ts';
+import { FOREIGN_PRODUCER_ID_MIN } from '../../../common/record/foreign-producer.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import { mapLimited } from '../../../common/base/slots.ts';
@@ -103,6 +104,8 @@ async function readMarkers(
       if (hasOffsets && inputs.isAhead(plan, batch)) openAhead.add(batch.producerId);
       if (!batch.isControlBatch || !batch.hasProducerId || batch.baseOffset < plan.baseOffset) continue;
       const { producerId, producerEpoch, baseOffset: offset } = batch;
+      // A mirror or a restore has copied the marker, so no coordinator of this cluster has its decision.
+      if (producerId >= FOREIGN_PRODUCER_ID_MIN) continue;
       const timeMs = Number(batch.maxTimestamp);
       hasAll ||= timeMs < earliestMs;
       const outcome = outcomeOf(batch);

@@ -31,7 +31,7 @@ export interface BatchSample {
 
 /**
  * Writes the records of a partition with the changes of the cut, ends all open transactions, and adds the corrections
- * of offsets. Resolves with the last batch of the original's records.
+ * of offsets. Resolves with the last batch of the original's records. Nothing is added to the copy of a mirror.
  */
 export async function writeRestoredLog(
   plan: PartitionPlan,
@@ -60,6 +60,7 @@ export async function writeRestoredLog(
     await files.flush();
     onBytes(piece.sizeInBytes);
   }
+  if (plan.isCopy) return last;
   if (files.nextOffset < plan.endOffset) {
     // The last records were compacted or are corrupt. Their offsets must not be given to new records.
     const lastOffset = add64(plan.endOffset, -1);

@@ -25,7 +25,10 @@ export interface TrialReads {
   readonly problems: readonly string[];
 }
 
-/** Reads both ends of each partition from the one node that has all of them, as a consumer of committed records. */
+/**
+ * Reads both ends of each partition from the one node that has all of them, as a consumer of committed records. Only
+ * the copies of mirrors may have open transactions.
+ */
 export async function readRestoredNode(
   client: ClusterClient,
   { plans, samples }: Restored,
@@ -33,18 +36,23 @@ export async function readRestoredNode(
   const { clock } = client.runtime;
   const [node] = (await describeCluster(client)).brokers;
   const restored = plans.filter(({ partition }) => partition.topic !== InternalTopic.TRANSACTION_STATE);
-  const offsetsAt = (timestamp: number) =>
+  const offsetsOf = (isCopy: boolean, timestamp: number) =>
     listOffsets(
       client,
-      restored.map(({ partition }) => ({ ...partition, timestamp })),
-      { onlyCommitted: true, ignoresDelay: true },
+      restored.filter(plan => plan.isCopy === isCopy).map(({ partition }) => ({ ...partition, timestamp })),
+      { onlyCommitted: !isCopy, ignoresDelay: true },
     );
+  const offsetsAt = async (timestamp: number) =>
+    new Map([...(await offsetsOf(false, timestamp)), ...(await offsetsOf(true, timestamp))]);
   const [starts, ends] = [await offsetsAt(EARLIEST), await offsetsAt(LATEST)];
 
   let lastBatchMs = clock.monotonicMs();
-  const read = async ({ partition }: PartitionPlan, offset: Offset): Promise<RecordBatch | string> => {
+  const read = async (
+    { partition, isCopy }: PartitionPlan,
+    offset: Offset,
+  ): Promise<RecordBatch | string> => {
     for (;;) {
-      const answer = await fetchBatch(client, node!, partition, offset, true);
+      const answer = await fetchBatch(client, node!, partition, offset, !isCopy);
       if (answer !== undefined && !(answer instanceof KafkaError)) {
         lastBatchMs = clock.monotonicMs();
         return answer.isValid() ? answer : `has a corrupt batch at offset ${offset}`;

@@ -7,6 +7,7 @@ import {
 } from '../../../broker/backup/format/backup-format.ts';
 import { SKIPPED_LEADER_EPOCHS } from '../../../broker/backup/format/named-segments.ts';
 import { add64, compare64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import { MIRROR_STATE_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { isTieredTopic } from '../../../common/config/topic/topic-config.ts';
 import { CorruptCheckpointError } from '../../../broker/log/disk/checkpoint-file.ts';
 import {
@@ -41,6 +42,8 @@ export interface PartitionPlan extends RestoredRange {
   /** The records that were committed by this time are restored. It is 0 for a partition that is not covered. */
   readonly capturedMs: number;
   readonly isTransactional: boolean;
+  /** A mirror continues the log at its end, so it must have no offset whose batch is not the source's. */
+  readonly isCopy: boolean;
   /** The remote segments that hold the records below `baseOffset`. */
   readonly segments: readonly RemoteSegment[];
   /** Remote segments of the backup's cluster that have expired, or whose records are all restored to the disks. */
@@ -88,7 +91,8 @@ export async function planPartition(
   const all = await listSegments(source, partition, entry);
   const judge = new OwnSegments(source, entry, registration);
   const ofEntry = await judge.ofEntry(all);
-  const backedUp = { range: rangeOfEntry(entry, ofEntry), own: ofEntry };
+  const isCopy = source.image.configs.topic(partition.topic).has(MIRROR_STATE_KEY);
+  const backedUp = { range: rangeOfEntry(entry, ofEntry, isCopy), own: ofEntry };
   const { range, own } =
     (capturedMs > 0
       ? await withLaterSegments(source, judge, all, backedUp, entry)
@@ -119,6 +123,9 @@ export async function planPartition(
     range.logStartOffset,
     min64(segments[0]?.startOffset ?? baseOffset, baseOffset),
   );
+  const endOffset = isCopy
+    ? min64(range.endOffset, max64(baseOffset, range.pieces.at(-1)?.endOffset ?? 0))
+    : range.endOffset;
   const epochs = [registration.leaderEpoch, entry?.leaderEpoch ?? 0, ...all.map(lastEpochOf)];
   return {
     partition,
@@ -128,10 +135,11 @@ export async function planPartition(
     coverage,
     capturedMs,
     isTransactional: entry?.isTransactional ?? false,
+    isCopy,
     logStartOffset,
     baseOffset,
-    endOffset: range.endOffset,
-    epochs: range.epochs.filter(({ startOffset }) => startOffset < range.endOffset),
+    endOffset,
+    epochs: range.epochs.filter(({ startOffset }) => startOffset < endOffset),
     pieces: range.pieces.filter(({ endOffset }) => endOffset > baseOffset),
     segments,
     obsolete,
@@ -159,10 +167,15 @@ async function listSegments(
   return listed.toSorted((a, b) => compare64(a.startOffset, b.startOffset) || (a.id < b.id ? -1 : 1));
 }
 
-function rangeOfEntry(entry: PartitionEntry | undefined, own: readonly RemoteSegment[]): RestoredRange {
+function rangeOfEntry(
+  entry: PartitionEntry | undefined,
+  own: readonly RemoteSegment[],
+  isCopy: boolean,
+): RestoredRange {
   if (entry?.isLeftOut !== true) return entry ?? EMPTY;
   const tieredTo = own.reduce((end, { endOffset }) => max64(end, add64(endOffset, 1)), entry.tieredEndOffset);
   if (tieredTo > entry.logStartOffset) return { ...entry, baseOffset: tieredTo, endOffset: tieredTo };
+  if (isCopy) return EMPTY;
   // The log is empty, and goes on at its old end, so that no offset stands for another record than before.
   return { ...entry, logStartOffset: entry.endOffset };
 }

@@ -60,6 +60,8 @@ export interface RestoreSource {
   readonly relatives?: readonly BackupSurvey['entries'][];
   /** The states that the backup keeps because the cluster has lost their records. */
   readonly keptStates?: readonly KeptState[];
+  /** Reads the last metadata that was backed up by `timeMs`, if the store still has any. */
+  readonly imageAt?: (timeMs: number) => Promise<MetadataImage | undefined>;
 }
 
 export interface LostRange {
@@ -140,7 +142,22 @@ export async function readSource(
     deletedLater: new Set([...everDeleted].filter(id => !deleted.has(id))),
     relatives,
     keptStates: await listKeptStates(folder),
+    imageAt: timeMs => readImageAt(folder, key, timeMs),
   };
+}
+
+async function readImageAt(
+  folder: BackupFolder,
+  key: BackupKey,
+  timeMs: number,
+): Promise<MetadataImage | undefined> {
+  const listed = (await folder.listManifests()).filter(({ capturedMs }) => capturedMs! <= timeMs);
+  const { manifests } = await folder.readState(listed);
+  for (const { metadataObject } of manifests.toSorted((a, b) => b.capturedMs - a.capturedMs)) {
+    const image = await decrypt(folder, metadataObject, key);
+    if (!(image instanceof Error)) return image;
+  }
+  return undefined;
 }
 
 export function keyOf({ runtime, node }: BackupStore): BackupKey {

@@ -9,6 +9,7 @@ import {
 import { awaitPropagation } from '../../../common/client/admin/metadata-propagation.ts';
 import { createTopics } from '../../../common/client/admin/topics.ts';
 import {
+  MIRROR_STATE_KEY,
   pausesRetention,
   RESTORE_MARK_KEY,
   RETENTION_PAUSED_KEY,
@@ -41,7 +42,7 @@ export async function createTarget(
   replicationFactor = plans[0]!.replicationFactor,
 ): Promise<void> {
   const configs = new Map(source.image.configs.topic(topic)).set(RESTORE_MARK_KEY, mark);
-  for (const key of [...THROTTLE_KEYS, RETENTION_PAUSED_KEY]) configs.delete(key);
+  for (const key of [...THROTTLE_KEYS, RETENTION_PAUSED_KEY, MIRROR_STATE_KEY]) configs.delete(key);
   try {
     await createTopics(client, [{ name, partitions: plans.length, replicationFactor, configs }]);
     await awaitPropagation(client);

@@ -1,3 +1,4 @@
+import { mirrorsOf } from '../../../../broker/metadata/mirrors.ts';
 import { randomUuid } from '../../../../common/base/uuid.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
 import { type NewNode, NodeDirectories, newNodesOf } from '../../../restore/directories/new-nodes.ts';
@@ -98,6 +99,8 @@ async function restoreNodes(
       context.print(
         "Retention is paused: no records or group offsets expire until 'odradek cluster resume-retention'.",
       );
+      if ([...mirrorsOf(source.image.configs).values()].some(({ state }) => state !== 'promoting'))
+        context.print("Mirrors are paused until 'odradek mirror resume'.");
       if (!args.takeOver)
         context.print(
           "The cluster writes nothing to the store, and has no backup, until 'odradek cluster take-over'.",
