@@ -1,5 +1,6 @@
 /* Requests for the subjects of a registry with Confluent's API. They reject with `ToolError` or `RegistryAway`. */
 import { ToolError } from '../../common/base/tool-error.ts';
+import type { HttpRequest } from '../../common/runtime/runtime.ts';
 import {
   isCount,
   isFields,
@@ -9,7 +10,7 @@ import {
 import { escaped, type SchemaRegistry } from './schema-registry.ts';
 import type { Version } from './schema-text.ts';
 
-export type Ask = (method: 'GET' | 'POST', path: string, body?: unknown) => Promise<unknown>;
+export type Ask = (method: HttpRequest['method'], path: string, body?: unknown) => Promise<unknown>;
 
 /** An answer of the registry with an error code. */
 export class Refusal extends ToolError {
@@ -68,14 +69,14 @@ export async function readVersion(
   return versionIn(await ask('GET', `/subjects/${escaped(subject)}/versions/${escaped(String(version))}`));
 }
 
-export async function versionsOf(ask: Ask, subject: string): Promise<number[]> {
-  const versions = await ask('GET', `/subjects/${escaped(subject)}/versions`);
+export async function versionsOf(ask: Ask, subject: string, query = ''): Promise<number[]> {
+  const versions = await ask('GET', `/subjects/${escaped(subject)}/versions${query}`);
   if (!Array.isArray(versions) || !versions.every(isCount)) throw noRegistry();
   return versions;
 }
 
-export async function subjectNames(ask: Ask): Promise<string[]> {
-  const names = await ask('GET', '/subjects');
+export async function subjectNames(ask: Ask, query = ''): Promise<string[]> {
+  const names = await ask('GET', `/subjects${query}`);
   if (!Array.isArray(names) || !names.every(name => typeof name === 'string')) throw noRegistry();
   return names;
 }

@@ -55,7 +55,11 @@ export class SchemaRegistry extends SchemaReader {
   }
 
   /** Sends any request of the API. Only a registry that gives no answer is followed by the next. */
-  call(method: 'GET' | 'POST', path: string, body?: unknown): Promise<{ status: number; json: unknown }> {
+  call(
+    method: HttpRequest['method'],
+    path: string,
+    body?: unknown,
+  ): Promise<{ status: number; json: unknown }> {
     const request = {
       method,
       path,

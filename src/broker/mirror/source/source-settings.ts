@@ -4,6 +4,7 @@ import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
 import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
 import { topicDefaultText, validateTopicConfig } from '../../../common/config/topic/topic-config.ts';
 import type { MirrorNote, MirrorSelection } from '../../../common/protocol/mirror-structs.ts';
+import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import { onDemandCounts } from '../../channels/controller/controller-requests.ts';
 import type { MirrorBroker } from '../shared/mirror-broker.ts';
 import { note } from '../shared/notes.ts';
@@ -11,10 +12,16 @@ import { note } from '../shared/notes.ts';
 const USUAL_REPLICAS = 3;
 
 export const NO_SETTINGS = 'the login needs DescribeConfigs on this topic';
-export const NAME_IS_TAKEN =
-  'this cluster has another topic of that name. Delete it, or leave it out with --exclude-topic';
 
 type Setting = MirrorSelection['localSettings'][number];
+
+/** The problem of a selected topic that this cluster has too. A registry creates its topic when it starts. */
+export function nameIsTaken(topic: string): string {
+  return topic === SCHEMAS_TOPIC
+    ? "a registry of this cluster has created it. If 'odradek schema list' shows no subjects here, delete the topic, and " +
+        "restart the registry when the mirror has copied it. Otherwise leave it out with --exclude-topic, and use 'odradek schema import'"
+    : 'this cluster has another topic of that name. Delete it, or leave it out with --exclude-topic';
+}
 
 /** The values that a copy needs to behave like its source: the source's own, and its defaults where ours differ. */
 export function copiedSettings(

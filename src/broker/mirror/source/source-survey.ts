@@ -15,7 +15,7 @@ import { note, reasonOf } from '../shared/notes.ts';
 import { literalNames, selectsTopic } from '../shared/selection.ts';
 import { SourceCluster, type SourceTopic, type SourceView } from './source-cluster.ts';
 import { readGroups } from './source-groups.ts';
-import { copiedSettings, NAME_IS_TAKEN, NO_SETTINGS } from './source-settings.ts';
+import { copiedSettings, nameIsTaken, NO_SETTINGS } from './source-settings.ts';
 
 /** Fetch has leader epochs and zstd from this version on, which came with Apache Kafka 2.1. */
 export const FETCH_VERSION_MIN = 10;
@@ -85,7 +85,7 @@ async function surveyTopics(
     else if (errorCode !== Errors.NONE)
       notes.push(note('warning', `it is copied once the source has it (${errorName(errorCode)})`, { topic }));
     else if (image.topics.topic(topic) !== undefined && !mirror?.copies.has(topic))
-      notes.push(note('problem', NAME_IS_TAKEN, { topic }));
+      notes.push(note('problem', nameIsTaken(topic), { topic }));
     else topics.push(each);
   }
   if (topics.length === 0) notes.push(note('warning', 'the source shows this login no topic to copy'));

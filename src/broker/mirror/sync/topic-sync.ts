@@ -15,7 +15,7 @@ import {
   type SourceTopic,
   type SourceView,
 } from '../source/source-cluster.ts';
-import { copiedSettings, NAME_IS_TAKEN, NO_SETTINGS, newCopy } from '../source/source-settings.ts';
+import { copiedSettings, nameIsTaken, NO_SETTINGS, newCopy } from '../source/source-settings.ts';
 
 /** The controller's work for a topic and its settings, counted in partitions. */
 const TOPIC_WEIGHT = 10;
@@ -65,7 +65,7 @@ export class TopicSync {
         if (errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
           this.refuse(name, 'the login needs Read on this topic');
         else if (errorCode !== Errors.NONE) continue;
-        else if (local !== undefined) this.refuse(name, NAME_IS_TAKEN);
+        else if (local !== undefined) this.refuse(name, nameIsTaken(name));
         else due.push(topic);
       }
     }

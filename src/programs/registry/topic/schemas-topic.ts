@@ -16,7 +16,7 @@ import {
 import { Codes, RegistryError } from '../registry-error.ts';
 import type { RegistrySettings } from '../registry-settings.ts';
 import { repairsOf } from './repairs.ts';
-import { checkTopic, membersOf, setUpTopic } from './topic-setup.ts';
+import { checkTopic, membersOf, mirrorOf, setUpTopic } from './topic-setup.ts';
 import { TopicWriter } from './topic-writer.ts';
 
 /** The time of a change, with its wait for earlier ones. */
@@ -56,6 +56,9 @@ interface Progress<Answer> {
   begun?: Plan<Answer>;
 }
 
+/** The refusal of a change while a mirror fills the topic. */
+class MirroredError extends RegistryError {}
+
 /** The registry's state: a copy of the topic, and changes that are made on its newest contents, one at a time. */
 export class SchemasTopic {
   readonly name: string;
@@ -68,6 +71,7 @@ export class SchemasTopic {
   private startFailure: Error | undefined;
   private lastChange: Promise<unknown> = Promise.resolve();
   private waitingChanges = 0;
+  private wasMirrored = false;
   /** Tells a topic that has lost records which ids this instance has seen. */
   private successor: SchemasTopic | undefined;
 
@@ -167,6 +171,7 @@ export class SchemasTopic {
   ): Promise<Answer> {
     while (!retry.isExpired) {
       await this.catchUp();
+      if (this.store.home !== this.copy.home) await this.checkMirror();
       const { store, head } = this.copy;
       const firstId = this.firstIdToMark();
       const plan = firstId === undefined && store.overruledKeys.size === 0 ? await planner(store) : undefined;
@@ -195,8 +200,11 @@ export class SchemasTopic {
     throw new KafkaError(Errors.REQUEST_TIMED_OUT, 'other changes have taken all the time');
   }
 
-  private mark(): Promise<void> {
-    return this.change(() => ({ records: [], answer() {} }));
+  /** A mirrored topic gets its mark with the first change after the promotion. */
+  private async mark(): Promise<void> {
+    await this.change(() => ({ records: [], answer() {} })).catch((error: unknown) => {
+      if (!(error instanceof MirroredError)) throw error;
+    });
   }
 
   /** The `firstId` of a mark that the topic needs before any other change; `undefined` if it needs none. */
@@ -204,7 +212,7 @@ export class SchemasTopic {
     const { store, home, startOffset } = this.copy;
     const wanted = Math.max(store.firstId, this.settings.firstId ?? 1);
     if (store.home === home) return wanted > store.firstId ? wanted : undefined;
-    if (store.home === undefined && startOffset === 0) return wanted;
+    if (store.home === undefined && startOffset === 0 && !this.wasMirrored) return wanted;
     const { logger } = this.settings;
     logger.warn('the topic of the schemas was restored, copied or cut, and may lack the newest ids', {
       topic: this.name,
@@ -217,6 +225,20 @@ export class SchemasTopic {
     const { firstId, highestIds } = this.store;
     const random = this.settings.runtime.random.bytes(4).readUInt32BE() % (9 * ID_GAP);
     return Math.min(ID_MAX, Math.max(firstId, ...highestIds.values()) + ID_GAP + random);
+  }
+
+  private async checkMirror(): Promise<void> {
+    const { leader } = this.copy.place ?? (await this.copy.locate());
+    const mirror = await mirrorOf(this.client, this.name, leader);
+    if (mirror === undefined) return;
+    if (!this.wasMirrored)
+      this.settings.logger.info('the registry only reads until its topic is promoted', { mirror });
+    this.wasMirrored = true;
+    throw new MirroredError(
+      Codes.NOT_PERMITTED,
+      `This registry only reads, because the topic ${this.name} is a copy of the mirror '${mirror}'. ` +
+        `Make the change at the source's registry, or run 'odradek mirror promote ${mirror}'.`,
+    );
   }
 
   private async checkOtherRegistry(): Promise<void> {

@@ -1,9 +1,12 @@
+import { copyRecordOf } from '../../../broker/metadata/mirrors.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { ConfigType, describeConfigs, isSet } from '../../../common/client/admin/configs.ts';
 import { describeClassicGroup, isOfOtherType } from '../../../common/client/admin/groups.ts';
 import { createTopics } from '../../../common/client/admin/topics.ts';
 import { type ClusterClient, failOn, hasCode } from '../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
+import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
+import { MIRROR_STATE_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
 import type { RegistrySettings } from '../registry-settings.ts';
@@ -56,6 +59,18 @@ export async function checkTopic(client: ClusterClient, topic: string): Promise<
         `Change that with: odradek topic alter ${topic} --config cleanup.policy=compact`,
     );
   }
+}
+
+/** The name of the mirror that fills the topic, if there is one. Only its `leader` is sure to know a new topic. */
+export async function mirrorOf(
+  client: ClusterClient,
+  topic: string,
+  leader: HostAndPort,
+): Promise<string | undefined> {
+  const options = { from: leader, keys: [MIRROR_STATE_KEY] };
+  const configs = await describeConfigs(client, ConfigType.topic, [topic], options);
+  const state = configs.get(topic)?.find(({ name }) => name === MIRROR_STATE_KEY)?.value;
+  return copyRecordOf(state ?? undefined)?.mirror;
 }
 
 /** The hosts of the members of the group in which another registry elects its writer. */

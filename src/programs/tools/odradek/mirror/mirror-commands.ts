@@ -8,6 +8,7 @@ import {
 } from '../../../../common/client/admin/mirrors.ts';
 import type { CheckMirrorResponse } from '../../../../common/protocol/messages/30009-check-mirror.ts';
 import type { MirrorSelection } from '../../../../common/protocol/mirror-structs.ts';
+import { SCHEMAS_TOPIC } from '../../../../common/schemas/topic/topic-records.ts';
 import { counted } from '../../../diagnosis/counted.ts';
 import { summarizeMirror } from '../../../diagnosis/mirror-summary.ts';
 import { type Command, type CommandArguments, command } from '../../frame/command.ts';
@@ -90,6 +91,10 @@ function printSurvey(context: ToolContext, survey: CheckMirrorResponse, isJson: 
       `Cluster ${sourceClusterId} has ${counted(topics.length, 'topic')} to copy, with ${counted(partitionCount, 'partition')} ` +
         `and up to ${counted(offsetCount, 'record')}, and ${counted(groupCount, 'group')} with offsets.`,
       'These stay behind: users and their passwords, quotas, delegation tokens, transactional ids and share groups.',
+      topics.includes(SCHEMAS_TOPIC) &&
+      !notes.some(each => each.topic === SCHEMAS_TOPIC && each.level === 'problem')
+        ? `Schemas are copied with ${SCHEMAS_TOPIC}. Start the registry here when that topic exists. It only reads until the promotion.`
+        : `Schemas are not copied without ${SCHEMAS_TOPIC}. If the source has a registry, run 'odradek schema import' now, and again before the promotion.`,
     ]);
   }
   printLines(context, noteLines(notes));

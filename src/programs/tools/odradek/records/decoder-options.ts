@@ -57,7 +57,9 @@ export async function loadRegistry(
     origin,
   );
   if (registry === undefined)
-    throw new ToolError(`The address of the schema registry is empty. Write it as ${defaultUrl}`);
+    throw new ToolError(
+      `The address of the schema registry is empty. Write it as ${defaultUrl || `${REGISTRY_URL_KEY}=URL`}`,
+    );
   return registry;
 }
 

@@ -256,4 +256,41 @@ const register = command({
   },
 });
 
-export const SCHEMA_COMMANDS: readonly Command[] = [list, show, diff, check, register];
+const importCommand = command({
+  usage: 'import <source>',
+  summary: 'copy the schemas of another registry, with their ids and versions',
+  positionals: {
+    source: {
+      type: 'string',
+      demandOption: true,
+      describe: 'Its URL, or a file like that of --decoder-config with its URL and login',
+    },
+  },
+  options: OPTIONS,
+  async run(context, args) {
+    const isUrl = /^https?:\/\//i.test(args.source);
+    if (isUrl && args.source.includes('@'))
+      throw new ToolError(
+        'Put the URL and the login of the source into a file, as for --decoder-config, and name that',
+      );
+    const named = isUrl ? { schemaRegistry: args.source } : { decoderConfig: args.source };
+    const source = askOf(await loadRegistry(context, named, ''));
+    const { importSchemas } = await import('../../../registry/schema-import.ts');
+    const result = await importSchemas(source, await registryOf(context, args));
+    const { imported, deleted, versions, conflicts, failures } = result;
+    if (args.json) printJson(context, result);
+    else if (conflicts.length > 0) printLines(context, conflicts);
+    else
+      printLines(context, [
+        `Imported ${imported} of ${versions} versions, and soft-deleted ${deleted}.`,
+        ...failures,
+      ]);
+    if (conflicts.length > 0)
+      throw new ToolError(
+        'Nothing was imported. Delete these versions here permanently, or import into an empty registry',
+      );
+    return failures.length > 0 ? 1 : 0;
+  },
+});
+
+export const SCHEMA_COMMANDS: readonly Command[] = [list, show, diff, check, register, importCommand];
