@@ -29,6 +29,8 @@ export type {
   FailNextOptions,
   Node,
   NodeState,
+  PromotedPartition,
+  PromoteOptions,
   Rights,
   SecurityOptions,
   TopicOptions,

@@ -126,6 +126,31 @@ export interface ClusterOptions {
   readonly console?: boolean;
   /** Also serves a schema registry at {@link Cluster.registryUrl}, on a free port. Default: false. */
   readonly registry?: boolean;
+  /**
+   * Copies all topics and the offsets of all groups from another cluster, or from the one that these client properties
+   * name. {@link createCluster} resolves when the first copy is complete. The copies are read-only until
+   * {@link Cluster.promote}.
+   */
+  readonly mirror?: Cluster | Readonly<Record<string, string>>;
+}
+
+export interface PromoteOptions {
+  /** Fails over without the source, and accepts losses. Default: false. */
+  readonly force?: boolean;
+}
+
+/** Where the copy of a partition has ended. Times are in ms since the epoch, and null if they are not known. */
+export interface PromotedPartition {
+  readonly topic: string;
+  readonly partition: number;
+  /** The source's records from this offset on were not copied. */
+  readonly endOffset: number;
+  /** The first offset of the transactions that the promotion has aborted; null if none was open. */
+  readonly abortedFrom: number | null;
+  /** The copy has all records that the source had at this time. */
+  readonly completeMs: number | null;
+  /** Groups have the offsets that they had at the source at this time. */
+  readonly groupsMs: number | null;
 }
 
 /** A node of a cluster that runs in this process. */
@@ -221,6 +246,13 @@ export interface Cluster {
    * {@link rebalance}, until there is such a member.
    */
   expireSession(group: string, member?: string): Promise<string[]>;
+  /** With `mirror`: waits until the copies have all records and offsets that the source had at the call. */
+  caughtUp(): Promise<void>;
+  /**
+   * With `mirror`: ends the copy, and makes its topics writable. Without `force` it waits until the clients of the
+   * source have stopped, and loses nothing.
+   */
+  promote(options?: PromoteOptions): Promise<PromotedPartition[]>;
   /** Ends all nodes and frees ports and files; a temporary directory is removed. */
   close(): Promise<void>;
 }

@@ -21,7 +21,17 @@ import { sleep, within } from '../../common/runtime/waits.ts';
 import { WORKER_TASKS } from '../../broker/server/wiring/worker-tasks.ts';
 import { loadModules } from '../nodes/module-loader.ts';
 import { formatStorage } from '../nodes/format/storage-formatter.ts';
-import type { ClientSettings, Cluster, ClusterOptions, ErrorName, FailNextOptions, Node } from './cluster.ts';
+import type {
+  ClientSettings,
+  Cluster,
+  ClusterOptions,
+  ErrorName,
+  FailNextOptions,
+  Node,
+  PromotedPartition,
+  PromoteOptions,
+} from './cluster.ts';
+import type { ClusterMirror } from './cluster-mirror.ts';
 import { ClusterNode, PATIENCE_MS } from './cluster-node.ts';
 import { type ClusterSecurity, securityOf } from './cluster-security.ts';
 import { FaultNetwork } from './fault-network.ts';
@@ -72,6 +82,7 @@ export class LocalCluster implements Cluster {
   private nodes: readonly ClusterNode[] = [];
   private consoleServer: ConsoleServer | undefined;
   private registryServer: RegistryServer | undefined;
+  private mirror: ClusterMirror | undefined;
   private fakeTicks: Timer | undefined;
   private closing: Promise<void> | undefined;
 
@@ -138,6 +149,12 @@ export class LocalCluster implements Cluster {
       throw new Error(`the registry has no topic after ${PATIENCE_MS / 1000} s: the option logger shows why`);
   }
 
+  private async prepareMirror(): Promise<void> {
+    if (this.options.mirror === undefined) return;
+    const { ClusterMirror } = await import('./cluster-mirror.ts');
+    this.mirror = new ClusterMirror(this.runtime, this.directory, this.options.mirror);
+  }
+
   private async startConsole(): Promise<void> {
     const { startClusterConsole } = await import('./cluster-console.ts');
     this.consoleServer = await startClusterConsole(this.runtime, this.logger, this.brokers, this.ca);
@@ -182,7 +199,10 @@ export class LocalCluster implements Cluster {
   async start(): Promise<void> {
     this.fakeTicks = runFakeTicks(this.runtime.timers);
     try {
+      await this.prepareMirror();
       await this.startNodes();
+      // The registry would otherwise create the topic that the mirror must copy.
+      await this.mirror?.start(this.brokers, this.clientSettings());
       if (this.options.registry === true) await this.startRegistry();
       if (this.options.console === true) await this.startConsole();
     } catch (error) {
@@ -213,7 +233,7 @@ export class LocalCluster implements Cluster {
       );
       const { config } = loadKafkaConfig({
         file: undefined,
-        overrides: [...chosen, ...given],
+        overrides: [...chosen, ...(this.mirror?.properties ?? []), ...given],
         workingDirectory: this.directory,
         hostName: HOST,
       });
@@ -379,12 +399,27 @@ export class LocalCluster implements Cluster {
     });
   }
 
+  async caughtUp(): Promise<void> {
+    await this.mirrorFor('caughtUp').caughtUp();
+  }
+
+  async promote(options: PromoteOptions = {}): Promise<PromotedPartition[]> {
+    checkOptions('promote', options, ['force']);
+    return await this.mirrorFor('promote').promote(options.force === true);
+  }
+
+  private mirrorFor(method: string): ClusterMirror {
+    if (this.mirror === undefined) throw new RangeError(`${method}: the cluster was started without mirror`);
+    return this.mirror;
+  }
+
   close(): Promise<void> {
     this.closing ??= this.closeParts().finally(() => this.fakeTicks?.cancel());
     return this.closing;
   }
 
   private async closeParts(): Promise<void> {
+    this.mirror?.close();
     await this.consoleServer?.close();
     await this.registryServer?.close();
     this.network.heal();

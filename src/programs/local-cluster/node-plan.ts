@@ -29,6 +29,7 @@ const OPTIONS: readonly (keyof ClusterOptions)[] = [
   'directory',
   'console',
   'registry',
+  'mirror',
 ];
 
 /** Short timeouts and intervals for a local cluster: a failure is noticed within about a second. */

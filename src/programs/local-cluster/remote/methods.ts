@@ -1,5 +1,6 @@
 import {
   type Fields,
+  flag,
   integer,
   list,
   object,
@@ -59,6 +60,8 @@ export const CLUSTER_METHODS: Methods<Cluster> = {
   expireSession: method({ group: text, member: optional(text) }, (cluster, { group, member }) =>
     cluster.expireSession(group, member),
   ),
+  caughtUp: method({}, cluster => cluster.caughtUp()),
+  promote: method({ force: optional(flag) }, (cluster, { force = false }) => cluster.promote({ force })),
   close: method({}, cluster => cluster.close()),
 };
 

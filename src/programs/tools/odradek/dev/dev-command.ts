@@ -35,6 +35,7 @@ export const devCommand = command({
     tiered: { type: 'boolean', default: false, describe: 'Tiered storage, with a directory as the store' },
     console: { type: 'boolean', default: false, describe: 'Serve the console too' },
     registry: { type: 'boolean', default: false, describe: 'Serve a schema registry too' },
+    mirror: { type: 'string', describe: 'HOST:PORT of a cluster without security, whose topics are copied' },
     override: { ...OVERRIDE_OPTION, describe: 'key=value of server.properties, for every node' },
     faults: {
       type: 'number',
@@ -62,6 +63,7 @@ export const devCommand = command({
       tiered: args.tiered,
       console: args.console,
       registry: args.registry,
+      ...(args.mirror !== undefined && { mirror: { 'bootstrap.servers': args.mirror } }),
       properties: Object.fromEntries(keyValues('--override', args.override)),
     };
     const done = new AbortController();
