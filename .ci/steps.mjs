@@ -72,7 +72,9 @@ const WITH_SEPARATE_CONTROLLER = [
   'test/interop/kafka-comparison/config-tools.check.ts',
 ];
 
-const UPGRADES = ['rolling-upgrade', 'mixed-repair'].map(name => `test/release/compatibility/${name}`);
+const UPGRADES = ['rolling-upgrade', 'mixed-repair', 'older-nodes'].map(
+  name => `test/release/compatibility/${name}`,
+);
 
 const INSTALLS = 'installs Debian packages';
 const MOUNTS = 'mounts file systems';
@@ -384,7 +386,8 @@ const FULL = [
   })),
   {
     name: 'upgrade',
-    summary: 'clusters of three releases, upgraded under traffic, and repairs beside the latest release',
+    summary:
+      'clusters of three releases, upgraded under traffic, and repairs and mirrors beside the latest release',
     limitMinutes: 10,
     concerns: [...CORE, ...DRIVERS, ...UPGRADES],
     ...checks({ paths: UPGRADES }),

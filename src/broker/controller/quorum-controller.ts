@@ -119,7 +119,7 @@ export interface ControlManagers {
   readonly acls: AclControlManager;
 }
 
-const POLICY_LOG_PERIOD_MS = 10_000;
+const REFUSAL_LOG_PERIOD_MS = 10_000;
 
 /**
  * The controller: it changes the metadata while this node leads the quorum. A control manager decides each requested
@@ -150,6 +150,7 @@ export class QuorumController implements MetadataPublisher {
   private readonly writer: ControllerLogWriter;
   private readonly tasks: ControllerTasks;
   private readonly longestLogs: LongestLogs;
+  private readonly refusals: LimitedLogger;
   private closed = false;
 
   constructor(
@@ -166,12 +167,8 @@ export class QuorumController implements MetadataPublisher {
     this.options = options;
     this.heartbeats = new BrokerHeartbeatManager(config.int('broker.session.timeout.ms'));
     const ownLogger = logger.child('controller');
-    const policyLogger = new LimitedLogger(
-      ownLogger,
-      () => runtime.clock.monotonicMs(),
-      POLICY_LOG_PERIOD_MS,
-    );
-    const policies = new PolicyChecks(runtime.clock, policyLogger, options.policies);
+    this.refusals = new LimitedLogger(ownLogger, () => runtime.clock.monotonicMs(), REFUSAL_LOG_PERIOD_MS);
+    const policies = new PolicyChecks(runtime.clock, this.refusals, options.policies);
     this.configs = new ConfigurationControlManager(config, policies);
     this.acls = new AclControlManager(runtime.random);
     this.tokens = new DelegationTokenControlManager(runtime, config);
@@ -351,10 +348,16 @@ export class QuorumController implements MetadataPublisher {
   }
 
   /** Resolves to the new broker epoch. */
+  /** The response has no room for the reason of a lasting refusal, so the controller logs it. */
   registerBroker(request: RegistrationWithLogs): Promise<BrokerEpoch> {
-    return this.writer.write('registerBroker', undefined, ({ image, nextOffset }) =>
+    const registered = this.writer.write('registerBroker', undefined, ({ image, nextOffset }) =>
       this.cluster.registerBroker(image, request, nextOffset, this.nowMs()),
     );
+    registered.catch(({ code, message: reason }: KafkaError) => {
+      if (code === Errors.UNSUPPORTED_VERSION || code === Errors.INVALID_REGISTRATION)
+        this.refusals.warn('registration', 'a broker cannot register', { broker: request.brokerId, reason });
+    });
+    return registered;
   }
 
   processBrokerHeartbeat(request: BrokerHeartbeatRequest & LogsHeartbeat): Promise<BrokerHeartbeatReply> {

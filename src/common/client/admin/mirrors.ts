@@ -130,8 +130,14 @@ export async function checkSource(
 ): Promise<CheckMirrorResponse> {
   const brokers = [...(await client.brokers())];
   const answers = await Promise.all(
-    brokers.map(([, address], index) =>
-      check(client, address, { name, kind: index === 0 ? 'survey' : 'access', selection }),
+    brokers.map(([id, address], index) =>
+      check(client, address, { name, kind: index === 0 ? 'survey' : 'access', selection }).catch(error => {
+        if (errorCodeOf(error) !== Errors.UNSUPPORTED_VERSION) throw error;
+        throw new KafkaError(
+          Errors.UNSUPPORTED_VERSION,
+          `node ${id} runs Apache Kafka or a release without mirrors. Upgrade it first`,
+        );
+      }),
     ),
   );
   const survey = answers[0]!;

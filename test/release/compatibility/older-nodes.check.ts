@@ -1,0 +1,103 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { apacheKafka } from '../../support/apache-kafka.ts';
+import type { BrokerLaunch } from '../../support/broker-process.ts';
+import { temporaryFolder } from '../../support/broker-target.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
+import { Site } from '../../support/mirrored-clusters.ts';
+import { odradek } from '../../support/odradek-process.ts';
+import { releasedOdradek } from '../../support/released-odradek.ts';
+import { runTool } from '../../support/tool-runner.ts';
+
+const TEST_MS = 420_000;
+
+const PEERS = [
+  {
+    peer: 'release f678fee8',
+    launch: () => releasedOdradek('f678fee8'),
+    refusal: 'it needs a newer version',
+  },
+  { peer: 'Apache Kafka', launch: () => apacheKafka(), refusal: 'unable to register' },
+];
+
+test.each(PEERS)(
+  'a mirror and a broker of $peer exclude each other, and that broker serves the promoted topics afterwards',
+  async ({ launch, refusal }) => {
+    const [older, current] = [await launch(), odradek()];
+    let program: BrokerLaunch = older;
+    const east = await Site.start({ topics: { orders: 1 } });
+    const folder = temporaryFolder('older-nodes');
+    writeFileSync(join(folder.path, 'east.properties'), `bootstrap.servers=${east.cluster.bootstrapServers}`);
+    const cluster = await ClusterProcess.create({
+      workDirectory: folder.path,
+      nodes: [
+        { id: 1, roles: ['broker'], launch: current },
+        { id: 2, roles: ['broker'], launch: { ...older, command: (...args) => program.command(...args) } },
+        { id: 3, roles: ['controller'], launch: current },
+      ],
+      properties: {
+        'odradek.mirror.directory': folder.path,
+        'odradek.mirror.interval.ms': '200',
+        'default.replication.factor': '2',
+        'offsets.topic.replication.factor': '2',
+        'min.insync.replicas': '1',
+        'initial.broker.registration.timeout.ms': '30000',
+      },
+    });
+    onTestFinished(() => cluster.dispose().then(folder.remove));
+    const { process } = cluster.node(2);
+    const run = (line: string, id = 1) =>
+      runTool([...line.split(' '), '-b', cluster.node(id).process.bootstrap]);
+    const must = async (line: string, id = 1): Promise<string> => {
+      const { exitCode, stdout, stderr } = await run(line, id);
+      expect(exitCode, `${line}\n${stdout}${stderr}`).toBe(0);
+      return stdout;
+    };
+    const restartAs = async (next: BrokerLaunch): Promise<void> => {
+      if (process.running) await process.stop();
+      program = next;
+      await process.start();
+    };
+
+    await cluster.start();
+    await cluster.waitUntilHealthy([]);
+    const refused = await run('mirror create east');
+    expect(refused.stdout + refused.stderr).toContain(
+      'node 2 runs Apache Kafka or a release without mirrors',
+    );
+    expect(refused.exitCode).toBe(1);
+
+    await restartAs(current);
+    await cluster.waitUntilHealthy([]);
+    const producer = await east.producer('writer');
+    for (const end of ['commit', 'abort'] as const) {
+      const transaction = await producer.transaction();
+      await transaction.send({ topic: 'orders', messages: [{ value: end }] });
+      await transaction[end]();
+    }
+    await east.must('consume orders -g billing --from beginning -n 1');
+    await must('mirror create east');
+    await cluster.waitUntilHealthy(['orders']);
+
+    await expect(restartAs(older)).rejects.toThrow('did not start (1)');
+    await process.dispose();
+    expect(readFileSync(process.logFile, 'utf8')).toContain(refusal);
+    expect(readFileSync(cluster.node(3).process.logFile, 'utf8')).toContain(
+      "the topics of the mirror 'east'",
+    );
+
+    await restartAs(current);
+    await must('mirror promote east');
+    await must('mirror delete east');
+    await must('produce orders first');
+    await cluster.waitUntilHealthy(['orders', '__consumer_offsets']);
+    await restartAs(older);
+    await cluster.waitUntilHealthy(['orders', '__consumer_offsets']);
+    await cluster.node(1).process.stop();
+    await must('produce orders second', 2);
+    expect(await must('consume orders --from beginning --committed -e', 2)).toBe('commit\nfirst\nsecond\n');
+    expect(await must('consume orders -g billing --committed -n 1', 2)).toBe('first\n');
+  },
+  TEST_MS,
+);
