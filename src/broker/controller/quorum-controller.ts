@@ -347,8 +347,7 @@ export class QuorumController implements MetadataPublisher {
     return this.writer.write('deleteAcls', undefined, ({ image }) => this.acls.deleteAcls(image, filters));
   }
 
-  /** Resolves to the new broker epoch. */
-  /** The response has no room for the reason of a lasting refusal, so the controller logs it. */
+  /** Resolves to the new broker epoch. The response has no room for the reason of a refusal, so that is logged. */
   registerBroker(request: RegistrationWithLogs): Promise<BrokerEpoch> {
     const registered = this.writer.write('registerBroker', undefined, ({ image, nextOffset }) =>
       this.cluster.registerBroker(image, request, nextOffset, this.nowMs()),
