@@ -6,6 +6,7 @@ import { LEDGER_TOPIC, Ledger } from '../disks-and-networks/ledger.ts';
 import { committedOffsets, createTopic } from '../../support/cluster-process-admin.ts';
 import { readTopic } from '../../support/kcat-records.ts';
 import { KeyedTopic } from './keyed-topic.ts';
+import { MirroredSource } from './mirrored-source.ts';
 import { MONTH_MS, PATIENCE_MS, type Site } from './site.ts';
 
 const RECORDS_PER_SECOND = 2;
@@ -38,6 +39,8 @@ export class Applications {
   readonly freeNames = ['passing-a', 'passing-b', 'passing-c'];
   /** The tracers of the deleted topics. */
   readonly deletedTopics: string[] = [];
+  /** Set by {@link startMirror}. */
+  source: MirroredSource | undefined;
   private readonly site: Site;
   private generation = 0;
   private traffic: Traffic | undefined;
@@ -59,7 +62,7 @@ export class Applications {
   }
 
   private get steady(): KeyedTopic[] {
-    return [this.table, this.changing, this.queue, this.solo];
+    return [this.table, this.changing, this.queue, this.solo, ...(this.source?.topics ?? [])];
   }
 
   /** Returns the ledger of a topic that is about to be created. */
@@ -82,9 +85,14 @@ export class Applications {
     });
     this.ledger = await Ledger.start(cluster, SPREAD, TRANSACTION_PAUSE_MS);
     await Promise.all(this.steady.map(topic => topic.write(20)));
-    this.writers = Promise.all(this.steady.map(topic => this.keepWriting(topic)));
-    // `stopKeyedWrites` reports a failure.
-    this.writers.catch(() => {});
+    this.startWriters(this.steady);
+  }
+
+  /** Adds two topics of another cluster. A mirror needs the current version on all nodes. */
+  async startMirror(): Promise<void> {
+    this.source = await MirroredSource.start(this.site);
+    await this.source.createMirror();
+    this.startWriters(this.source.topics);
   }
 
   /** Ends the clients of franz-go, once they have read and committed everything. Describes what they saw wrong. */
@@ -124,6 +132,13 @@ export class Applications {
     this.isWriting = false;
     this.ledger?.abandon();
     await this.traffic?.abandon().catch(() => {});
+    await this.source?.close();
+  }
+
+  private startWriters(topics: readonly KeyedTopic[]): void {
+    this.writers = Promise.all([this.writers, ...topics.map(topic => this.keepWriting(topic))]);
+    // `stopKeyedWrites` reports a failure.
+    this.writers.catch(() => {});
   }
 
   private async keepWriting(topic: KeyedTopic): Promise<void> {

@@ -89,6 +89,10 @@ export const CHORES = {
       }),
     ),
 
+  async changeMirroredTopics({ applications, random }) {
+    await applications.source?.change(random);
+  },
+
   /** Deletes a topic. In half of the cases the name is used again at once. */
   async deleteTopic(scene) {
     const { site, applications, random, note } = scene;

@@ -24,6 +24,12 @@ export async function* judgeEndState(
     if (moves.length > 0) throw new Error(JSON.stringify(moves));
   });
   await site.untilAll('all replicas in sync', ({ replicas, isr }) => isr.length === replicas.length);
+  if (applications.source !== undefined) {
+    yield await lasting(async () =>
+      (await holdingAlerts(site, prometheus)).filter(each => each.includes('Mirror')),
+    );
+    yield await applications.source.promote();
+  }
   yield await applications.finishStreams();
 
   // Only further records roll the segments with the last tombstones.

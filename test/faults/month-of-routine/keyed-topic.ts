@@ -65,6 +65,13 @@ export class KeyedTopic {
     return [`${wrong.length} keys of ${this.name} are wrong: ${wrong.slice(0, 5).join('; ')}`];
   }
 
+  /** Runs `work` while no other operation does. */
+  inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.last.then(work);
+    this.last = result;
+    return result;
+  }
+
   private async send(records: readonly WrittenRecord[]): Promise<void> {
     await writeTopic(this.bootstrap(), this.name, records);
     this.recordCount += records.length;
@@ -72,11 +79,5 @@ export class KeyedTopic {
       if (value === null) this.values.delete(key);
       else this.values.set(key, value);
     }
-  }
-
-  private inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.last.then(work);
-    this.last = result;
-    return result;
   }
 }

@@ -17,6 +17,7 @@ import { MONTH_MS } from './site.ts';
  *
  * - Each replica leads once, and serves all acknowledged records, committed transactions, last values of keys and
  *   committed offsets.
+ * - The topics that the cluster has mirrored since its upgrade are promoted, and then pass the same checks.
  * - No shipped alert has fired in a real Prometheus, and no expression of one is true at the end.
  * - Every directory and file belongs to a replica, and no file has bytes of a deleted topic or key.
  * - Each broker has made a backup since the last write.

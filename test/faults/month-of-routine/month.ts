@@ -51,7 +51,10 @@ export class Month {
     const { site, applications, problems } = this;
     try {
       await this.begin();
-      for (const [index, day] of drawMonth(this.seed).entries()) await this.liveDay(day, `day ${index + 1}`);
+      for (const [index, day] of drawMonth(this.seed).entries()) {
+        await this.liveDay(day, `day ${index + 1}`);
+        if (day.event === 'upgrade' && site.options.current !== undefined) await applications.startMirror();
+      }
       this.note('the month is over');
       for await (const found of judgeEndState(site, applications, this.prometheus!)) problems.push(...found);
     } catch (error) {

@@ -41,7 +41,7 @@ const PROPERTIES = {
   'metadata.max.idle.interval.ms': '3000',
 };
 /** The release does not know these keys. */
-const NEW_PROPERTIES = { 'healing.keep.ms': '8000' };
+const newProperties = (folder: string) => ({ 'healing.keep.ms': '8000', 'odradek.mirror.directory': folder });
 
 export interface SiteOptions {
   readonly folder: string;
@@ -106,7 +106,7 @@ export class Site {
         launch,
         tlsPort,
         properties: {
-          ...(isOld ? {} : NEW_PROPERTIES),
+          ...(isOld ? {} : newProperties(folder)),
           'log.dirs': ['data', 'second'].map(name => join(folder, `node-${id}`, name)).join(),
           'metrics.listener': `127.0.0.1:${metricsPort}`,
           'ssl.keystore.location': join(folder, `node-${id}.pem`),
@@ -180,7 +180,8 @@ export class Site {
   upgrade(id: number): void {
     if (this.options.current === undefined) return;
     this.machines.get(id)!.upgrade();
-    for (const [key, value] of Object.entries(NEW_PROPERTIES)) this.configure(id, key, value);
+    for (const [key, value] of Object.entries(newProperties(this.options.folder)))
+      this.configure(id, key, value);
   }
 
   /** Replaces a node's key and certificate. Returns the certificate. */
