@@ -317,6 +317,7 @@ const FULL = [
       'clients move in from Apache Kafka 2.1, 3.9 and 4.4 by a mirror, and fail over to a second region',
     limitMinutes: 20,
     needsRoot: INSTALLS,
+    shards: 2,
     concerns: [
       ...CORE,
       ...common('security'),
