@@ -14,7 +14,8 @@ import { type MetadataRecord, metadataRecord } from './records/metadata-record.t
  * |----------------------|------------------------|------------------------------------------------------------|
  * | MIRROR `name`        | `definition`           | a MirrorDefinition as JSON                                 |
  * |                      | `checkpoint`           | the start of the last complete checkpoint                  |
- * | MIRROR `name/topic`  | `checkpoint`           | the same, when the topic was promoted                      |
+ * |                      | `settings`             | when the source's settings were last read                  |
+ * | MIRROR `name/topic`  | `checkpoint`           | the last checkpoint before the topic's promotion           |
  * |                      | a partition's number   | the other fields of its CopyEnd, between blanks            |
  * | MIRROR `name/:acls`  | the id of an ACL       | empty. The mirror has created that ACL                     |
  * | TOPIC `topic`        | `odradek.mirror.state` | a CopyRecord as JSON. The promotion removes it             |
@@ -52,6 +53,8 @@ export interface Mirror extends MirrorDefinition {
   readonly name: string;
   /** In ms since the epoch; -1 if no checkpoint is complete. */
   readonly checkpointMs: number;
+  /** The copies have the settings that the source had at this time, or later; -1 if that is not known. */
+  readonly settingsMs: number;
   /** By topic. */
   readonly copies: ReadonlyMap<string, CopyRecord>;
   /** By topic. A topic that is among the {@link copies} too has halted, and is not writable yet. */
@@ -83,6 +86,7 @@ function readMirrors(configs: ConfigurationsImage): Map<string, Mirror> {
       ...(JSON.parse(definition) as MirrorDefinition),
       name: resource.name,
       checkpointMs: Number(values.get('checkpoint') ?? -1),
+      settingsMs: Number(values.get('settings') ?? -1),
       copies: new Map(),
       promotions: new Map(),
     });

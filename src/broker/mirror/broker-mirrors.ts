@@ -12,6 +12,7 @@ import type { MetadataPublisher } from '../metadata/loader/metadata-publisher.ts
 import { isPromoting, type Mirror, mirrorsOf } from '../metadata/mirrors.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
 import { olderNodeOf } from './control/alter-mirror.ts';
+import { CompactionHold } from './copy/compaction-hold.ts';
 import { FetchLimits } from './copy/fetch-pace.ts';
 import { MirrorPuller } from './copy/mirror-puller.ts';
 import type { MirrorBroker } from './shared/mirror-broker.ts';
@@ -27,11 +28,13 @@ interface RunningMirror {
   readonly id: Mirror['id'];
   readonly puller: MirrorPuller;
   coordinator: MirrorCoordinator | undefined;
+  settingsMs: number;
 }
 
 /** The mirrors of the cluster on one broker. Without a mirror it has no timer and no connection. */
 export class BrokerMirrors implements MetadataPublisher {
   readonly name = 'mirrors';
+  readonly hold: CompactionHold;
   private readonly broker: MirrorBroker;
   private readonly limits: FetchLimits;
   private readonly running = new Map<string, RunningMirror>();
@@ -40,6 +43,7 @@ export class BrokerMirrors implements MetadataPublisher {
 
   constructor(broker: MirrorBroker) {
     this.broker = broker;
+    this.hold = new CompactionHold(broker);
     this.limits = new FetchLimits(broker);
   }
 
@@ -130,9 +134,12 @@ export class BrokerMirrors implements MetadataPublisher {
         id: mirror.id,
         puller: new MirrorPuller(broker, mirror, this.limits),
         coordinator: undefined,
+        settingsMs: -1,
       };
       running.set(mirror.name, own);
       own.puller.update(mirror);
+      if (own.settingsMs !== mirror.settingsMs) this.hold.onSettingsRead(mirror);
+      own.settingsMs = mirror.settingsMs;
       if (this.coordinatorOf(mirror) === broker.nodeId)
         own.coordinator ??= new MirrorCoordinator(broker, mirror, () => own.puller.progress());
       else {

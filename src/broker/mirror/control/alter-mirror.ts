@@ -150,5 +150,8 @@ function remove(image: MetadataImage, mirror: Mirror, request: AlterMirrorReques
     if (!resource.name.startsWith(`${mirror.name}/`)) continue;
     for (const key of values.keys()) records.push(mirrorRecord(resource.name, key, null));
   }
-  return [...records, ...['checkpoint', 'definition'].map(key => mirrorRecord(mirror.name, key, null))];
+  return [
+    ...records,
+    ...['checkpoint', 'settings', 'definition'].map(key => mirrorRecord(mirror.name, key, null)),
+  ];
 }

@@ -65,6 +65,7 @@ export class MirrorUpdate {
           this.notes.push(note('problem', outcome.message, { topic: wanted.name }));
       }
       if (request.acls !== null) this.copyAcls(request.acls);
+      if (request.hasAllSettings) records.push(mirrorRecord(mirror.name, 'settings', String(request.timeMs)));
     }
     if (request.isCheckpoint && mirror.state !== 'promoting' && request.timeMs > mirror.checkpointMs)
       records.push(mirrorRecord(mirror.name, 'checkpoint', String(request.timeMs)));

@@ -18,6 +18,9 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 const UPDATE_MIRROR = { request: UpdateMirrorRequest, response: UpdateMirrorResponse };
 const UPDATE_TIMEOUT_MS = 15_000;
 
+/** The coordinator reads all settings and ACLs once in this many intervals. */
+export const ROUNDS_PER_SETTINGS = 6;
+
 /** The parts of a broker that mirrors use. */
 export interface MirrorBroker {
   readonly runtime: Runtime;

@@ -5,7 +5,7 @@ import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.t
 import type { CopyProgress, MirrorNote, MirrorTopicId } from '../../../common/protocol/mirror-structs.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import { checkpointOf, isPromoting, type Mirror, mirrorsOf } from '../../metadata/mirrors.ts';
-import { type MirrorBroker, updateMirror } from '../shared/mirror-broker.ts';
+import { type MirrorBroker, ROUNDS_PER_SETTINGS, updateMirror } from '../shared/mirror-broker.ts';
 import { note, reasonOf } from '../shared/notes.ts';
 import { literalNames } from '../shared/selection.ts';
 import { SourceCluster } from '../source/source-cluster.ts';
@@ -15,7 +15,6 @@ import { MirrorPeers } from './mirror-peers.ts';
 import { advancePromotions, obstacleOf, surplusOf } from './promotion.ts';
 import { TopicSync } from './topic-sync.ts';
 
-const ROUNDS_PER_SETTINGS = 6;
 /** The pauses between two looks at the progress of a checkpoint. */
 const LOOKS = new Backoff(50, 1_000);
 /** The longest wait for a checkpoint in one round. */
@@ -136,7 +135,9 @@ export class MirrorCoordinator {
       if (problem !== undefined)
         this.logger.warn('problem', "a mirror has a problem: see 'odradek mirror status'", {
           mirror: this.name,
-          ...problem,
+          topic: problem.topic,
+          group: problem.group,
+          reason: problem.text,
         });
       await this.pause(Math.max(LOOKS.delayMs(0), begunMs + intervalMs - clock.monotonicMs()));
     }

@@ -1,6 +1,7 @@
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import { listAcls } from '../../../common/client/admin/acls.ts';
 import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
+import { logConfigOf } from '../../../common/config/topic/topic-config.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import type { UpdateMirrorRequest } from '../../../common/protocol/messages/30010-update-mirror.ts';
 import type { MirrorNote } from '../../../common/protocol/mirror-structs.ts';
@@ -69,14 +70,29 @@ export class TopicSync {
         else due.push(topic);
       }
     }
+    const timeMs = this.broker.runtime.clock.wallMs();
     const wanted = await this.wantedCopies(mirror, due);
     for (const topics of inSteps(wanted)) {
       const refusals = await updateMirror(this.broker, mirror, { topics });
       for (const refusal of refusals) findings.get(refusal.topic)?.push(refusal);
       for (const { name } of topics) if (!refusals.some(({ topic }) => topic === name)) copied.add(name);
     }
-    if (isThorough) findings.set('', await this.copyAcls(mirror));
+    if (!isThorough) return copied;
+    if (this.hasReadCompacted(mirror))
+      await updateMirror(this.broker, mirror, { hasAllSettings: true, timeMs });
+    findings.set('', await this.copyAcls(mirror));
     return copied;
+  }
+
+  /** Whether no copy is compacted whose settings could not be read or applied. See `CompactionHold`. */
+  private hasReadCompacted({ copies }: Mirror): boolean {
+    const { config, metadata } = this.broker;
+    return !this.notes.some(
+      ({ level, topic }) =>
+        level === 'problem' &&
+        copies.has(topic) &&
+        logConfigOf(config(), metadata().configs.topic(topic)).cleanupPolicy.has('compact'),
+    );
   }
 
   private refuse(topic: string, text: string): void {

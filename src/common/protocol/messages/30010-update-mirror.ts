@@ -8,9 +8,11 @@ export const UpdateMirrorRequest = message(
   {
     name: f('string', '0+'),
     mirrorId: f('uuid', '0+'),
-    /** The time of the sender's clock, or of the start of a complete checkpoint, in ms since the epoch. */
+    /** The sender's time, or the start of the checkpoint or of the reading of settings, in ms since the epoch. */
     timeMs: f('int64', '0+'),
     isCheckpoint: f('bool', '0+'),
+    /** The copies have the settings that the source had at `timeMs`, or later. */
+    hasAllSettings: f('bool', '0+'),
     /** Topics to create, and copies that get more partitions or other settings. */
     topics: f(
       array(

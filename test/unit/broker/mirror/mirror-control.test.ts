@@ -62,6 +62,7 @@ function update(fields: Partial<UpdateMirrorRequest>) {
     ...EAST,
     timeMs: 100,
     isCheckpoint: false,
+    hasAllSettings: false,
     topics: [],
     stops: [],
     halted: [],

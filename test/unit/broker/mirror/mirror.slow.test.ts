@@ -202,6 +202,33 @@ describe('a mirror', { timeout: 120_000 }, () => {
     expect(await west.offsetsOf('ahead')).toEqual({ 'other-0': 2 });
   });
 
+  test('compacts a copy, but not the records that follow a change of the policy at the source', async () => {
+    const configs = { 'cleanup.policy': 'compact', 'segment.ms': 1, 'min.cleanable.dirty.ratio': 0 };
+    const { east, west } = await startSites(
+      { topics: { orders: { configs } }, properties: { 'log.cleaner.backoff.ms': 3_600_000 } },
+      { properties: { 'log.cleaner.backoff.ms': 10 } },
+    );
+    const producer = await east.producer();
+    const write = async (key: string, count: number) => {
+      for (let index = 0; index < count; index++) {
+        await producer.send({ topic: 'orders', messages: [{ key, value: key }] });
+        await east.client.pause(50);
+      }
+    };
+    const countOf = async (key: string) =>
+      (await valuesOf(west, 'orders')).filter(each => each === key).length;
+    await west.must('mirror create east');
+    await write('before', 10);
+    await west.checkpoint();
+    await expect.poll(() => countOf('before'), PATIENCE).toBeLessThan(10);
+
+    await east.must('topic alter orders --config cleanup.policy=delete');
+    await write('after', 30);
+    await expect.poll(() => settingOf(west, 'orders', 'cleanup.policy'), PATIENCE).toBe('delete');
+    await west.checkpoint();
+    expect(await countOf('after')).toBe(30);
+  });
+
   test('keeps the copy of a topic that the source creates again', async () => {
     const { east, west } = await startSites({ topics: { orders: 1 } });
     await east.must('produce orders a');

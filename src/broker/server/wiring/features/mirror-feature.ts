@@ -22,6 +22,7 @@ export class MirrorFeature implements BrokerFeature {
       controllerChannel,
       createTopics: names => services.autoCreateTopics(names),
     });
+    services.logManager.holds.push(this.mirrors.hold);
   }
 
   get publisherAfterReplicas(): BrokerMirrors | undefined {
