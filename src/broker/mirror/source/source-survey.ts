@@ -58,6 +58,8 @@ export async function surveySource(
     for (const group of groups.shareGroups)
       notes.push(note('warning', 'a share group stays behind', { group }));
     await surveyAcls(source, selection, notes);
+    if (selection.copiesAcls && broker.config().string('authorizer.class.name') === '')
+      notes.push(note('warning', 'the copied ACLs have no effect here without authorizer.class.name'));
     return { ...topics, sourceClusterId: view.clusterId, groupCount: groups.groups.length, notes };
   } catch (error) {
     return { notes: [...notes, note('problem', reasonOf(error, broker.logger))] };

@@ -1,10 +1,12 @@
 import { chunksOf } from '../../../common/base/collections/lists.ts';
 import { diff64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import { Errors } from '../../../common/protocol/errors.ts';
 import type { CopyProgress, MirrorNote } from '../../../common/protocol/mirror-structs.ts';
 import { isPromoting, type Mirror } from '../../metadata/mirrors.ts';
 import { type MirrorBroker, updateMirror } from '../shared/mirror-broker.ts';
 import { note } from '../shared/notes.ts';
+import { selectsTopic } from '../shared/selection.ts';
 import type { SourceCluster, SourceView } from '../source/source-cluster.ts';
 import { NO_LEADER_HERE, originalsOf } from './checkpoint.ts';
 import type { MirrorPeers } from './mirror-peers.ts';
@@ -62,7 +64,7 @@ export async function advancePromotions(
     await updateMirror(broker, mirror, { halted: chunk });
 }
 
-/** Names the promoted topics in which the source has records that were not copied. */
+/** Names the promoted topics in which the source has further records, and the topics that a promotion has missed. */
 export async function surplusOf(
   source: SourceCluster,
   view: SourceView,
@@ -70,7 +72,7 @@ export async function surplusOf(
 ): Promise<MirrorNote[]> {
   const topics = originalsOf(mirror, view, mirror.promotions.keys());
   const sourceEnds = await source.offsets(topics, { ignoresDelay: true });
-  return topics.flatMap(({ name: topic, leaders }) => {
+  const grown = topics.flatMap(({ name: topic, leaders }) => {
     const { ends } = mirror.promotions.get(topic)!;
     let surplus = 0;
     for (const partition of leaders.keys()) {
@@ -80,4 +82,14 @@ export async function surplusOf(
     const text = `the source has ${surplus} offsets beyond the promoted copy. Producers may still write there`;
     return surplus === 0 ? [] : [note('problem', text, { topic })];
   });
+  if (mirror.state !== 'promoting') return grown;
+  const missed = [...view.topics.values()].filter(
+    ({ name, errorCode }) =>
+      errorCode === Errors.NONE &&
+      selectsTopic(mirror.selection, name) &&
+      !mirror.copies.has(name) &&
+      !mirror.promotions.has(name),
+  );
+  const text = 'the source has this topic, but the promoted mirror has no copy of it';
+  return [...grown, ...missed.map(({ name: topic }) => note('warning', text, { topic }))];
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { ConfigType, describeConfigs } from '../../../../src/common/client/admin/configs.ts';
+import { alterConfigs, ConfigType, describeConfigs } from '../../../../src/common/client/admin/configs.ts';
 import { deleteRecords } from '../../../../src/common/client/admin/delete-records.ts';
 import { commitOffsets } from '../../../../src/common/client/cluster/group-offsets.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
@@ -74,6 +74,11 @@ describe('a mirror', { timeout: 120_000 }, () => {
 
     await east.must('produce orders late');
     await untilStatusHas(west, 'the source has 1 offsets beyond the promoted copy');
+    await east.must('topic create missed');
+    await untilStatusHas(
+      west,
+      'topic missed: the source has this topic, but the promoted mirror has no copy',
+    );
     await west.must('mirror delete east');
     expect(await west.must('mirror status')).toContain('There is no mirror');
     expect(await valuesOf(west, 'orders')).toHaveLength(5);
@@ -82,6 +87,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
 
   test('refuses changes to a copy, except those of its local settings', async () => {
     const { west } = await startSites({ topics: { orders: 1 } });
+    expect((await west.run('mirror check east --acls')).stdout).toContain('ACLs have no effect here');
     await west.must('mirror create east');
     await west.checkpoint();
     const refusal = "read-only copy of the mirror 'east'";
@@ -222,7 +228,9 @@ describe('a mirror', { timeout: 120_000 }, () => {
     await west.checkpoint();
     await expect.poll(() => countOf('before'), PATIENCE).toBeLessThan(10);
 
-    await east.must('topic alter orders --config cleanup.policy=delete');
+    // The next readings of the settings fail, so the copy keeps its policy for some seconds.
+    east.cluster.failNext('DescribeConfigs', 'TOPIC_AUTHORIZATION_FAILED', { times: 4 });
+    await alterConfigs(east.client, ConfigType.topic, 'orders', new Map([['cleanup.policy', 'delete']]));
     await write('after', 30);
     await expect.poll(() => settingOf(west, 'orders', 'cleanup.policy'), PATIENCE).toBe('delete');
     await west.checkpoint();
