@@ -4,14 +4,14 @@ import { array, f, type Infer, struct } from './schema.ts';
 
 export const MirrorSetting = struct('MirrorSetting', { name: f('string', '0+'), value: f('string', '0+') });
 
-/** What a mirror copies. In the lists of names, a `*` at the end matches any ending. */
+/** The options of a mirror. In the lists of names, a `*` at the end matches any ending. */
 export const MirrorSelection = struct('MirrorSelection', {
   topics: f(array('string'), '0+'),
   excludedTopics: f(array('string'), '0+'),
   groups: f(array('string'), '0+'),
   excludedGroups: f(array('string'), '0+'),
   copiesAcls: f('bool', '0+'),
-  /** Of new copies; -1 for the default. */
+  /** The replica count of new copies; -1 for the default. */
   replicationFactor: f('int16', '0+', { default: -1 }),
   /** Settings of new copies that do not come from the source, such as `remote.storage.enable`. */
   localSettings: f(array(MirrorSetting), '0+'),

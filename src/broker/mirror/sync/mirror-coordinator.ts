@@ -24,7 +24,7 @@ const PROMOTION_LOOK_MS = 200;
 const QUIET_MS = 2_000;
 const LOG_PERIOD_MS = 60_000;
 
-/** What a planned promotion would take, and what stands in its way. */
+/** The topics of a planned promotion, and its obstacles. */
 export interface PromotionVerdict {
   readonly topics: readonly MirrorTopicId[];
   readonly notes: readonly MirrorNote[];

@@ -21,7 +21,7 @@ export interface PromotionOptions {
 export interface PromotionResult {
   /** `refused`: nothing has changed. `unfinished`: the promotion has begun, and goes on by itself. */
   readonly outcome: 'promoted' | 'refused' | 'unfinished';
-  /** What stands in the way, unless the topics are promoted. */
+  /** Empty if the topics are promoted. */
   readonly obstacles: readonly MirrorNote[];
   /** The mirror afterwards, with only the topics that were asked for. */
   readonly mirror: MirrorStatus;
