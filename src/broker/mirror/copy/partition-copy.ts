@@ -81,6 +81,8 @@ export class PartitionCopy {
   private emptyMs = -1;
   private hasSeenLoss = false;
   private isUnverified = false;
+  /** The copy was stopped since it last followed its source, so checkpoints may have left it out. */
+  private wasStopped = false;
 
   constructor(
     broker: MirrorBroker,
@@ -124,6 +126,7 @@ export class PartitionCopy {
     this.retryAtMs = this.broker.runtime.clock.monotonicMs() + RETRY.delayMs(this.failures++);
     if (this.problem?.reason !== reason) this.onTrouble(this, reason, state === 'stopped');
     this.problem = { reason, state };
+    this.wasStopped ||= state === 'stopped';
   }
 
   /** Runs a step of `link`, unless that has ended. An error ends it. */
@@ -191,6 +194,7 @@ export class PartitionCopy {
       this.problem = { reason, state: log.config.cleanupPolicy.has('compact') ? 'stopped' : 'waiting' };
     } else if (link.isCompared && this.link === link) {
       this.problem = undefined;
+      this.wasStopped = false;
       this.failures = 0;
       this.lag.note(this.sourceEnd, timeMs);
       this.lag.completeMs(log.highWatermark);
@@ -236,7 +240,8 @@ export class PartitionCopy {
     const completeMs = this.completeMs(log);
     const { state, reason } = this.stateOf(log);
     // Checkpoints go on without a stopped partition, so they say nothing about it.
-    const knownMs = this.stopReason === undefined ? completeMs : this.lag.completeMs(log.highWatermark);
+    const isLeftOut = this.wasStopped || this.stopReason !== undefined;
+    const knownMs = isLeftOut ? this.lag.completeMs(log.highWatermark) : completeMs;
     const sinceMs = completeMs < 0 ? copy.sinceMs : knownMs;
     return {
       topic: partition.topicPartition.topic,

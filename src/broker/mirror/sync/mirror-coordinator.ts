@@ -9,10 +9,10 @@ import { type MirrorBroker, ROUNDS_PER_SETTINGS, updateMirror } from '../shared/
 import { note, reasonOf } from '../shared/notes.ts';
 import { literalNames } from '../shared/selection.ts';
 import { SourceCluster } from '../source/source-cluster.ts';
-import { hasMembers, readGroups } from '../source/source-groups.ts';
+import { readGroups } from '../source/source-groups.ts';
 import { Checkpoint, originalsOf } from './checkpoint.ts';
 import { MirrorPeers } from './mirror-peers.ts';
-import { advancePromotions, obstacleOf, surplusOf } from './promotion.ts';
+import { advancePromotions, obstacleOf, runningGroups, surplusOf } from './promotion.ts';
 import { TopicSync } from './topic-sync.ts';
 
 /** The pauses between two looks at the progress of a checkpoint. */
@@ -280,12 +280,8 @@ export class MirrorCoordinator {
           notes.push(note('problem', `partition ${partition}: ${obstacle}`, { topic }));
       }
     }
-    for (const group of checkpoint?.groups ?? []) {
-      if (group.offsets.some(({ topic }) => isChosen.has(topic)) && (await hasMembers(source, group)))
-        notes.push(
-          note('problem', 'it still has members at the source. Stop its consumers', { group: group.id }),
-        );
-    }
+    if (checkpoint !== undefined)
+      notes.push(...(await runningGroups(source, this.mirror, checkpoint.groups, isChosen)));
     return {
       topics: topics.map(({ name, id }) => ({ name, topicId: id })),
       notes: notes.map(each => ({ ...each, level: 'problem' })),

@@ -8,6 +8,7 @@ import { type MirrorBroker, updateMirror } from '../shared/mirror-broker.ts';
 import { note } from '../shared/notes.ts';
 import { selectsTopic } from '../shared/selection.ts';
 import type { SourceCluster, SourceView } from '../source/source-cluster.ts';
+import { hasMembers, readGroups, type SourceGroup } from '../source/source-groups.ts';
 import { NO_LEADER_HERE, originalsOf } from './checkpoint.ts';
 import type { MirrorPeers } from './mirror-peers.ts';
 
@@ -35,6 +36,32 @@ export function obstacleOf(
   return copy.isFirstCopy || copy.lagMs > elapsedMs
     ? 'its leader has not heard from the source lately'
     : undefined;
+}
+
+/**
+ * Names the groups that still read `topics` at the source. `copied` are those of the last checkpoint. A consumer need
+ * not be a member of its group, so the offsets must stand still too.
+ */
+export async function runningGroups(
+  source: SourceCluster,
+  { selection }: Mirror,
+  copied: readonly SourceGroup[],
+  topics: ReadonlySet<string>,
+): Promise<MirrorNote[]> {
+  const positionsOf = ({ offsets }: SourceGroup): string =>
+    offsets
+      .filter(({ topic }) => topics.has(topic))
+      .map(({ topic, partition, offset }) => `${partitionKey(topic, partition)} ${offset}`)
+      .sort()
+      .join();
+  const before = new Map(copied.map(group => [group.id, positionsOf(group)]));
+  const running = new Set<string>();
+  for (const group of copied)
+    if (before.get(group.id) !== '' && (await hasMembers(source, group))) running.add(group.id);
+  const { groups, notes } = await readGroups(source, selection, before.keys(), true);
+  for (const group of groups) if (positionsOf(group) !== (before.get(group.id) ?? '')) running.add(group.id);
+  const text = 'it still has members at the source, or commits offsets there. Stop its consumers';
+  return [...notes, ...Array.from(running, group => note('problem', text, { group }))];
 }
 
 /** Tells the controller of the topics whose partitions have all halted. It needs no source. Rejects with `KafkaError`. */

@@ -199,6 +199,14 @@ describe('a mirror', { timeout: 120_000 }, () => {
     expect((await west.run('mirror promote east --topic orders --timeout 0')).exitCode).toBe(1);
 
     await west.must('group delete moved');
+    const promotion = west.run('mirror promote east --topic orders --timeout 0');
+    for (let count = 0, isOver = false; !isOver; count++) {
+      await commit(east, 'standalone', count);
+      isOver = await Promise.race([promotion.then(() => true), east.client.pause(100).then(() => false)]);
+    }
+    expect((await promotion).stdout).toContain(
+      'group standalone: it still has members at the source, or commits',
+    );
     await west.must('mirror promote east --topic orders');
     expect(await west.offsetsOf('moved')).toEqual({ 'orders-0': 3 });
     await commit(east, 'moved', 4);
@@ -247,7 +255,11 @@ describe('a mirror', { timeout: 120_000 }, () => {
     await east.must('produce orders x y z');
     await untilStatusHas(west, 'the source has deleted the topic, and created another one');
     expect(await valuesOf(west, 'orders')).toEqual(['a']);
+    const stoppedMs = Date.now();
+    await west.checkpoint();
     await west.must('mirror promote east --topic orders --force');
+    // Checkpoints have gone on without the partition, so they do not date its copy.
+    expect((await west.status()).topics[0]!.ends[0]!.completeMs).toBeLessThan(stoppedMs);
     await west.must('produce orders b');
     expect(await valuesOf(west, 'orders')).toEqual(['a', 'b']);
   });
