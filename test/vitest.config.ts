@@ -9,8 +9,11 @@ const ALONE = [
   'test/faults/hostile-input/*.slow.test.ts',
   'test/**/{frame-decoder,missed-codecs,real-time,zstd}.slow.test.ts',
 ];
-/** The slow files that the gate has no time for: of the programs around the broker, and the simulator's scenarios. */
-const TOOLS = ['test/unit/{programs,cluster,bin}/**/*.slow.test.ts', 'test/simulation/**/*.slow.test.ts'];
+/** The slow files that the gate has no time for: of the programs and the mirror, and the simulator's scenarios. */
+const TOOLS = [
+  'test/unit/{programs,cluster,bin,broker/mirror}/**/*.slow.test.ts',
+  'test/simulation/**/*.slow.test.ts',
+];
 /** The quick tests that depend on no paths, permissions or signals of POSIX. */
 const PORTABLE = [
   'test/unit/common/{base,protocol,record,runtime/node/platform}/**/*.test.ts',
