@@ -18,6 +18,8 @@ const ALTER_MIRROR = { request: AlterMirrorRequest, response: AlterMirrorRespons
 const CHECK_MIRROR = { request: CheckMirrorRequest, response: CheckMirrorResponse };
 /** A broker may need several attempts of its own to find out that the source does not answer. */
 const CHECK_TIMEOUT_MS = 120_000;
+/** A coordinator that loses power never answers, and the promotion must have time left to ask its successor. */
+const PROMOTION_CHECK_TIMEOUT_MS = 45_000;
 const DESCRIBE_TIMEOUT_MS = 5_000;
 
 /** A mirror with the reports of all brokers. `partitions` has every partition of the topics that are not promoted. */
@@ -181,7 +183,8 @@ export async function checkPromotion(
 
 async function check(client: ClusterClient, address: HostAndPort, body: Input<typeof CheckMirrorRequest>) {
   const what = 'check the mirror';
-  const answer = await client.send(what, address, CHECK_MIRROR, body, { timeoutMs: CHECK_TIMEOUT_MS });
+  const timeoutMs = body.kind === 'promotion' ? PROMOTION_CHECK_TIMEOUT_MS : CHECK_TIMEOUT_MS;
+  const answer = await client.send(what, address, CHECK_MIRROR, body, { timeoutMs });
   failOn(what, answer);
   return answer;
 }
