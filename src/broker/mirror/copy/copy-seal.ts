@@ -1,11 +1,10 @@
-import { add64, compare64, type Offset } from '../../../common/base/int64.ts';
-import { RESTORE_BATCHES_MAX } from '../../../common/protocol/messages/30003-restore-partition.ts';
+import { add64, type Offset } from '../../../common/base/int64.ts';
 import type { CopyState } from '../../../common/protocol/mirror-structs.ts';
 import { TimestampType } from '../../../common/record/record.ts';
 import { RecordBatch } from '../../../common/record/record-batch.ts';
 import { transactionMarkerBatch } from '../../../common/record/transaction-marker.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import { installBatches } from '../../replication/append/install-batches.ts';
+import { installBatches, openTransactionsOf } from '../../replication/append/install-batches.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import type { MirrorBroker } from '../shared/mirror-broker.ts';
 import { reasonOf } from '../shared/notes.ts';
@@ -67,11 +66,7 @@ export class CopySeal {
   private async abortOpenTransactions(log: UnifiedLog): Promise<void> {
     const { clock, timers } = this.broker.runtime;
     const { stagedEndOffset: fromOffset, logStartOffset } = log;
-    const open = [...log.producerState.activeProducers.values()]
-      .filter(each => each.currentTxnFirstOffset !== undefined)
-      .sort((a, b) => compare64(a.currentTxnFirstOffset!, b.currentTxnFirstOffset!))
-      .slice(0, RESTORE_BATCHES_MAX);
-    const markers = open.map(({ producerId, producerEpoch }, slot) => {
+    const markers = openTransactionsOf(log).map(({ producerId, producerEpoch }, slot) => {
       const marker = {
         producerId,
         producerEpoch,

@@ -1,5 +1,5 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
-import { type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
+import { compare64, type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
 import { CompressionType } from '../../../common/compression/compression-type.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { RESTORE_BATCHES_MAX } from '../../../common/protocol/messages/30003-restore-partition.ts';
@@ -12,6 +12,7 @@ import type { Timers } from '../../../common/runtime/runtime.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import { startOfBatchAround } from '../../log/append/replicated-records.ts';
 import { isConsistent } from '../../log/segment/batch-scanner.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Partition } from '../partition/partition.ts';
 import { lacksRoom } from '../partition/write-gate.ts';
 
@@ -74,6 +75,15 @@ export async function installBatches(
     throw new KafkaError(Errors.REQUEST_TIMED_OUT, `the followers of ${name} are behind`);
   if (partition.leaderLog() === log) followStart();
   return end;
+}
+
+/** As many as one installation can end, oldest first, so that every attempt ends them in the same order. */
+export function openTransactionsOf({ producerState }: UnifiedLog) {
+  return [...producerState.activeProducers.values()]
+    .filter(each => each.currentTxnFirstOffset !== undefined)
+    .sort((a, b) => compare64(a.currentTxnFirstOffset!, b.currentTxnFirstOffset!))
+    .slice(0, RESTORE_BATCHES_MAX)
+    .map(({ producerId, producerEpoch }) => ({ producerId, producerEpoch }));
 }
 
 /** Checks the batches, writes the leader epoch into them, and returns the first offset. */

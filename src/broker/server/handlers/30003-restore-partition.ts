@@ -1,7 +1,6 @@
-import { compare64, min64, readInt64 } from '../../../common/base/int64.ts';
+import { min64, readInt64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  RESTORE_BATCHES_MAX,
   RestorePartitionRequest,
   RestorePartitionResponse,
 } from '../../../common/protocol/messages/30003-restore-partition.ts';
@@ -9,7 +8,7 @@ import { requireRestoreMark } from '../../coordinator/group/common/restore-fence
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { isRestoring } from '../../replication/partition/restoring-log.ts';
-import { installBatches } from '../../replication/append/install-batches.ts';
+import { installBatches, openTransactionsOf } from '../../replication/append/install-batches.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import { succeeded } from '../../share-delivery/share-state-loader.ts';
 import { awaitCurrentMetadata } from './55-describe-quorum.ts';
@@ -69,15 +68,6 @@ function ofVersion0({ records, logStartOffset }: RestorePartitionRequest, log: U
   const end = log.stagedEndOffset;
   if (records.length < 8) return { fromOffset: end, logStartOffset: min64(logStartOffset, end) };
   return { fromOffset: readInt64(records, 0), logStartOffset };
-}
-
-/** In the order of their first offsets, so that all runs of a restore end them in the same order. */
-function openTransactionsOf({ producerState }: UnifiedLog) {
-  return [...producerState.activeProducers.values()]
-    .filter(each => each.currentTxnFirstOffset !== undefined)
-    .sort((a, b) => compare64(a.currentTxnFirstOffset!, b.currentTxnFirstOffset!))
-    .slice(0, RESTORE_BATCHES_MAX)
-    .map(({ producerId, producerEpoch }) => ({ producerId, producerEpoch }));
 }
 
 /** The group may have members: no leader loads the state before the topic is complete. */
