@@ -6,7 +6,7 @@ import { createTopics } from '../../../src/common/client/admin/topics.ts';
 import { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { RecordBatch } from '../../../src/common/record/record-batch.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import { marker } from '../../../src/programs/restore/cut/cut-markers.ts';
+import { foreignMarker } from '../../../src/common/record/transaction-marker.ts';
 import { checkBrokers, RestoreTarget } from '../../../src/programs/restore/topic/restore-target.ts';
 import { launchOf, NEIGHBOURS, temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess } from '../../support/cluster-process.ts';
@@ -18,7 +18,7 @@ const START = 5_000_000_000;
 const producer = { producerId: 2 ** 40, producerEpoch: 0 };
 
 function end(offset: number, isCommit: boolean): Buffer {
-  const batch = new RecordBatch(marker(producer, isCommit, Date.now()));
+  const batch = new RecordBatch(foreignMarker(producer, isCommit, Date.now()));
   batch.setBaseOffset(START + offset);
   return batch.bytes;
 }

@@ -1,8 +1,7 @@
 import { add64, type Offset } from '../../../common/base/int64.ts';
 import type { CopyState } from '../../../common/protocol/mirror-structs.ts';
-import { TimestampType } from '../../../common/record/record.ts';
 import { RecordBatch } from '../../../common/record/record-batch.ts';
-import { transactionMarkerBatch } from '../../../common/record/transaction-marker.ts';
+import { foreignMarker, stamped } from '../../../common/record/transaction-marker.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { installBatches, openTransactionsOf } from '../../replication/append/install-batches.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
@@ -66,18 +65,9 @@ export class CopySeal {
   private async abortOpenTransactions(log: UnifiedLog): Promise<void> {
     const { clock, timers } = this.broker.runtime;
     const { stagedEndOffset: fromOffset, logStartOffset } = log;
-    const markers = openTransactionsOf(log).map(({ producerId, producerEpoch }, slot) => {
-      const marker = {
-        producerId,
-        producerEpoch,
-        coordinatorEpoch: 0,
-        isCommit: false,
-        transactionVersion: 0,
-      };
-      const batch = new RecordBatch(transactionMarkerBatch(marker, clock.wallMs()));
-      // In a topic with a delay, a batch with CreateTime would make all earlier ones due.
-      if (log.config.deliveryDelayMs > 0)
-        batch.setMaxTimestamp(TimestampType.LOG_APPEND_TIME, batch.maxTimestamp);
+    const markers = openTransactionsOf(log).map((producer, slot) => {
+      const bytes = foreignMarker(producer, false, clock.wallMs());
+      const batch = new RecordBatch(log.config.deliveryDelayMs > 0 ? stamped(bytes) : bytes);
       batch.setBaseOffset(add64(fromOffset, slot));
       return batch.bytes;
     });

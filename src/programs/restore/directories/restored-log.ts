@@ -6,7 +6,8 @@ import type { OffsetCorrections } from './offset-corrections.ts';
 import type { PartitionPlan } from '../source/partition-plan.ts';
 import type { PieceReader } from '../source/piece-reader.ts';
 import type { ReplicaFiles } from './replica-files.ts';
-import { afterCut, marker, stamped } from '../cut/cut-markers.ts';
+import { foreignMarker, stamped } from '../../../common/record/transaction-marker.ts';
+import { afterCut } from '../cut/cut-markers.ts';
 import type { PartitionCut } from '../cut/transaction-cut.ts';
 import { outcomeOf } from '../cut/transaction-history.ts';
 
@@ -72,7 +73,7 @@ export async function writeRestoredLog(
   }
   for (const [producerId, producerEpoch] of open) {
     const isCommit = cut?.commits.get(producerId) === producerEpoch;
-    const batch = files.append(added(marker({ producerId, producerEpoch }, isCommit, timeMs)));
+    const batch = files.append(added(foreignMarker({ producerId, producerEpoch }, isCommit, timeMs)));
     corrections?.take(batch);
   }
   const records = corrections?.records() ?? [];

@@ -11,7 +11,8 @@ import {
 } from '../../../common/record/record-batch.ts';
 import { inFormatV2 } from '../../../common/record/stored-batch.ts';
 import { REGISTRY_PRODUCER_ID } from '../../../common/schemas/topic/topic-records.ts';
-import { afterCut, marker, type Producer, stamped } from '../cut/cut-markers.ts';
+import { foreignMarker, type Producer, stamped } from '../../../common/record/transaction-marker.ts';
+import { afterCut } from '../cut/cut-markers.ts';
 import type { PartitionCut } from '../cut/transaction-cut.ts';
 
 const OFFSET_DELTA_MAX = 0x7fff_fffe;
@@ -58,7 +59,11 @@ export function closingMarkers(
     [...(cut?.commits ?? [])].map(([id, epoch]) => [foreignProducerId(id, producerMask), epoch]),
   );
   return open.map((producer, slot) => {
-    const bytes = marker(producer, commits.get(producer.producerId) === producer.producerEpoch, timeMs);
+    const bytes = foreignMarker(
+      producer,
+      commits.get(producer.producerId) === producer.producerEpoch,
+      timeMs,
+    );
     const batch = new RecordBatch(isDelayed ? stamped(bytes) : bytes);
     batch.setBaseOffset(add64(endOffset, slot));
     return batch;

@@ -18,7 +18,7 @@ import {
 } from '../../../../../src/common/protocol/messages/30003-restore-partition.ts';
 import { ControlRecordType, encodeControlRecord } from '../../../../../src/common/record/control-records.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
-import { marker } from '../../../../../src/programs/restore/cut/cut-markers.ts';
+import { foreignMarker } from '../../../../../src/common/record/transaction-marker.ts';
 import { TestCluster } from '../../../../support/test-cluster.ts';
 import { awaitPropagation } from '../../../../../src/common/client/admin/metadata-propagation.ts';
 import { setShareOffsets } from '../../../../../src/common/client/admin/share-groups.ts';
@@ -85,7 +85,7 @@ test('a broker installs no batch that its replicas could not read, or that a run
     job(0, inTransaction(1)),
     job(0, { ...inTransaction(1), isTransactional: false }),
     job(0, control),
-    marker({ producerId: 1, producerEpoch: 0 }, true, 0),
+    foreignMarker({ producerId: 1, producerEpoch: 0 }, true, 0),
   ];
   for (const records of invalid)
     await expect(target.send(0, { fromOffset: 0, records })).rejects.toThrow('INVALID_RECORD');

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { foreignProducerId } from '../../../../../src/common/record/foreign-producer.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
-import { marker } from '../../../../../src/programs/restore/cut/cut-markers.ts';
+import { foreignMarker } from '../../../../../src/common/record/transaction-marker.ts';
 import { outcomeOf } from '../../../../../src/programs/restore/cut/transaction-history.ts';
 import {
   closingMarkers,
@@ -19,7 +19,7 @@ const ofProducer = (offset: number, isTransactional: boolean) =>
   plain(offset, { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional });
 
 function end(offset: number, isCommit: boolean, producerId = 1): RecordBatch {
-  const batch = new RecordBatch(marker({ producerId, producerEpoch: 0 }, isCommit, 0));
+  const batch = new RecordBatch(foreignMarker({ producerId, producerEpoch: 0 }, isCommit, 0));
   batch.setBaseOffset(offset);
   return batch;
 }
