@@ -228,6 +228,22 @@ describe('a forced promotion', () => {
     expect(end!.completeMs).toBeLessThan(writtenMs);
   });
 
+  test('warns while it cannot look for further records at the source, and then names them', async () => {
+    const { east, west } = await TrialSite.startBoth();
+    await west.mirror();
+    await west.promote('forced');
+    await east.restart(east.leaderOf(), () =>
+      west.untilNoted('not known whether the source has further records'),
+    );
+    await west.until(({ notes }) => notes.length === 0);
+    west.source.onListOffsets = () => ({ offset: -1 });
+    await east.write(['forgotten']);
+    await west.untilNoted('the source does not tell its end');
+    west.source.onListOffsets = undefined;
+    const { notes } = await west.untilNoted('the source has 1 offsets beyond the promoted copy');
+    expect(notes).toMatchObject([{ level: 'problem', topic: TOPIC }]);
+  });
+
   test('names a partition without a leader, and ends by itself when that has one', async () => {
     const { east, west } = await TrialSite.startBoth({ target: { brokers: 3 } });
     await east.write(['a']);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { mirrorsOf } from '../../../src/broker/metadata/mirrors.ts';
 import { createAcls, deleteAcls, listAcls } from '../../../src/common/client/admin/acls.ts';
 import { ElectionType, electLeaders } from '../../../src/common/client/admin/elections.ts';
 import { reassign } from '../../../src/common/client/admin/reassignments.ts';
@@ -14,6 +15,7 @@ import {
 import { oldFormatLog, recordsIn } from '../../support/old-format-log.ts';
 import type { ClusterNode } from '../sim-node.ts';
 import { SimRandom } from '../sim-random.ts';
+import { MIRROR } from './mirror-stage.ts';
 import { TOPIC, TrialSite } from './mirror-trial.ts';
 
 const COMPACTED = {
@@ -263,6 +265,21 @@ describe('with ACLs', () => {
     await east.must(() => deleteAcls(east.client, [both, copied]));
     await east.stage.pass(5_000);
     expect(await principals()).toEqual(['User:*', 'User:both', 'User:local']);
+  });
+
+  test('the settings of a compacted topic do not count as read while the login cannot see it', async () => {
+    const { east, west } = await TrialSite.startBoth({ source: { properties }, configs: COMPACTED });
+    const denied = { ...allowed, host: west.world.nodes[0]!.host, permissionType: AclPermission.DENY };
+    const readMsAfter = async (ms: number) => {
+      await east.stage.pass(ms);
+      return mirrorsOf(west.world.metadata()!.configs).get(MIRROR)!.settingsMs;
+    };
+    await west.mirror();
+    await east.must(() => createAcls(east.client, [allowed, denied]));
+    const readMs = await readMsAfter(2_000);
+    expect(await readMsAfter(60_000)).toBe(readMs);
+    await east.must(() => deleteAcls(east.client, [denied]));
+    expect(await readMsAfter(20_000)).toBeGreaterThan(readMs);
   });
 
   test('a topic that the login may no longer see does not count as deleted, and is copied when the right is back', async () => {

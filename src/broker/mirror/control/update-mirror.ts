@@ -3,7 +3,7 @@ import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
 import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
 import { topicDefaultText } from '../../../common/config/topic/topic-config.ts';
-import { invalidRequest, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, invalidRequest, KafkaError } from '../../../common/protocol/errors.ts';
 import type { UpdateMirrorRequest } from '../../../common/protocol/messages/30010-update-mirror.ts';
 import type { MirrorNote } from '../../../common/protocol/mirror-structs.ts';
 import { PRODUCER_MASK_MAX } from '../../../common/record/foreign-producer.ts';
@@ -53,9 +53,12 @@ export class MirrorUpdate {
     this.mirror = mirrorOf(image, request);
   }
 
-  /** The response has the topics and ACLs that were refused. */
+  /** The response has the topics and ACLs that were refused. Throws INVALID_UPDATE_VERSION for an outdated reading. */
   decide(random: Random): ControllerResult<MirrorNote[]> {
     const { mirror, request, records } = this;
+    const isReading = request.topics.length > 0 || request.acls !== null || request.hasAllSettings;
+    if (isReading && request.timeMs < mirror.settingsMs)
+      throw new KafkaError(Errors.INVALID_UPDATE_VERSION, 'the controller has newer settings of the source');
     if (mirror.state === 'copying') {
       for (const wanted of request.topics) {
         const outcome = attempt(() =>

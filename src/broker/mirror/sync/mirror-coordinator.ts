@@ -12,7 +12,7 @@ import { SourceCluster } from '../source/source-cluster.ts';
 import { readGroups } from '../source/source-groups.ts';
 import { Checkpoint, originalsOf } from './checkpoint.ts';
 import { MirrorPeers } from './mirror-peers.ts';
-import { advancePromotions, obstacleOf, runningGroups, surplusOf } from './promotion.ts';
+import { advancePromotions, obstacleOf, runningGroups, surplusOf, unknownSurplus } from './promotion.ts';
 import { TopicSync } from './topic-sync.ts';
 
 /** The pauses between two looks at the progress of a checkpoint. */
@@ -70,7 +70,8 @@ export class MirrorCoordinator {
     // The offsets of these groups were not copied up to the promotion.
     const groups = [...(this.findings.get('groups') ?? []), ...(this.findings.get('commits') ?? [])];
     const lasting = groups.filter(({ group }) => group !== '').map(each => ({ ...each, level: 'warning' }));
-    return state === 'paused' ? [] : [...(this.findings.get('surplus') ?? []), ...lasting];
+    const unknown = (this.findings.get('source') ?? []).map(({ text }) => unknownSurplus(text));
+    return state === 'paused' ? [] : [...(this.findings.get('surplus') ?? []), ...unknown, ...lasting];
   }
 
   close(): void {
@@ -161,6 +162,7 @@ export class MirrorCoordinator {
       await this.beginCheckpoint(isLast);
     const view = await source.describeAll([
       ...this.mirror.copies.keys(),
+      ...this.mirror.promotions.keys(),
       ...literalNames(this.mirror.selection.topics),
     ]);
     findings.set('surplus', await surplusOf(source, view, this.mirror));

@@ -91,6 +91,11 @@ export async function advancePromotions(
     await updateMirror(broker, mirror, { halted: chunk });
 }
 
+/** The warning for a source that cannot be compared with the promoted topics. */
+export function unknownSurplus(reason: string, topic = ''): MirrorNote {
+  return note('warning', `it is not known whether the source has further records: ${reason}`, { topic });
+}
+
 /** Names the promoted topics in which the source has further records, and the topics that a promotion has missed. */
 export async function surplusOf(
   source: SourceCluster,
@@ -99,15 +104,19 @@ export async function surplusOf(
 ): Promise<MirrorNote[]> {
   const topics = originalsOf(mirror, view, mirror.promotions.keys());
   const sourceEnds = await source.offsets(topics, { ignoresDelay: true });
-  const grown = topics.flatMap(({ name: topic, leaders }) => {
-    const { ends } = mirror.promotions.get(topic)!;
+  const grown = [...mirror.promotions].flatMap(([topic, { ends }]) => {
+    const { errorCode = Errors.UNKNOWN_TOPIC_OR_PARTITION, leaders = [] } = view.topics.get(topic) ?? {};
+    if (errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION) return [];
     let surplus = 0;
+    let isKnown = errorCode === Errors.NONE;
     for (const partition of leaders.keys()) {
-      const end = sourceEnds.get(partitionKey(topic, partition)) ?? 0;
-      surplus += Math.max(0, diff64(end, ends[partition]?.endOffset ?? 0));
+      const end = sourceEnds.get(partitionKey(topic, partition));
+      if (end === undefined) isKnown = false;
+      else surplus += Math.max(0, diff64(end, ends[partition]?.endOffset ?? 0));
     }
     const text = `the source has ${surplus} offsets beyond the promoted copy. Producers may still write there`;
-    return surplus === 0 ? [] : [note('problem', text, { topic })];
+    if (surplus > 0) return [note('problem', text, { topic })];
+    return isKnown ? [] : [unknownSurplus('the source does not tell its end', topic)];
   });
   if (mirror.state !== 'promoting') return grown;
   const missed = [...view.topics.values()].filter(

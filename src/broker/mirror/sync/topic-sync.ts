@@ -51,6 +51,7 @@ export class TopicSync {
     );
     for (const name of findings.keys()) if (name !== '' && !copied.has(name)) findings.delete(name);
     const due: SourceTopic[] = [];
+    const unread: string[] = [];
     for (const topic of view.topics.values()) {
       const { name, errorCode } = topic;
       const local = image.topics.topic(name);
@@ -58,6 +59,7 @@ export class TopicSync {
         const hasGrown = topic.leaders.length > (local?.partitions.length ?? 0);
         const isThere = errorCode === Errors.NONE && isOriginalOf(topic, mirror.copies.get(name)!);
         if (isThere && (isThorough || hasGrown)) due.push(topic);
+        if (errorCode !== Errors.NONE && errorCode !== Errors.UNKNOWN_TOPIC_OR_PARTITION) unread.push(name);
       } else if (
         selectsTopic(mirror.selection, name) &&
         !mirror.copies.has(name) &&
@@ -70,29 +72,27 @@ export class TopicSync {
         else due.push(topic);
       }
     }
-    const timeMs = this.broker.runtime.clock.wallMs();
+    // The controller orders the readings by this time, and the clock of an earlier coordinator may have been ahead.
+    const timeMs = Math.max(this.broker.runtime.clock.wallMs(), mirror.settingsMs + 1);
     const wanted = await this.wantedCopies(mirror, due);
     for (const topics of inSteps(wanted)) {
-      const refusals = await updateMirror(this.broker, mirror, { topics });
+      const refusals = await updateMirror(this.broker, mirror, { topics, timeMs });
       for (const refusal of refusals) findings.get(refusal.topic)?.push(refusal);
       for (const { name } of topics) if (!refusals.some(({ topic }) => topic === name)) copied.add(name);
     }
     if (!isThorough) return copied;
-    if (this.hasReadCompacted(mirror))
+    findings.set('', await this.copyAcls(mirror, timeMs));
+    for (const { level, topic } of this.notes)
+      if (level === 'problem' && mirror.copies.has(topic)) unread.push(topic);
+    // This lets compaction go on: see `CompactionHold`.
+    if (!unread.some(topic => this.isCompacted(topic)))
       await updateMirror(this.broker, mirror, { hasAllSettings: true, timeMs });
-    findings.set('', await this.copyAcls(mirror));
     return copied;
   }
 
-  /** Whether no copy is compacted whose settings could not be read or applied. See `CompactionHold`. */
-  private hasReadCompacted({ copies }: Mirror): boolean {
+  private isCompacted(topic: string): boolean {
     const { config, metadata } = this.broker;
-    return !this.notes.some(
-      ({ level, topic }) =>
-        level === 'problem' &&
-        copies.has(topic) &&
-        logConfigOf(config(), metadata().configs.topic(topic)).cleanupPolicy.has('compact'),
-    );
+    return logConfigOf(config(), metadata().configs.topic(topic)).cleanupPolicy.has('compact');
   }
 
   private refuse(topic: string, text: string): void {
@@ -127,12 +127,12 @@ export class TopicSync {
   }
 
   /** A source that does not list its ACLs leaves the copied ones as they are. */
-  private async copyAcls(mirror: Mirror): Promise<MirrorNote[]> {
+  private async copyAcls(mirror: Mirror, timeMs: number): Promise<MirrorNote[]> {
     const { selection } = mirror;
     if (!selection.copiesAcls) return [];
     try {
       const acls = (await listAcls(this.source.client)).filter(acl => selectsAcl(selection, acl));
-      return [...(await updateMirror(this.broker, mirror, { acls }))];
+      return [...(await updateMirror(this.broker, mirror, { acls, timeMs }))];
     } catch (error) {
       return [note('problem', `ACLs are not copied: ${reasonOf(error, this.broker.logger)}`)];
     }

@@ -209,6 +209,21 @@ describe("the controller's rules for mirrors", () => {
     expect(stopOf(mirror().copies.get('orders')!, 59)).toContain('more than 50 partitions');
   });
 
+  test('refuse settings and ACLs that were read before the last complete reading', async () => {
+    await copy('orders');
+    await update({ hasAllSettings: true, timeMs: 200 });
+    const settings = [{ name: 'cleanup.policy', value: 'compact' }];
+    const topics = [
+      { ...named('orders'), sourceTopicId: ZERO_UUID, partitionCount: 1, replicationFactor: -1, settings },
+    ];
+    for (const late of [{ topics }, { acls: [aclOf('User:revoked')] }, { hasAllSettings: true }])
+      expect(await errorOf(update({ ...late, timeMs: 199 }))).toBe('INVALID_UPDATE_VERSION');
+    expect([image().acls.acls.size, mirror().settingsMs]).toEqual([0, 200]);
+    expect(image().configs.topic('orders').has('cleanup.policy')).toBe(false);
+    await update({ topics, timeMs: 201 });
+    expect(image().configs.topic('orders').get('cleanup.policy')).toBe('compact');
+  });
+
   test('delete only the ACLs that the mirror has created', async () => {
     await harness.controller.createAcls([aclOf('User:local'), aclOf('User:both')]);
     const principals = () => Array.from(image().acls.acls.values(), ({ principal }) => principal).sort();
