@@ -72,7 +72,7 @@ const WITH_SEPARATE_CONTROLLER = [
   'test/interop/kafka-comparison/config-tools.check.ts',
 ];
 
-const UPGRADES = ['rolling-upgrade', 'mixed-repair', 'older-nodes'].map(
+const UPGRADES = ['rolling-upgrade', 'mixed-repair', 'older-nodes', 'released-mirror'].map(
   name => `test/release/compatibility/${name}`,
 );
 
