@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { NO_CLOUD } from './support/no-cloud.ts';
@@ -56,8 +57,8 @@ export default defineConfig({
         test: {
           name: 'routine',
           include: ['test/faults/month-of-routine/**/*.check.ts'],
-          // The seeds mostly wait, so several run side by side.
-          maxConcurrency: 3,
+          // A seed needs a core. With less, its idle brokers use up the time.
+          maxConcurrency: availableParallelism(),
           sequence: { groupOrder: 2 },
           ...QUICK_LOADING,
           ...patience,
