@@ -13,6 +13,11 @@ import { launchChromium, Tab, TIME_ZONE } from './browser-tab.ts';
 
 /** Apache Kafka has no store for a tier without a plugin. */
 const hasTier = targetName() === 'odradek';
+/** The console does not call a cluster healthy whose certificates, corruption and backup it cannot check. */
+const verdict =
+  targetName() === 'odradek'
+    ? 'Nothing is wrong'
+    : 'Needs attention Unknown Not checked, because Apache Kafka';
 const tier = temporaryFolder('console-tier');
 let target: StartedTarget;
 let shop: Shop;
@@ -93,12 +98,7 @@ async function recordsOf(topic: string): Promise<Record<string, unknown>[]> {
 describe('the pages', () => {
   test('the printed link leads to the cluster, and leaves no token in the address', async () => {
     expect(tab.page.url()).toBe(`${tab.origin}/`);
-    await tab.sees(
-      'Nothing is wrong',
-      `Broker 1 Up ${target.broker.bootstrap}`,
-      'Node 1 Leader',
-      'archive 540',
-    );
+    await tab.sees(verdict, `Broker 1 Up ${target.broker.bootstrap}`, 'Node 1 Leader', 'archive 540');
     await tab.page.getByRole('img', { name: /^Lag of all groups from/ }).waitFor();
     await tab.inspect();
     await tab.link('Broker 1').click();
@@ -525,9 +525,9 @@ test('a read-only console offers no action, prints a new link after a logout, an
   await tab.inspect();
   await expect.poll(() => links.length).toBe(2);
   await tab.page.goto(links[1]!);
-  await tab.sees('Nothing is wrong');
+  await tab.sees(verdict);
   process.child.kill();
-  await tab.sees('These data are out of date. The console does not answer.', 'Nothing is wrong');
+  await tab.sees('These data are out of date. The console does not answer.', verdict);
 });
 
 test('six live tabs do not take all connections of the browser, so that a logout is answered', async () => {
