@@ -1,5 +1,6 @@
 import type { BrokerRegistration } from '../../../../broker/metadata/image/broker-registration.ts';
 import type { TopicImage } from '../../../../broker/metadata/image/topics-image.ts';
+import { compareText } from '../../../../common/base/collections/lists.ts';
 import {
   type Acl,
   AclOperationCode,
@@ -31,14 +32,13 @@ export function registrationText(
       port,
     }),
   );
-  const features = Array.from(
-    node.supportedFeatures,
-    ([feature, { min, max }]) => `${feature}: ${min === max ? min : `${min}-${max}`}`,
-  );
+  const features = [...node.supportedFeatures]
+    .sort(([a], [b]) => compareText(a, b))
+    .map(([feature, { min, max }]) => `${feature}: ${min === max ? min : `${min}-${max}`}`);
   return fieldsText(name, {
     ...node,
     listeners: listeners.sort(),
-    supportedFeatures: `{${features.sort().join(', ')}}`,
+    supportedFeatures: `{${features.join(', ')}}`,
   });
 }
 
