@@ -448,6 +448,11 @@ describe('all files', () => {
   });
 });
 
+test('the tarball bundles every dependency by name, because Yarn 1 fails on `true`', () => {
+  const { dependencies, bundleDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  expect(bundleDependencies).toEqual(Object.keys(dependencies));
+});
+
 test('tests are named and described by behaviour, not by a number in a list', () => {
   expect(found(tests, /['"`](case|row|item|scenario) \d+\w?: |\bthreat rows? \d/i, 'text')).toEqual([]);
 });
