@@ -200,5 +200,9 @@ describe('the executable, without any program on the PATH,', () => {
     const client = await ConsoleClient.open(link()!);
     expect(String((await client.raw('GET', '/')).body)).toContain('<html');
     expect(JSON.stringify(await client.call('GET /api/topics', {}))).toContain('"events"');
+
+    // The console ends after its parent, and may write its code cache until then.
+    cluster.child.kill('SIGTERM');
+    await expect.poll(() => children.filter(child => existsSync(`/proc/${child}/exe`))).toEqual([]);
   });
 });
