@@ -18,6 +18,7 @@ import { VERSION } from '../../../src/common/base/version.ts';
 import { ConsoleClient } from '../../support/console-client.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { userEnvironment } from '../../support/fresh-clone.ts';
+import { hasEnded } from '../../support/host-folder.ts';
 import { fetchNpmTool } from '../../support/npm-tools.ts';
 import { projectRoot } from '../../support/project.ts';
 import {
@@ -203,6 +204,6 @@ describe('the executable, without any program on the PATH,', () => {
 
     // The console ends after its parent, and may write its code cache until then.
     cluster.child.kill('SIGTERM');
-    await expect.poll(() => children.filter(child => existsSync(`/proc/${child}/exe`))).toEqual([]);
+    await expect.poll(() => children.filter(child => !hasEnded(Number(child)))).toEqual([]);
   });
 });
