@@ -163,12 +163,13 @@ export class ProducerStateManager {
 
   private updateWithMarker(batch: RecordBatch): CompletedTxn | undefined {
     const marker = readEndTxnMarker(batch);
-    if (marker === undefined) return undefined;
     const entry = this.copyOfEntry(batch.producerId);
     const firstOffset = entry.currentTxnFirstOffset;
-    entry.endTransaction(batch.producerEpoch, marker.coordinatorEpoch, batch.maxTimestamp);
+    // Compaction keeps the header of a producer's last marker for its epoch. It can end no transaction.
+    if (marker === undefined && (batch.count > 0 || firstOffset !== undefined)) return undefined;
+    entry.endTransaction(batch.producerEpoch, (marker ?? entry).coordinatorEpoch, batch.maxTimestamp);
     this.store(entry, batch.baseOffset);
-    if (firstOffset === undefined) return undefined;
+    if (marker === undefined || firstOffset === undefined) return undefined;
     return {
       producerId: batch.producerId,
       firstOffset,

@@ -5,6 +5,7 @@ import { ProducerStateManager } from '../../../../../src/broker/log/producers/pr
 import { runNow } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
+import { emptyBatch } from '../../../../../src/common/record/record-batch-builder.ts';
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
 import { NOW_MS } from '../../../../support/manual-runtime.ts';
 import { batchOf, markerOf } from '../log-fixture.ts';
@@ -127,6 +128,30 @@ describe('ProducerStateManager', () => {
     expect(() => manager.validate(marker(5, 5), 'coordinator', 2)).not.toThrow();
     expect(() => manager.validate(marker(5, 4), 'coordinator')).toThrow(
       refusal(Errors.TRANSACTION_COORDINATOR_FENCED),
+    );
+  });
+
+  it('takes the epoch from a marker that compaction has emptied, and lets it end no transaction', () => {
+    const manager = managerOn(new MemoryDisk());
+    const emptied = (producerId: number, baseOffset: number) => {
+      const options = {
+        producerId,
+        producerEpoch: 3,
+        baseOffset,
+        isTransactional: true,
+        isControlBatch: true,
+      };
+      return new RecordBatch(emptyBatch(options, baseOffset, NOW_MS));
+    };
+    const old = { producerEpoch: 2, baseSequence: 0, isTransactional: true };
+    manager.update(batchAt(0, { ...old, producerId: 1 }));
+    expect([manager.update(emptied(1, 1)), manager.update(emptied(2, 2))]).toEqual([undefined, undefined]);
+    expect(stateOf(manager).producers).toMatchObject([
+      { id: 1, epoch: 2, txn: 0 },
+      { id: 2, epoch: 3, txn: undefined },
+    ]);
+    expect(() => manager.validate(batchAt(3, { ...old, producerId: 2 }), 'client')).toThrow(
+      refusal(Errors.INVALID_PRODUCER_EPOCH),
     );
   });
 
