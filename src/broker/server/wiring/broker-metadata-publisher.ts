@@ -81,7 +81,9 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
       const isMoved = isSame && partition !== undefined && partition.leaderEpoch > (log.latestEpoch ?? -1);
       // A power failure loses the topic id only before the first fsync of the records.
       const isUnsynced = hasLostTopicId && partition !== undefined && partition.replicas.length > 1;
-      const mark = isMoved ? 'spare' : isUnsynced ? 'aside' : 'held';
+      // Without an id it could not go with its topic, and without records it has nothing to hold.
+      const isVoid = topicId === undefined && log.logEndOffset === 0;
+      const mark = isMoved ? 'spare' : isUnsynced || isVoid ? 'aside' : 'held';
       const stray = isFuture && isMoved ? undefined : mark;
       logManager.asyncDelete(topicPartition, { stray, isFuture, isTopicDeleted: !isSame });
     }

@@ -39,6 +39,7 @@ let logs: {
   topicId: string | undefined;
   isFuture: boolean;
   latestEpoch?: number;
+  logEndOffset?: number;
   completeness: { hasLostTopicId?: boolean };
 }[];
 
@@ -145,6 +146,21 @@ describe('BrokerMetadataPublisher', () => {
       partition(ORDERS_ID, 1),
     );
     expect(calls.filter(call => call.startsWith('stray'))).toEqual(['stray orders-0 aside']);
+  });
+
+  test('holds a log without a topic and a topic id only if it has records', () => {
+    logs = [0, 1].map(index => ({
+      topicPartition: { topic: 'gone', partition: index },
+      topicId: undefined,
+      isFuture: false,
+      logEndOffset: index,
+      completeness: {},
+    }));
+    publish(topic('orders', ORDERS_ID));
+    expect(calls.filter(call => call.startsWith('stray'))).toEqual([
+      'stray gone-0 aside',
+      'stray gone-1 held',
+    ]);
   });
 
   test('has each coordinator lead the partitions of its own topic', () => {
