@@ -17,6 +17,8 @@ consumer = Consumer(
         "auto.offset.reset": "earliest",
         "isolation.level": "read_committed",
         "auto.commit.interval.ms": 500,
+        # Otherwise close() can commit the offset of a transaction's marker, behind records that it has not delivered.
+        "enable.auto.offset.store": False,
         "check.crcs": True,
         **json.loads(sys.argv[1]),
     }
@@ -30,4 +32,5 @@ while leaving.is_alive():
         print(message.error(), file=sys.stderr)
     else:
         print(message.partition(), message.offset(), message.value().decode(), flush=True)
+        consumer.store_offsets(message)
 consumer.close()

@@ -88,9 +88,14 @@ async function move(shop: Shop, from: Side<Site>, to: Side<KraftSite>, copy: str
   await shop.sold(10);
   await till.stop();
   const committed = shop.committed.sort();
-  await shop.until('the groups have read all', () =>
-    committed.every(line => shop.billed.includes(line) && shop.shipped.includes(line)),
-  );
+  const unreadBy = (read: readonly string[]) => committed.filter(line => !read.includes(line));
+  await shop
+    .until('the groups have read all', () => [shop.billed, shop.shipped].flatMap(unreadBy).length === 0)
+    .catch(async cause => {
+      const groups = ['billing', 'shipping'].map(group => to.site.must(`group describe ${group}`));
+      const unread = { billing: unreadBy(shop.billed), shipping: unreadBy(shop.shipped) };
+      throw new Error([JSON.stringify(unread), ...(await Promise.all(groups))].join('\n'), { cause });
+    });
   await shop.until(
     'all is counted',
     async () => (await to.site.read('totals')).length >= 2 * committed.length,
