@@ -77,7 +77,10 @@ export async function installBatches(
   return end;
 }
 
-/** As many as one installation can end, oldest first, so that every attempt ends them in the same order. */
+/**
+ * Returns the producers of a log's open transactions, as many as one call of `installBatches` can end. The oldest
+ * transaction comes first, so that every attempt writes the markers in the same order.
+ */
 export function openTransactionsOf({ producerState }: UnifiedLog) {
   return [...producerState.activeProducers.values()]
     .filter(each => each.currentTxnFirstOffset !== undefined)

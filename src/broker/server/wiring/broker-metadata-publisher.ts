@@ -81,7 +81,7 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
       const isMoved = isSame && partition !== undefined && partition.leaderEpoch > (log.latestEpoch ?? -1);
       // A power failure loses the topic id only before the first fsync of the records.
       const isUnsynced = hasLostTopicId && partition !== undefined && partition.replicas.length > 1;
-      // Without an id it could not go with its topic, and without records it has nothing to hold.
+      // A held log without a topic id is never deleted, and an empty log has no records to protect.
       const isVoid = topicId === undefined && log.logEndOffset === 0;
       const mark = isMoved ? 'spare' : isUnsynced || isVoid ? 'aside' : 'held';
       const stray = isFuture && isMoved ? undefined : mark;
