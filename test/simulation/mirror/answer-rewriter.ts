@@ -3,16 +3,19 @@ import { ByteWriter } from '../../../src/common/base/bytes/byte-writer.ts';
 import { codecOf } from '../../../src/common/protocol/codec.ts';
 import { FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { ListOffsetsResponse } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { ListGroupsResponse } from '../../../src/common/protocol/messages/16-list-groups.ts';
 import { ResponseHeader } from '../../../src/common/protocol/records/data.ts';
 import type { Runtime, Socket } from '../../../src/common/runtime/runtime.ts';
 
 type Fetched = FetchResponse['responses'][number]['partitions'][number];
 type Listed = ListOffsetsResponse['topics'][number]['partitions'][number];
+type Group = ListGroupsResponse['groups'][number];
 
 /** Lets a source answer as other brokers or a faulty one would. Each function returns the fields to replace. */
 export class AnswerRewriter {
   onFetch: ((answer: Fetched & { readonly records: Buffer }) => Partial<Fetched>) | undefined;
   onListOffsets: ((answer: Listed) => Partial<Listed>) | undefined;
+  onListGroups: ((answer: Group) => Partial<Group>) | undefined;
 
   /** Returns a runtime whose connections to `hosts` pass through this rewriter. */
   equip(runtime: Runtime, hosts: readonly string[]): Runtime {
@@ -47,7 +50,7 @@ export class AnswerRewriter {
   }
 
   private rewrite(frame: Buffer, apiKey: number, version: number): Buffer {
-    const { onFetch, onListOffsets } = this;
+    const { onFetch, onListOffsets, onListGroups } = this;
     const reader = new ByteReader(frame, 4);
     const writer = new ByteWriter();
     const copyHeader = ({ flexible }: { readonly flexible: boolean }): void => {
@@ -68,6 +71,12 @@ export class AnswerRewriter {
       const answer = codec.decode(reader);
       for (const each of answer.topics.flatMap(({ partitions }) => partitions))
         Object.assign(each, onListOffsets(each));
+      codec.encode(writer, answer);
+    } else if (apiKey === ListGroupsResponse.apiKey && onListGroups !== undefined) {
+      const codec = codecOf(ListGroupsResponse, version);
+      copyHeader(codec);
+      const answer = codec.decode(reader);
+      for (const each of answer.groups) Object.assign(each, onListGroups(each));
       codec.encode(writer, answer);
     } else return frame;
     const rewritten = writer.concat();

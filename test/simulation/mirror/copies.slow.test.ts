@@ -275,3 +275,17 @@ test('a planned promotion of 2,000 topics ends within one call', { timeout: 600_
   expect(outcome).toBe('promoted');
   expect(mirror.topics.filter(({ state }) => state === 'promoted')).toHaveLength(2_000);
 });
+
+test('a planned promotion of 600 groups ends within one call, from a distant source that lists no states', async () => {
+  const { east, west } = await TrialSite.startBoth();
+  await east.write(['a']);
+  for (let index = 0; index < 600; index++) await east.commit(`group-${index}`, 1);
+  west.source.onListGroups = () => ({ groupState: '' });
+  east.world.network.link(east.leaderOf().host, west.world.node(1).host).extraDelayMs = 150;
+  await west.mirror();
+  const { outcome } = await west.finish(
+    promoteMirror(west.client, MIRROR, { isForced: false, timeoutMs: 20_000 }),
+  );
+  expect(outcome).toBe('promoted');
+  expect(await west.offsetsOf('group-599')).toMatchObject([{ offset: 1 }]);
+});

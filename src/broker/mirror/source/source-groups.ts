@@ -54,25 +54,39 @@ export async function readGroups(
   }
   const reading = { groups: [] as SourceGroup[], notes: [] as MirrorNote[], shareGroups: [] as string[] };
   const selected = [...found].filter(([id]) => selectsGroup(selection, id));
-  for (const chunk of chunksOf(selected, GROUPS_AT_ONCE)) {
-    const reads = chunk.map(async ([id, { type, state = '', from }]) => {
-      if (type?.toLowerCase() === 'share') return void reading.shareGroups.push(id);
-      try {
-        const offsets = [...(await committedOffsets(client, id, { from, requireStable })).values()];
-        if (offsets.length > 0) reading.groups.push({ id, state, offsets });
-      } catch (error) {
-        const text = REFUSALS.get(errorCodeOf(error));
-        if (text !== undefined) reading.notes.push(note('problem', text, { group: id }));
-        else if (errorCodeOf(error) !== Errors.GROUP_ID_NOT_FOUND) throw error;
-      }
-    });
-    await Promise.all(reads);
-  }
+  await pipelined(selected, async ([id, { type, state = '', from }]) => {
+    if (type?.toLowerCase() === 'share') return void reading.shareGroups.push(id);
+    try {
+      const offsets = [...(await committedOffsets(client, id, { from, requireStable })).values()];
+      if (offsets.length > 0) reading.groups.push({ id, state, offsets });
+    } catch (error) {
+      const text = REFUSALS.get(errorCodeOf(error));
+      if (text !== undefined) reading.notes.push(note('problem', text, { group: id }));
+      else if (errorCodeOf(error) !== Errors.GROUP_ID_NOT_FOUND) throw error;
+    }
+  });
   return reading;
 }
 
-/** Whether the group has members at the source. Before Apache Kafka 2.6, a list of groups has no states. */
-export async function hasMembers(source: SourceCluster, { id, state }: SourceGroup): Promise<boolean> {
-  if (state === '') return (await describeClassicGroup(source.client, id)).members.length > 0;
-  return !/^(empty|dead)$/i.test(state);
+/** The ids of the `groups` that have members at the source. Before Apache Kafka 2.6, a list of groups has no states. */
+export async function groupsWithMembers(
+  { client }: SourceCluster,
+  groups: readonly SourceGroup[],
+): Promise<Set<string>> {
+  const ids = new Set<string>();
+  await pipelined(groups, async ({ id, state }) => {
+    const hasMembers =
+      state === ''
+        ? (await describeClassicGroup(client, id)).members.length > 0
+        : !/^(empty|dead)$/i.test(state);
+    if (hasMembers) ids.add(id);
+  });
+  return ids;
+}
+
+async function pipelined<Group>(
+  groups: readonly Group[],
+  ask: (group: Group) => Promise<void>,
+): Promise<void> {
+  for (const chunk of chunksOf(groups, GROUPS_AT_ONCE)) await Promise.all(chunk.map(ask));
 }

@@ -8,7 +8,7 @@ import { type MirrorBroker, updateMirror } from '../shared/mirror-broker.ts';
 import { note } from '../shared/notes.ts';
 import { selectsTopic } from '../shared/selection.ts';
 import type { SourceCluster, SourceView } from '../source/source-cluster.ts';
-import { hasMembers, readGroups, type SourceGroup } from '../source/source-groups.ts';
+import { groupsWithMembers, readGroups, type SourceGroup } from '../source/source-groups.ts';
 import { NO_LEADER_HERE, originalsOf } from './checkpoint.ts';
 import type { MirrorPeers } from './mirror-peers.ts';
 
@@ -55,9 +55,8 @@ export async function runningGroups(
       .sort()
       .join();
   const before = new Map(copied.map(group => [group.id, positionsOf(group)]));
-  const running = new Set<string>();
-  for (const group of copied)
-    if (before.get(group.id) !== '' && (await hasMembers(source, group))) running.add(group.id);
+  const readers = copied.filter(({ id }) => before.get(id) !== '');
+  const running = await groupsWithMembers(source, readers);
   const { groups, notes } = await readGroups(source, selection, before.keys(), true);
   for (const group of groups) if (positionsOf(group) !== (before.get(group.id) ?? '')) running.add(group.id);
   const text = 'it still has members at the source, or commits offsets there. Stop its consumers';
