@@ -11,6 +11,9 @@ import type { Site } from './site.ts';
 
 /** Several times the longest of the shortened periods. */
 const SETTLE_MS = 60_000;
+/** The expression of this alert stays true for two minutes after the last day has paused a process. */
+const STALL_ALERT = 'KafkaEventLoopBlocked';
+const STALL_WINDOW_MS = 120_000;
 
 /** Lets the cluster come to rest without an operator. Yields everything that is wrong then. */
 export async function* judgeEndState(
@@ -18,6 +21,7 @@ export async function* judgeEndState(
   applications: Applications,
   prometheus: Prometheus,
 ): AsyncGenerator<string[]> {
+  const calmMs = performance.now() + STALL_WINDOW_MS;
   await configureTopic(site, applications.changing.name, COMPACT);
   await site.admin('the end of all reassignments', async client => {
     const moves = await listReassignments(client);
@@ -42,16 +46,23 @@ export async function* judgeEndState(
     return [
       ...unusedPaths(site.listDisks(), placement),
       ...lateBackups(site, stoppedMs),
-      ...(await holdingAlerts(site, prometheus)),
+      ...(await holdingAlerts(site, prometheus)).filter(each => !each.includes(STALL_ALERT)),
     ];
   });
+  yield await lasting(
+    async () => (await holdingAlerts(site, prometheus)).filter(each => each.includes(STALL_ALERT)),
+    calmMs,
+  );
   const fired = await prometheus.series('max_over_time(ALERTS{alertstate="firing"}[1h])', Date.now());
   yield fired.map(labels => `an alert has fired: ${JSON.stringify(labels)}`);
 }
 
 /** Returns no problems as soon as `look` finds none, and otherwise its last ones. */
-async function lasting(look: () => string[] | Promise<string[]>): Promise<string[]> {
-  const deadline = performance.now() + SETTLE_MS;
+async function lasting(
+  look: () => string[] | Promise<string[]>,
+  fromMs = performance.now(),
+): Promise<string[]> {
+  const deadline = fromMs + SETTLE_MS;
   for (;;) {
     const problems = await look();
     if (problems.length === 0 || performance.now() > deadline) return problems;

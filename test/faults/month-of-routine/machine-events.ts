@@ -18,6 +18,8 @@ export interface MachineEvent {
   candidates?(scene: Scene): Promise<number[]> | number[];
   /** Whether the node loses data. It does so only while two other replicas of each of its partitions are in sync. */
   readonly losesData?: true;
+  /** Whether the process may be killed. Each partition keeps a replica in sync that is not killed on that day. */
+  readonly crashes?: true;
   /** Whether no other node may fail meanwhile, as the runbooks demand. */
   readonly isAlone?: true;
   /** Returns when the node serves again, or has left. */
@@ -38,6 +40,7 @@ export const MACHINE_EVENTS = {
   restart: { strike: ({ site, random }, id) => whileStopped(site, id, () => sleep(random.below(1_000))) },
 
   kill: {
+    crashes: true,
     async strike({ site, random }, id) {
       await site.processOf(id).kill();
       await sleep(random.below(3_000));
@@ -46,6 +49,7 @@ export const MACHINE_EVENTS = {
   },
 
   powerLoss: {
+    crashes: true,
     losesData: true,
     async strike({ site, random, note }, id) {
       const before = activeSizes(site.disksOf(id));
@@ -72,6 +76,7 @@ export const MACHINE_EVENTS = {
   /** The broker misses the deletion of a topic, a reassignment, and tombstones that the other replicas then remove. */
   awayForDays: {
     candidates: withoutSolo,
+    crashes: true,
     async strike(scene, id) {
       const { site, applications, random, note } = scene;
       await (random.chance(0.5) ? site.processOf(id).stop() : site.processOf(id).kill());
@@ -102,6 +107,7 @@ export const MACHINE_EVENTS = {
   },
 
   replaceBroker: {
+    crashes: true,
     losesData: true,
     isAlone: true,
     async strike({ site }, id) {

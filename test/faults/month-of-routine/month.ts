@@ -82,13 +82,19 @@ export class Month {
 
   private async liveDay({ event, second, chores }: Day, day: string): Promise<void> {
     const victim = await this.victimOf(event, this.sceneOf(`${day} victim`));
-    const lanes = [this.strike(event, victim, day), this.doChores(chores, day)];
+    const strikes = [{ name: event, id: victim, afterMs: 0 }];
     if (second !== undefined) {
       const { random } = this.sceneOf(`${day} second`);
-      const other = random.pick([...this.site.members].filter(id => id !== victim));
-      lanes.push(sleep(random.below(3_000)).then(() => this.strike(second, other, day)));
+      const id = random.pick([...this.site.members].filter(each => each !== victim));
+      strikes.push({ name: second, id, afterMs: random.below(3_000) });
     }
-    await Promise.all(lanes);
+    // A crash of all replicas in sync is no routine, and rightly raises KafkaUncleanElection.
+    const crashing = strikes.filter(({ name }) => 'crashes' in MACHINE_EVENTS[name]).map(({ id }) => id);
+    if (crashing.length > 0) await this.untilInSyncBeside(crashing, 1);
+    await Promise.all([
+      ...strikes.map(({ name, id, afterMs }) => sleep(afterMs).then(() => this.strike(name, id, day))),
+      this.doChores(chores, day),
+    ]);
     this.prometheus!.setPorts(JOB, this.metricsPorts);
   }
 
@@ -99,12 +105,16 @@ export class Month {
     if (!losesData) return scene.random.pick(ids);
     const dispensable = await withoutSolo(scene);
     const victim = scene.random.pick(ids.filter(id => dispensable.includes(id)));
-    await this.site.untilAll(
-      `two replicas in sync beside broker ${victim}`,
-      ({ topic, isr }) =>
-        topic === this.applications.solo.name || isr.filter(id => id !== victim).length >= 2,
-    );
+    await this.untilInSyncBeside([victim], 2);
     return victim;
+  }
+
+  private untilInSyncBeside(victims: readonly number[], count: number): Promise<void> {
+    return this.site.untilAll(
+      `${count} replicas in sync beside the brokers ${victims}`,
+      ({ topic, isr }) =>
+        topic === this.applications.solo.name || isr.filter(id => !victims.includes(id)).length >= count,
+    );
   }
 
   private async strike(name: MachineEventName, id: number, day: string): Promise<void> {
