@@ -1,4 +1,4 @@
-import { chunksOf } from '../../../common/base/collections/lists.ts';
+import { mapLimited } from '../../../common/base/slots.ts';
 import { describeClassicGroup, type ListedGroup, listGroupsAt } from '../../../common/client/admin/groups.ts';
 import { type CommittedOffset, committedOffsets } from '../../../common/client/cluster/group-offsets.ts';
 import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
@@ -54,7 +54,7 @@ export async function readGroups(
   }
   const reading = { groups: [] as SourceGroup[], notes: [] as MirrorNote[], shareGroups: [] as string[] };
   const selected = [...found].filter(([id]) => selectsGroup(selection, id));
-  await pipelined(selected, async ([id, { type, state = '', from }]) => {
+  await mapLimited(selected, GROUPS_AT_ONCE, async ([id, { type, state = '', from }]) => {
     if (type?.toLowerCase() === 'share') return void reading.shareGroups.push(id);
     try {
       const offsets = [...(await committedOffsets(client, id, { from, requireStable })).values()];
@@ -74,7 +74,7 @@ export async function groupsWithMembers(
   groups: readonly SourceGroup[],
 ): Promise<Set<string>> {
   const ids = new Set<string>();
-  await pipelined(groups, async ({ id, state }) => {
+  await mapLimited(groups, GROUPS_AT_ONCE, async ({ id, state }) => {
     const hasMembers =
       state === ''
         ? (await describeClassicGroup(client, id)).members.length > 0
@@ -82,11 +82,4 @@ export async function groupsWithMembers(
     if (hasMembers) ids.add(id);
   });
   return ids;
-}
-
-async function pipelined<Group>(
-  groups: readonly Group[],
-  ask: (group: Group) => Promise<void>,
-): Promise<void> {
-  for (const chunk of chunksOf(groups, GROUPS_AT_ONCE)) await Promise.all(chunk.map(ask));
 }
