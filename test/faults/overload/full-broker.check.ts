@@ -37,6 +37,7 @@ function intoTheMiddle({ baseOffsets, timestampOf }: OldTopic): Readonly<Record<
     OffsetForLeaderEpoch: { leaderEpoch: 0 },
     AlterShareGroupOffsets: { startOffset: offset },
     ShareFetch: { maxBytes: READ_BYTES },
+    ReadReplica: { offset, maxBytes: READ_BYTES },
     DeleteRecords: { offset },
   };
 }

@@ -1,7 +1,10 @@
+import { Slots } from '../../../common/base/slots.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { DirectoryLane } from './directory-lane.ts';
 import { DirectoryNames } from './directory-names.ts';
 import { type LogDirSpace, isNoRoom } from './log-dir-space.ts';
+
+const MANIFEST_WRITES_AT_ONCE = 16;
 
 /** The state of one log directory, shared by the logs in it. */
 export class LogDirectoryState {
@@ -12,6 +15,8 @@ export class LogDirectoryState {
   readonly names: DirectoryNames;
   /** Runs the asynchronous disk operations, and knows the state of the disk. */
   readonly lane: DirectoryLane;
+  /** One request can change thousands of manifests, and each write holds a file open. */
+  readonly manifestWrites = new Slots(MANIFEST_WRITES_AT_ONCE);
   private readonly onFailure: (error: Error) => void;
   private failure: Error | undefined;
 

@@ -2,7 +2,7 @@ import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { max64, min64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
-import { ReplacedFile } from '../disk/replaced-file.ts';
+import { type NextContent, ReplacedFile } from '../disk/replaced-file.ts';
 import { MANIFEST } from '../format/log-file-names.ts';
 import type { CorruptionFinder } from '../segment/corrupt-range.ts';
 import type { Corruption, LogSegment } from '../segment/log-segment.ts';
@@ -163,15 +163,14 @@ export class LogManifest {
   /** Resolves with whether the current facts are on disk. They are not if the disk is full or has failed. */
   async write(): Promise<boolean> {
     const { log } = this;
-    const isDirectoryGone = (): boolean => log.isClosed || log.dir.isOffline;
-    this.file ??= new ReplacedFile(log.environment.disk, `${log.directory}/${MANIFEST}`);
+    const { disk, runtime } = log.environment;
+    const file = this.file ?? new ReplacedFile(disk, `${log.directory}/${MANIFEST}`);
+    this.file = file;
+    const isOver = runtime.turns.background.begin();
     try {
-      await this.file.replace(() => {
-        const content = isDirectoryGone() ? undefined : this.changedContent();
-        const onReplaced = (): void => {
-          this.stored = crc32c(content!);
-        };
-        return content && { content, onReplaced, isDirectoryGone };
+      await log.dir.manifestWrites.run(async () => {
+        if (isOver()) await runtime.turns.background.next();
+        await file.replace(() => this.nextContent());
       });
       this.isOwed = false;
       return !log.dir.isOffline;
@@ -194,6 +193,15 @@ export class LogManifest {
     // After a clean stop, only the manifest shows that an unknown range was not synced.
     if (corruption.unsyncedFrom === undefined) unlessFull(write);
     else write();
+  }
+
+  private nextContent(): NextContent | undefined {
+    const isDirectoryGone = (): boolean => this.log.isClosed || this.log.dir.isOffline;
+    const content = isDirectoryGone() ? undefined : this.changedContent();
+    const onReplaced = (): void => {
+      this.stored = crc32c(content!);
+    };
+    return content && { content, onReplaced, isDirectoryGone };
   }
 
   private changedContent(): Buffer | undefined {
