@@ -47,9 +47,8 @@ export class AclControlManager {
   createAcls(image: MetadataImage, acls: readonly Acl[]): ControllerResult<AclResult[]> {
     const records: MetadataRecord[] = [];
     const created = new Set<string>();
-    const takesRanges = metadataVersionSupports.cidrAcls(image.features.metadataVersion);
     const results = acls.map((acl): AclResult => {
-      const error = problemOf(acl, takesRanges);
+      const error = aclProblem(image, acl);
       const key = aclKey(acl);
       if (error !== undefined || image.acls.idOf(acl) !== undefined || created.has(key)) {
         return { error, changed: [] };
@@ -121,7 +120,8 @@ function tooManyMatches(): KafkaError {
   return invalidRequest(`a request may delete ${MAX_RECORDS} ACLs: narrow its filters`);
 }
 
-function problemOf(acl: Acl, takesRanges: boolean): KafkaError | undefined {
+/** Why `acl` cannot be created, if there is a reason. */
+export function aclProblem({ features }: MetadataImage, acl: Acl): KafkaError | undefined {
   const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = acl;
   if (!isOneOf(AclResourceType, resourceType) || resourceType === AclResourceType.ANY) {
     return invalidRequest(`an ACL cannot be for resource type ${nameIn(AclResourceType, resourceType)}`);
@@ -141,7 +141,7 @@ function problemOf(acl: Acl, takesRanges: boolean): KafkaError | undefined {
   }
   if (!principal.includes(':'))
     return invalidRequest(`'${principal}' is no principal: write it as User:name`);
-  return hostProblem(host, takesRanges);
+  return hostProblem(host, metadataVersionSupports.cidrAcls(features.metadataVersion));
 }
 
 function hostProblem(host: string, takesRanges: boolean): KafkaError | undefined {

@@ -8,16 +8,14 @@ import type { UpdateMirrorRequest } from '../../../common/protocol/messages/3001
 import type { MirrorNote } from '../../../common/protocol/mirror-structs.ts';
 import { PRODUCER_MASK_MAX } from '../../../common/record/foreign-producer.ts';
 import type { Random } from '../../../common/runtime/runtime.ts';
-import { type Acl, aclKey } from '../../../common/security/acl/acl.ts';
 import { ConfigOperation } from '../../controller/configs/configuration-control-manager.ts';
-import { attempt, type ControllerResult } from '../../controller/controller-result.ts';
+import { attempt, type ControllerDecision } from '../../controller/controller-result.ts';
 import type { ControlManagers } from '../../controller/quorum-controller.ts';
 import { NO_PARTITION_CHANGE_QUOTA } from '../../controller/topics/partition-change-quota.ts';
 import { MAX_PARTITIONS_PER_REQUEST } from '../../controller/topics/topic-control-manager.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import {
-  ACLS_PART,
   checkpointOf,
   copyRecord,
   isPromoting,
@@ -26,8 +24,9 @@ import {
   OTHER_PARTITIONS,
   promotionRecords,
 } from '../../metadata/mirrors.ts';
-import { type MetadataRecord, metadataRecord } from '../../metadata/records/metadata-record.ts';
+import type { MetadataRecord } from '../../metadata/records/metadata-record.ts';
 import { note } from '../shared/notes.ts';
+import { ACLS_PER_STEP, aclChanges } from './acl-changes.ts';
 import { mirrorOf } from './alter-mirror.ts';
 
 /** A topic's record has room for this many reasons. One more stops all of its partitions. */
@@ -53,13 +52,27 @@ export class MirrorUpdate {
     this.mirror = mirrorOf(image, request);
   }
 
-  /** The response has the topics and ACLs that were refused. Throws INVALID_UPDATE_VERSION for an outdated reading. */
-  decide(random: Random): ControllerResult<MirrorNote[]> {
-    const { mirror, request, records } = this;
+  /**
+   * The response has the topics and ACLs that were refused. Many changes of ACLs take several steps, each of which must
+   * leave fewer than `aclsLeft`. Throws INVALID_UPDATE_VERSION for an outdated reading.
+   */
+  decide(random: Random, aclsLeft = Number.POSITIVE_INFINITY): ControllerDecision<MirrorNote[]> {
+    const { image, managers, mirror, request, records } = this;
     const isReading = request.topics.length > 0 || request.acls !== null || request.hasAllSettings;
     if (isReading && request.timeMs < mirror.settingsMs)
       throw new KafkaError(Errors.INVALID_UPDATE_VERSION, 'the controller has newer settings of the source');
     if (mirror.state === 'copying') {
+      if (request.acls !== null) {
+        const acls = aclChanges(image, managers.acls, mirror.name, request.acls);
+        const { count, refusal } = acls;
+        if (count >= aclsLeft)
+          throw new KafkaError(Errors.INVALID_UPDATE_VERSION, 'another request changes the same ACLs');
+        records.push(...acls.records);
+        if (count > ACLS_PER_STEP)
+          return { records, rest: next => new MirrorUpdate(next, managers, request).decide(random, count) };
+        if (refusal !== undefined)
+          this.notes.push(note('problem', `an ACL cannot be copied: ${refusal.message}`));
+      }
       for (const wanted of request.topics) {
         const outcome = attempt(() =>
           wanted.topicId === ZERO_UUID ? this.create(wanted, random) : this.follow(wanted),
@@ -67,7 +80,6 @@ export class MirrorUpdate {
         if (outcome instanceof KafkaError)
           this.notes.push(note('problem', outcome.message, { topic: wanted.name }));
       }
-      if (request.acls !== null) this.copyAcls(request.acls);
       if (request.hasAllSettings) records.push(mirrorRecord(mirror.name, 'settings', String(request.timeMs)));
     }
     if (request.isCheckpoint && mirror.state !== 'promoting' && request.timeMs > mirror.checkpointMs)
@@ -142,27 +154,6 @@ export class MirrorUpdate {
       const local = Number(values.get(`local.${key}`));
       return total > -1 && (local === -1 || local > total) ? [`local.${key}`] : [];
     });
-  }
-
-  /** An ACL that the source has dropped is deleted only if this mirror has created it. */
-  private copyAcls(acls: readonly Acl[]): void {
-    const { image, records } = this;
-    const resource = `${this.mirror.name}/${ACLS_PART}`;
-    const wanted = new Set(acls.map(aclKey));
-    for (const id of image.configs.values(ConfigResourceType.MIRROR, resource).keys()) {
-      const acl = image.acls.acls.get(id as Uuid);
-      if (acl !== undefined && wanted.has(aclKey(acl))) continue;
-      if (acl !== undefined) records.push(metadataRecord('RemoveAccessControlEntryRecord', { id: acl.id }));
-      records.push(mirrorRecord(resource, id, null));
-    }
-    const created = this.managers.acls.createAcls(image, acls);
-    for (const record of created.records) {
-      if (record.type === 'AccessControlEntryRecord')
-        records.push(record, mirrorRecord(resource, record.data.id, ''));
-    }
-    const refusal = created.response.find(({ error }) => error !== undefined)?.error;
-    if (refusal !== undefined)
-      this.notes.push(note('problem', `an ACL cannot be copied: ${refusal.message}`));
   }
 
   private stop(): void {

@@ -1,5 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import type { ControllerDecision } from '../../../../src/broker/controller/controller-result.ts';
 import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
+import type { MetadataImage } from '../../../../src/broker/metadata/image/metadata-image.ts';
 import { mirrorsOf, stopOf } from '../../../../src/broker/metadata/mirrors.ts';
 import { alterMirror } from '../../../../src/broker/mirror/control/alter-mirror.ts';
 import { MirrorUpdate } from '../../../../src/broker/mirror/control/update-mirror.ts';
@@ -12,6 +14,7 @@ import {
   AclOperationCode,
   AclPermission,
   AclResourceType,
+  aclKey,
   PatternType,
 } from '../../../../src/common/security/acl/acl.ts';
 import { CLUSTER_ID, ControllerHarness, errorOf } from '../controller/support/controller-harness.ts';
@@ -57,7 +60,8 @@ function alter(action: string, fields: Partial<AlterMirrorRequest> = {}) {
   );
 }
 
-function update(fields: Partial<UpdateMirrorRequest>) {
+/** `look` gets the image before each further step. */
+function update(fields: Partial<UpdateMirrorRequest>, look = (_image: MetadataImage): void => {}) {
   const request = {
     ...EAST,
     timeMs: 100,
@@ -69,8 +73,18 @@ function update(fields: Partial<UpdateMirrorRequest>) {
     acls: null,
     ...fields,
   };
+  const watched = <T>(decision: ControllerDecision<T>): ControllerDecision<T> => {
+    if (!('rest' in decision)) return decision;
+    return {
+      ...decision,
+      rest(next, offset) {
+        look(next);
+        return watched(decision.rest(next, offset));
+      },
+    };
+  };
   return harness.controller.decide('updateMirror', undefined, (now, managers) =>
-    new MirrorUpdate(now, managers, request).decide(harness.clock.random),
+    watched(new MirrorUpdate(now, managers, request).decide(harness.clock.random)),
   );
 }
 
@@ -231,6 +245,46 @@ describe("the controller's rules for mirrors", () => {
     expect(principals()).toEqual(['User:both', 'User:local', 'User:source']);
     await update({ acls: [] });
     expect(principals()).toEqual(['User:both', 'User:local']);
+  });
+
+  /** Each topic is open to all but one user. The denials come last. */
+  const guarded = (prefix: string, count: number) => {
+    const allowed = Array.from({ length: count }, (_, at) =>
+      aclOf('User:*', AclResourceType.TOPIC, `${prefix}${at}`),
+    );
+    return [
+      ...allowed,
+      ...allowed.map(acl => ({ ...acl, principal: 'User:eve', permissionType: AclPermission.DENY })),
+    ];
+  };
+  const aclKeys = () => Array.from(image().acls.acls.values(), aclKey).sort();
+
+  test('copy more ACLs than one request may create, and name one that is refused', async () => {
+    const acls = guarded('new', 5_500);
+    const notes = await harness.finished(update({ acls: [aclOf('nobody'), ...acls] }));
+    expect(notes).toMatchObject([{ text: expect.stringContaining("'nobody' is no principal") }]);
+    expect(aclKeys()).toEqual(acls.map(aclKey).sort());
+  });
+
+  test('let nobody in between the steps, even if two readings of the ACLs compete', async () => {
+    const [older, newer] = [guarded('old', 1_500), guarded('new', 1_500)];
+    await harness.finished(update({ acls: guarded('first', 1_500).reverse() }));
+    const unguarded = new Set<string>();
+    let steps = 0;
+    const look = ({ acls }: MetadataImage): void => {
+      steps++;
+      for (const acl of acls.acls.values()) {
+        const denial = { ...acl, principal: 'User:eve', permissionType: AclPermission.DENY };
+        if (acls.idOf(denial) === undefined) unguarded.add(acl.resourceName);
+      }
+    };
+    await harness.finished(
+      Promise.allSettled([update({ acls: older }, look), update({ acls: newer }, look)]),
+    );
+    await harness.finished(update({ acls: newer }, look));
+    expect(steps).toBeGreaterThan(6);
+    expect([...unguarded]).toEqual([]);
+    expect(aclKeys()).toEqual(newer.map(aclKey).sort());
   });
 });
 
