@@ -243,7 +243,7 @@ const FULL = [
   },
   {
     name: 'stress',
-    summary: 'large groups and requests, and slow disks',
+    summary: 'large groups, requests and mirrors, and slow disks',
     limitMinutes: 20,
     needsRoot: MOUNTS,
     concerns: [...BROKER, ...tests('faults/overload')],

@@ -1,7 +1,9 @@
+import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
+import { randomUuid } from '../../../src/common/base/uuid.ts';
 import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
 import type { Input, Message } from '../../../src/common/protocol/schema.ts';
 import {
@@ -37,6 +39,8 @@ export const APIS = [
 ]
   // A check creates its topics first.
   .filter(({ label }) => label !== 'CreateTopics')
+  // They need a source, which `mirror.check.ts` has.
+  .filter(({ label }) => !label.includes('Mirror'))
   .sort((a, b) => place(a.label) - place(b.label));
 
 export function apiNamed(name: string): Api {
@@ -84,7 +88,7 @@ export class ApiBroker {
     };
     const watch = await LoopWatch.start(
       label,
-      { port, controllerPort, properties },
+      { port, controllerPort, properties, clusterId: randomUuid(randomBytes) },
       { collectsGarbage: false },
     );
     const broker = new ApiBroker(watch, controllerPort, loginPort);

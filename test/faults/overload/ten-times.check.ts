@@ -22,8 +22,8 @@ import { CASES, type Cluster } from './ten-times-cases.ts';
 /*
  * Sends every API of the handler tables to a broker process at ten times the usual size, and holds the longest turn of
  * its event loop and the growth of its memory. A new API is sent by its definition alone; it fails here until its
- * request is large and succeeds, or `ten-times-cases.ts` says why not. Groups of many members are in the checks beside
- * this one. `FIGURES=1` prints what is measured.
+ * request is large and succeeds, or `ten-times-cases.ts` says why not. Groups of many members and mirrors are in the
+ * checks beside this one. `FIGURES=1` prints what is measured.
  */
 
 /** Only a very long request that is decoded or served in one turn may come closer to the bound than this. */

@@ -1,4 +1,5 @@
 import { add64, type Offset } from '../../../common/base/int64.ts';
+import { Slots } from '../../../common/base/slots.ts';
 import type { CopyState } from '../../../common/protocol/mirror-structs.ts';
 import { RecordBatch } from '../../../common/record/record-batch.ts';
 import { foreignMarker, stamped } from '../../../common/record/transaction-marker.ts';
@@ -7,6 +8,19 @@ import { installBatches, openTransactionsOf } from '../../replication/append/ins
 import type { Partition } from '../../replication/partition/partition.ts';
 import type { MirrorBroker } from '../shared/mirror-broker.ts';
 import { reasonOf } from '../shared/notes.ts';
+
+const FLUSHES_AT_ONCE = 64;
+
+/** Limits the flushes of a promotion in each log directory, so that a disk that hangs holds up no other. */
+export class SealFlushes {
+  private readonly slots = new Map<string, Slots>();
+
+  flush(log: UnifiedLog): Promise<void> {
+    const slots = this.slots.get(log.logDirectory) ?? new Slots(FLUSHES_AT_ONCE);
+    this.slots.set(log.logDirectory, slots);
+    return slots.run(() => log.flush());
+  }
+}
 
 /** A leader's part in a promotion: it ends the copy so that no later leader can have an open transaction of the source. */
 export class CopySeal {
@@ -30,12 +44,12 @@ export class CopySeal {
   }
 
   /** Begins the next step, unless one is running. `mayAbort`: the controller has stored where the copy has ended. */
-  advance(log: UnifiedLog, mayAbort: boolean): void {
+  advance(log: UnifiedLog, mayAbort: boolean, flushes: SealFlushes): void {
     if (this.isBusy || this.stateOf(log).state !== 'halted') return;
     const isOpen = log.producerState.firstUndecidedOffset !== undefined;
     if (isOpen && !mayAbort) return;
     this.isBusy = true;
-    void (isOpen ? this.abortOpenTransactions(log) : this.flush(log))
+    void (isOpen ? this.abortOpenTransactions(log) : this.flush(log, flushes))
       .catch((error: unknown) => {
         this.failure = reasonOf(error, this.broker.logger);
       })
@@ -56,9 +70,9 @@ export class CopySeal {
   }
 
   /** Once the topic is writable, nothing would write a marker again that a power failure has taken. */
-  private async flush(log: UnifiedLog): Promise<void> {
+  private async flush(log: UnifiedLog, flushes: SealFlushes): Promise<void> {
     const end = log.stagedEndOffset;
-    await log.flush();
+    await flushes.flush(log);
     this.flushedEnd = end;
   }
 

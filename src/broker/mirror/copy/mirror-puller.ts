@@ -15,6 +15,7 @@ import {
   SourceCluster,
   type SourceTopic,
 } from '../source/source-cluster.ts';
+import { SealFlushes } from './copy-seal.ts';
 import { FetchLoop } from './fetch-loop.ts';
 import { type FetchLimits, FetchPace } from './fetch-pace.ts';
 import { Link, PartitionCopy } from './partition-copy.ts';
@@ -36,6 +37,7 @@ export class MirrorPuller {
   private readonly logger: LimitedLogger;
   private readonly pauses: Sleepers;
   private readonly copies = new Map<Partition, PartitionCopy>();
+  private readonly flushes = new SealFlushes();
   /** By `addressKey`. */
   private readonly loops = new Map<string, FetchLoop>();
   /** Since when the source has denied that it has a topic. Monotonic, ms. */
@@ -111,7 +113,7 @@ export class MirrorPuller {
         nowMs - this.refreshedMs >= REFRESH_MS || wanted.some(copy => !copy.link && copy.retryAtMs <= nowMs);
       if (wanted.length === 0) this.source.disconnect();
       else if (isDue && !this.isRefreshing) void this.refresh(wanted);
-      for (const copy of copies) copy.advancePromotion();
+      for (const copy of copies) copy.advancePromotion(this.flushes);
       if (!this.isReporting) void this.reportStops(copies);
       await this.pauses.sleep(TICK_MS);
     }

@@ -14,7 +14,7 @@ import type { MirrorBroker } from '../shared/mirror-broker.ts';
 import { reasonOf } from '../shared/notes.ts';
 import type { SourceLeader } from '../source/source-cluster.ts';
 import { CopyLag } from './copy-lag.ts';
-import { CopySeal } from './copy-seal.ts';
+import { CopySeal, type SealFlushes } from './copy-seal.ts';
 import { type Comparison, compareBatches, lastGapEnd, runsToInstall } from './source-batches.ts';
 
 const RETRY = new Backoff(100, 5_000);
@@ -229,10 +229,10 @@ export class PartitionCopy {
   }
 
   /** Takes the next step of a promotion, if there is one. */
-  advancePromotion(): void {
+  advancePromotion(flushes: SealFlushes): void {
     const { mirror, partition } = this;
     if (!isPromoting(mirror, this.copy) || partition.log === undefined || partition.awaitsRepair) return;
-    this.seal.advance(partition.log, mirror.promotions.has(partition.topicPartition.topic));
+    this.seal.advance(partition.log, mirror.promotions.has(partition.topicPartition.topic), flushes);
   }
 
   progress(log: UnifiedLog): CopyProgress {

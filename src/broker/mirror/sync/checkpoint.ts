@@ -3,6 +3,7 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import type { CopyProgress, MirrorNote } from '../../../common/protocol/mirror-structs.ts';
+import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { Mirror } from '../../metadata/mirrors.ts';
 import { note } from '../shared/notes.ts';
@@ -97,17 +98,18 @@ export class Checkpoint {
   }
 
   /** The offsets to commit when nothing is {@link awaited}. One beyond the source's end would make its group skip. */
-  offsets(progress: ReadonlyMap<string, CopyProgress>): CopiedGroup[] {
-    const groups = this.groups.map(({ id: groupId, offsets }) => ({
-      groupId,
-      offsets: offsets.flatMap(({ topic, partition, offset, metadata }) => {
+  async offsets(progress: ReadonlyMap<string, CopyProgress>, turns: LoopShare): Promise<CopiedGroup[]> {
+    const groups: CopiedGroup[] = [];
+    await turns.each(this.groups, ({ id: groupId, offsets: read }) => {
+      const offsets = read.flatMap(({ topic, partition, offset, metadata }) => {
         const mark = this.topics!.get(topic)?.marks[partition];
         const copy = progress.get(partitionKey(topic, partition));
         if (mark === undefined || copy === undefined || copy.state === 'stopped' || offset < 0) return [];
         return [{ topicId: copy.topicId, partition, offset: min64(offset, mark), metadata: metadata ?? '' }];
-      }),
-    }));
-    return groups.filter(({ offsets }) => offsets.length > 0);
+      });
+      if (offsets.length > 0) groups.push({ groupId, offsets });
+    });
+    return groups;
   }
 }
 

@@ -221,7 +221,8 @@ export class MirrorCoordinator {
     checkpoint: Checkpoint,
     progress: ReadonlyMap<string, CopyProgress>,
   ): Promise<boolean> {
-    const results = [...(await this.peers.commit(this.mirror, checkpoint.offsets(progress)))];
+    const groups = await checkpoint.offsets(progress, this.broker.runtime.turns.background);
+    const results = [...(await this.peers.commit(this.mirror, groups))];
     const notes = results.flatMap(([group, { errorCode, behindIn }]) => {
       if (errorCode !== Errors.NONE)
         return [note('warning', `its offsets were refused: ${errorName(errorCode)}`, { group })];
@@ -283,7 +284,7 @@ export class MirrorCoordinator {
       }
     }
     if (checkpoint !== undefined)
-      notes.push(...(await runningGroups(source, this.mirror, checkpoint.groups, isChosen)));
+      notes.push(...(await runningGroups(broker, source, this.mirror, checkpoint.groups, isChosen)));
     return {
       topics: topics.map(({ name, id }) => ({ name, topicId: id })),
       notes: notes.map(each => ({ ...each, level: 'problem' })),

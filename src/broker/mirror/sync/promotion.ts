@@ -43,6 +43,7 @@ export function obstacleOf(
  * not be a member of its group, so the offsets must stand still too.
  */
 export async function runningGroups(
+  { runtime }: MirrorBroker,
   source: SourceCluster,
   { selection }: Mirror,
   copied: readonly SourceGroup[],
@@ -54,11 +55,15 @@ export async function runningGroups(
       .map(({ topic, partition, offset }) => `${partitionKey(topic, partition)} ${offset}`)
       .sort()
       .join();
-  const before = new Map(copied.map(group => [group.id, positionsOf(group)]));
+  const { background } = runtime.turns;
+  const before = new Map<string, string>();
+  await background.each(copied, group => before.set(group.id, positionsOf(group)));
   const readers = copied.filter(({ id }) => before.get(id) !== '');
   const running = await groupsWithMembers(source, readers);
   const { groups, notes } = await readGroups(source, selection, before.keys(), true);
-  for (const group of groups) if (positionsOf(group) !== (before.get(group.id) ?? '')) running.add(group.id);
+  await background.each(groups, group => {
+    if (positionsOf(group) !== (before.get(group.id) ?? '')) running.add(group.id);
+  });
   const text = 'it still has members at the source, or commits offsets there. Stop its consumers';
   return [...notes, ...Array.from(running, group => note('problem', text, { group }))];
 }
