@@ -23,9 +23,16 @@ import { checkMachine, checkMounts, type Finding, storeDirectoryOf } from './mac
 import { isWithin, Mounts } from './mounts.ts';
 import { mergedFiles, place, placeFiles } from './placed-files.ts';
 import { awaitReadiness } from './readiness.ts';
-import { dropInText, serviceAccount, serviceEnvironment, startService, unitProperty } from './service.ts';
+import {
+  dropInText,
+  runs,
+  serviceAccount,
+  serviceEnvironment,
+  startService,
+  unitProperty,
+} from './service.ts';
 import { checkStoreAccess, prepareStoreDirectory } from './store-access.ts';
-import { removeWaitingUnit, startWaitingUnit, WAITING_UNIT } from './waiting-unit.ts';
+import { removeWaitingUnit, startWaitingUnit, stopWaitingUnit, WAITING_UNIT } from './waiting-unit.ts';
 
 const SURVEY_MS = 4_000;
 
@@ -116,8 +123,9 @@ async function setUp(
   ignored: readonly string[],
 ): Promise<boolean> {
   const { context, admin, config } = installation;
-  const isRunning = await isNodeRunning(installation);
+  // The waiting unit may start the node and end at any moment.
   const isWaiting = await runs(admin, WAITING_UNIT);
+  const isRunning = await isNodeRunning(installation);
   judge(context, await checkMachine(installation, isRunning || isWaiting), ignored);
   if (!ownDirectories(installation).has(config.metadataLogDir) && isRunning) {
     throw new ToolError(
@@ -128,8 +136,8 @@ async function setUp(
   const hasNewUnit = await placeDropIn(installation);
   await prepareStoreDirectory(installation);
   judge(context, await checkStoreAccess(installation), ignored);
-  if (isWaiting) await succeed(admin, 'systemctl', 'stop', WAITING_UNIT);
-  return isRunning && (hasNewConfiguration || hasNewUnit);
+  if (isWaiting) await stopWaitingUnit(admin);
+  return (hasNewConfiguration || hasNewUnit) && (await isNodeRunning(installation));
 }
 
 /** Reads the bundle, and the configuration as the service will see it. It changes nothing. */
@@ -159,11 +167,6 @@ async function isNodeRunning({ context, admin, config }: Installation): Promise<
   if (readMetaProperties(context.runtime.disk, config.metadataLogDir) !== undefined)
     return await runs(admin, SERVICE);
   return (await unitProperty(admin, SERVICE, 'ActiveState')) === 'active';
-}
-
-/** Whether a unit has a process. */
-async function runs(admin: Administration, unit: string): Promise<boolean> {
-  return (await unitProperty(admin, unit, 'MainPID')) !== '0';
 }
 
 /** Prints the warnings, and throws {@link ToolError} with all problems. */

@@ -14,6 +14,11 @@ export function unitProperty(admin: Administration, unit: string, name: string):
   return succeed(admin, 'systemctl', 'show', unit, `--property=${name}`, '--value');
 }
 
+/** Whether a unit has a process. */
+export async function runs(admin: Administration, unit: string): Promise<boolean> {
+  return (await unitProperty(admin, unit, 'MainPID')) !== '0';
+}
+
 /** Returns the account of the service. Throws {@link ToolError} unless root runs this on a machine with the package. */
 export async function serviceAccount(admin: Administration): Promise<Account> {
   if (!admin.isRoot) throw new ToolError('only root can install a node: run this with sudo');

@@ -1,8 +1,9 @@
+import type { Administration } from '../../../common/runtime/administration.ts';
 import { KEY_DIRECTORY } from '../security/bundle.ts';
 import { type Installation, succeed } from './installation.ts';
 import { SERVICE } from './layout.ts';
 import { place } from './placed-files.ts';
-import { mountDependencies } from './service.ts';
+import { mountDependencies, runs } from './service.ts';
 
 /*
  * An installation that must wait for the other machines goes on in a unit of its own, which survives a reboot. The unit
@@ -40,6 +41,15 @@ WantedBy=multi-user.target
   await succeed(admin, 'systemctl', 'enable', WAITING_UNIT);
   await admin.run('systemctl', ['reset-failed', WAITING_UNIT]);
   await succeed(admin, 'systemctl', 'start', WAITING_UNIT);
+}
+
+/** The unit may have finished and removed itself, and systemd refuses to stop an unknown unit. */
+export async function stopWaitingUnit(admin: Administration): Promise<void> {
+  try {
+    await succeed(admin, 'systemctl', 'stop', WAITING_UNIT);
+  } catch (error) {
+    if (await runs(admin, WAITING_UNIT)) throw error;
+  }
 }
 
 /** Does not stop the unit, which may be the caller. */
