@@ -39,8 +39,8 @@ export const APIS = [
 ]
   // A check creates its topics first.
   .filter(({ label }) => label !== 'CreateTopics')
-  // They need a source, which `mirror.check.ts` has.
-  .filter(({ label }) => !label.includes('Mirror'))
+  // These APIs need the source of a mirror, which `mirror.check.ts` has.
+  .filter(({ label }) => !['AlterMirror', 'CheckMirror', 'CommitMirrorOffsets'].includes(label))
   .sort((a, b) => place(a.label) - place(b.label));
 
 export function apiNamed(name: string): Api {
