@@ -10,7 +10,7 @@ import { type MetadataRecord, metadataRecord } from '../../metadata/records/meta
 export const ACLS_PER_STEP = 1_000;
 
 export interface AclChanges {
-  /** Those of the first {@link ACLS_PER_STEP} changes. */
+  /** The records of the first {@link ACLS_PER_STEP} changes. */
   readonly records: readonly MetadataRecord[];
   /** The number of all changes. */
   readonly count: number;
