@@ -3,6 +3,7 @@ import { type Consumer, Kafka, logLevel, Partitioners, type Producer } from 'kaf
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { compileJava, fetchKcat, JAVA_FLAGS, NEWEST_JAVA_CLIENT } from '../../support/client-tools.ts';
+import { keepConsuming } from '../../support/kafkajs-consumer.ts';
 import { type RunningCommand, runCommand, startCommand } from '../../support/run-command.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { createTopic } from './records.ts';
@@ -60,14 +61,7 @@ beforeAll(async () => {
   await producer.connect();
   consumer = kafka.consumer({ groupId: 'kafkajs' });
   await consumer.subscribe({ topic: TOPIC, fromBeginning: true });
-  const run = () => consumer.run({ eachMessage: async ({ message }) => onLine(`kafkajs\t${message.value}`) });
-  // kafkajs stops for good if the only broker shuts down while it looks for its coordinator, with Apache Kafka too.
-  consumer.on(consumer.events.CRASH, async ({ payload: { restart, error } }) => {
-    if (restart) return;
-    if (error.message === 'Failed to find group coordinator') await run();
-    else console.error('kafkajs has stopped', error);
-  });
-  await run();
+  await keepConsuming(consumer, async ({ message }) => onLine(`kafkajs\t${message.value}`));
 });
 
 afterAll(async () => {

@@ -1,6 +1,7 @@
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../../src/cluster/create-cluster.ts';
+import { keepConsuming } from '../../../../../support/kafkajs-consumer.ts';
 import { runTool } from '../../../../../support/tool-runner.ts';
 
 const DELAY_MS = 6_000;
@@ -52,21 +53,11 @@ test('no record comes early or out of order through a failover and a restart of 
   });
   onTestFinished(() => consumer.disconnect());
   await consumer.subscribe({ topics: ['retries', 'later'], fromBeginning: true });
-  const run = () =>
-    consumer.run({
-      eachMessage: async ({ topic, message }) => {
-        const value = String(message.value);
-        const afterMs = performance.now() - sentMs.get(value)!;
-        received.push({ offset: Number(message.offset), value: `${topic} ${value}`, afterMs });
-      },
-    });
-  // kafkajs may stop for good while all brokers shut down: see TROUBLESHOOTING.md.
-  consumer.on(consumer.events.CRASH, async ({ payload: { restart, error } }) => {
-    if (restart) return;
-    if (error.message === 'Failed to find group coordinator') await run();
-    else console.error('kafkajs has stopped', error);
+  await keepConsuming(consumer, async ({ topic, message }) => {
+    const value = String(message.value);
+    const afterMs = performance.now() - sentMs.get(value)!;
+    received.push({ offset: Number(message.offset), value: `${topic} ${value}`, afterMs });
   });
-  await run();
   const values = () => [...new Set(received.map(({ value }) => value))];
 
   await send('before the failover');
