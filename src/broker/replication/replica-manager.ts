@@ -1,5 +1,6 @@
 import { type Offset, parseInt64 } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
+import { PLEASE_REPORT } from '../../common/base/please-report.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { LogAppendInfo } from '../log/append/log-append-info.ts';
@@ -487,7 +488,7 @@ export class ReplicaManager {
     const stack = String((error as Error)?.stack ?? error);
     const fields = { partition: topicPartitionKey(topicPartition), error: stack };
     this.logger.error(
-      "an append failed for a reason that is none of the protocol's: please report it",
+      `an append failed for a reason that is none of the protocol's: ${PLEASE_REPORT}`,
       fields,
     );
   }
@@ -770,7 +771,7 @@ export class ReplicaManager {
   private onBroken(partition: Partition, error: Error): void {
     const { topic, partition: index } = partition.topicPartition;
     const message = 'a replica is stopped after an internal error, and its files are kept';
-    const advice = 'Restart that broker to recover the replica, and please report the error in its log.';
+    const advice = `Restart that broker to recover the replica. Its log has the error: ${PLEASE_REPORT}.`;
     this.logger.error(message, { partition: partition.name, advice, error });
     const subject = { type: 'topic', name: topic } as const;
     const evidence = { partition: index, error: error.message };

@@ -2,6 +2,7 @@ import { Backoff } from '../../../common/base/backoff.ts';
 import type { OpenHealing } from '../../../common/base/healing.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
+import { PLEASE_REPORT } from '../../../common/base/please-report.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import { Sleepers } from '../../../common/runtime/waits.ts';
 import type { CorruptionWatch } from '../corruption/corruption-watch.ts';
@@ -181,7 +182,7 @@ export class LogRepairer {
       const error = isNoRoom(cause)
         ? new RepairRefusedError('the disk is full')
         : log.dir.storageError(cause);
-      const message = 'a repair has failed for an unexpected reason: please report it';
+      const message = `a repair has failed for an unexpected reason: ${PLEASE_REPORT}`;
       if (!(error instanceof RepairRefusedError || error instanceof KafkaError))
         this.logger.error(message, { log: log.directory, error });
       for (const corruption of corruptions) attempt.refusalsOf(corruption).set(THIS_BROKER, error as Error);

@@ -1,4 +1,5 @@
 import { InvariantError } from '../../../common/base/assert.ts';
+import { PLEASE_REPORT } from '../../../common/base/please-report.ts';
 import { min64 } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
@@ -169,8 +170,7 @@ async function loadIfSupported(
     return await loadLogInTurns(environment, options);
   } catch (error) {
     if (error instanceof InvariantError) {
-      const message =
-        'a log stays unopened after an internal error, and its files are kept: please report it';
+      const message = `a log stays unopened after an internal error, and its files are kept: ${PLEASE_REPORT}`;
       environment.logger.error(message, { directory: options.directory, error });
       found.onRefused(options.topicPartition, new KafkaError(Errors.KAFKA_STORAGE_ERROR, message));
       return undefined;

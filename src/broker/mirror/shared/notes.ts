@@ -1,5 +1,6 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import type { Logger } from '../../../common/base/logger.ts';
+import { PLEASE_REPORT } from '../../../common/base/please-report.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import type { MirrorNote, NoteLevel } from '../../../common/protocol/mirror-structs.ts';
 
@@ -14,7 +15,7 @@ export function note(level: NoteLevel, text: string, { topic = '', group = '' } 
 export function reasonOf(error: unknown, logger: Logger): string {
   if (!(error instanceof KafkaError || error instanceof MalformedError)) {
     const fields = { error: String((error as Error)?.stack ?? error) };
-    logger.error('a step of a mirror has failed unexpectedly: please report it', fields);
+    logger.error(`a step of a mirror has failed unexpectedly: ${PLEASE_REPORT}`, fields);
   }
   return String((error as Error)?.message ?? error).slice(0, TEXT_MAX);
 }

@@ -1,5 +1,6 @@
 import { max64, min64 } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
+import { PLEASE_REPORT } from '../../../common/base/please-report.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { FetchDataInfo } from '../../log/read/fetch-data-info.ts';
 import { isLimited } from '../../log/state/read-limit.ts';
@@ -182,7 +183,7 @@ export class FetchReader {
         const stack = String((error as Error)?.stack ?? error);
         const fields = { partition: topicPartitionKey(topicPartition), error: stack };
         this.logger.error(
-          "a fetch failed for a reason that is none of the protocol's: please report it",
+          `a fetch failed for a reason that is none of the protocol's: ${PLEASE_REPORT}`,
           fields,
         );
       }

@@ -1,6 +1,7 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import { InvariantError } from '../../../common/base/assert.ts';
 import type { Logger } from '../../../common/base/logger.ts';
+import { PLEASE_REPORT } from '../../../common/base/please-report.ts';
 import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
 import { runInTurns } from '../../log/segment/read-steps.ts';
@@ -152,7 +153,7 @@ export class ReplicaAlterLogDirsManager {
         const fields = { ...fieldsOf(move), error: String(error) };
         if (error instanceof InvariantError) {
           this.logger.error(
-            'a move to another log directory is cancelled by an internal error: please report it',
+            `a move to another log directory is cancelled by an internal error: ${PLEASE_REPORT}`,
             fields,
           );
           this.cancel(move.partition);
