@@ -131,21 +131,59 @@ describe('records that are acknowledged with acks=1', { timeout: 120_000 }, () =
     if (ms >= 7_000) expect(trial.state.leader).not.toBe(1);
   });
 
-  test('survive a pause right after the answer, although the followers were between two fetches', async () => {
+  test('are lost in a failover only if the leader had not sent them before its pause', async () => {
     const trial = await Trial.start(brokersAndController(3), [1, 2, 3]);
     const { world, acknowledged } = trial;
     const node = world.node(1);
     trial.isWriting = false;
     for (const id of [2, 3]) world.network.link(world.node(id).host, node.host).extraDelayMs = 10;
-    await trial.run(25_000);
+    await trial.run(1_000);
     const count = acknowledged.length + 2;
     trial.write(node);
     await trial.run(5);
+    // The followers are between two fetches now.
     trial.write(node, () => node.process.pause());
+    await trial.run(5);
+    trial.isWriting = true;
     await trial.run(7_000);
+    expect([trial.state.leader === 1, acknowledged.filter(({ epoch }) => epoch === 0).length]).toEqual([
+      false,
+      count,
+    ]);
     node.process.resume();
-    expect([await trial.lost(), acknowledged.length]).toEqual([0, count]);
-    expect(trial.state.leader).not.toBe(1);
+    expect(await trial.lost()).toBe(1);
+  });
+
+  test.each([
+    ['an observer of the quorum', brokersAndController(3), false],
+    ['the active controller', COMBINED, true],
+  ])('wait for no follower once %s knows the metadata after its pause', async (_, nodes, ledByController) => {
+    const trial = await Trial.start(nodes, [1, 2, 3], { ledByController, idleMs: 0 });
+    const { world, acknowledged } = trial;
+    const node = world.node(trial.state.leader);
+    trial.isWriting = false;
+    await trial.run(100);
+    node.process.pause();
+    await trial.run(1_200);
+    node.process.resume();
+    await trial.run(4_000);
+    expect(world.activeController() === node).toBe(ledByController);
+    world.node(trial.state.replicas[2]!).process.pause();
+    acknowledged.length = 0;
+    trial.write(node);
+    await trial.run(WRITE_PERIOD_MS);
+    expect(acknowledged).toHaveLength(1);
+  });
+
+  test('are not taken after a pause by a former leader that gets no metadata', async () => {
+    const trial = await Trial.start(brokersAndController(3), [1, 2, 3]);
+    const { world } = trial;
+    const node = world.node(1);
+    world.network.link(world.node(4).host, node.host).extraDelayMs = 8_000;
+    await trial.pause(node, 7_000);
+    await trial.run(6_000);
+    expect([trial.state.leader === 1, trial.on(node)!.isLeader]).toEqual([false, true]);
+    expect(await trial.lost()).toBe(0);
   });
 
   test('survive a pause of a leader that is the active controller too', async () => {
@@ -197,16 +235,12 @@ describe('records that are acknowledged with acks=1', { timeout: 120_000 }, () =
     }
   });
 
-  test('hardly wait for a follower while nothing changes', async () => {
+  test('do not wait for a follower while nothing changes', async () => {
     const trial = await Trial.start(brokersAndController(3), [1, 2, 3]);
     trial.world.node(2).process.pause();
     await trial.run(3_000);
     expect(trial.acknowledged.length).toBeGreaterThan(1_500);
-    const longest = (count: number) =>
-      Math.max(...trial.acknowledged.slice(-count).map(({ tookMs }) => tookMs));
-    expect(longest(Infinity)).toBeLessThan(25);
-    // The budget of the head start is used up within 300 ms.
-    expect(longest(1_350)).toBeLessThan(WRITE_PERIOD_MS);
+    expect(Math.max(...trial.acknowledged.map(({ tookMs }) => tookMs))).toBeLessThan(WRITE_PERIOD_MS);
   });
 
   test.each([

@@ -1,4 +1,5 @@
 import { Backoff } from '../../common/base/backoff.ts';
+import type { LeaderEpoch, Offset } from '../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../common/base/logger.ts';
 import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
 import { ClientTraffic } from '../../common/client/connection/client-connection.ts';
@@ -29,6 +30,16 @@ const LOG_PERIOD_MS = 30_000;
 const RECONNECT_BACKOFF = new Backoff(20, 200);
 
 /**
+ * The high watermark of the leader of `epoch`, at `timeMs` (monotonic clock) or later. The high watermark of a new leader
+ * may be too low, until the first record of its epoch is committed.
+ */
+export interface CommitPoint {
+  readonly timeMs: number;
+  readonly epoch: LeaderEpoch;
+  readonly highWatermark: Offset;
+}
+
+/**
  * Sends the messages of the Raft core as requests to the controller listeners of other nodes. {@link requests} handles
  * the requests of those nodes.
  *
@@ -42,6 +53,8 @@ export class RaftNetwork implements RaftTransport {
   readonly requests: QuorumRequests;
   readonly membership: QuorumMembership;
   readonly traffic = new ClientTraffic();
+  /** The high watermark in the leader's latest answer to a fetch, with the time at which that fetch left. */
+  lastCommitPoint: CommitPoint | undefined;
 
   private readonly runtime: Runtime;
   private readonly logger: LimitedLogger;
@@ -140,6 +153,7 @@ export class RaftNetwork implements RaftTransport {
       this.failed(request, undefined, to);
       return;
     }
+    const sentMs = this.runtime.clock.monotonicMs();
     this.exchange(request, to)
       .then(response => (request.type === 'fetch' ? this.history.admit(request, response, to) : response))
       .then(response => {
@@ -147,6 +161,7 @@ export class RaftNetwork implements RaftTransport {
         if (error === Errors.INVALID_VOTER_KEY) miss(true);
         else if (request.type === 'fetch' && error === Errors.NONE) search.end();
         this.received(request, response);
+        this.noteCommitPoint(response.message, sentMs);
       })
       .catch((error: unknown) => {
         if (!lacksPreVotes(error)) miss(false);
@@ -171,6 +186,13 @@ export class RaftNetwork implements RaftTransport {
     this.members.unreachable.delete(request.to);
     this.members.learn(message.leaderId, message.epoch, endpoints);
     this.members.driver?.receive(message, records);
+  }
+
+  private noteCommitPoint(message: RaftMessage, sentMs: number): void {
+    if (message.type !== 'fetchResponse' || message.error !== Errors.NONE) return;
+    const { epoch, highWatermark } = message;
+    if (epoch === this.members.driver?.leaderAndEpoch().epoch)
+      this.lastCommitPoint = { timeMs: sentMs, epoch, highWatermark };
   }
 
   /** Reports a failed request to the core after a pause, which grows with each failure in a row. */

@@ -189,7 +189,6 @@ export class ReplicaManager {
       selectsByRack: () => this.selectsByRack,
       leaderQuota: new ReplicationQuota(runtime.clock, window, () => throttledRate(options, 'leader')),
       traffic: this.traffic,
-      onReplicated: partition => this.guard?.headStart.onSent(partition),
     });
     this.corruptionPatience = new CorruptionPatience(runtime.clock, () =>
       config().boolean('healing.repair.enable'),

@@ -4,7 +4,6 @@ import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { HighWatermarkCallback } from '../partition/partition-waits.ts';
-import { HeadStart } from './head-start.ts';
 
 /** A time without a tick that counts as a pause, in ms. It is less if handovers have a short timeout. */
 const PAUSE_MS = 1_000;
@@ -19,13 +18,15 @@ export interface LeadershipEvidence {
   confirm(partition: Partition): Promise<void>;
   /** The offset of an unapplied record in the metadata log that changes the partition's leader or replicas. */
   pendingChange(topicId: Uuid, partition: number): Offset | undefined;
+  /** Whether this broker has applied all metadata that was committed at `timeMs`, on the monotonic clock. */
+  isMetadataCurrentAt(timeMs: number): boolean;
 }
 
 /** The reasons for doubt about one partition. Equal values are the same reason. */
 interface Doubt {
-  readonly wokeMs: number;
-  readonly reassignedMs?: number;
-  readonly change?: Offset | undefined;
+  readonly wokeMs: number | undefined;
+  readonly reassignedMs: number;
+  readonly change: Offset | undefined;
 }
 
 /** The deferred acknowledgements of one partition. */
@@ -38,29 +39,29 @@ interface Deferral {
  * Decides when a write with `acks=1` is acknowledged. A successor fetches no more, so the records that its predecessor
  * acknowledges after the election are lost. Acknowledgements are therefore deferred while the leadership is in doubt:
  *
- * - **After a pause of the process,** until the ISR has copied a record written at least {@link ELECTION_MS} later.
+ * - **After a pause of the process,** for all partitions, until the broker has applied the metadata that was
+ *   committed {@link ELECTION_MS} after the pause.
  * - **While the metadata log has an unapplied change** of the leader or the replicas. The record usually arrives before
  *   it is committed, so before a successor acts on it.
  * - **For {@link ELECTION_MS} after a change of the replicas,** which an election often follows.
  *
  * A deferred record is acknowledged as soon as the ISR has it, because every successor then has it too. If that takes
- * longer than {@link FOLLOWERS_MS}, other nodes are asked. The doubt ends unless one of them knows of a successor, so a
- * broker that reaches nobody goes on serving, as in Apache Kafka.
+ * longer than {@link FOLLOWERS_MS}, other nodes are asked. The doubt about that partition ends unless one of them knows
+ * of a successor, so a broker that reaches nobody goes on serving, as in Apache Kafka.
  */
 export class AcknowledgementGuard {
-  readonly headStart: HeadStart;
   private readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   private readonly evidence: LeadershipEvidence;
   private readonly handoverTimeoutMs: () => number | undefined;
   private readonly deferrals = new Map<Partition, Deferral>();
-  /** The latest doubt that has ended for a partition. */
+  /** The latest doubt about a partition that other nodes were asked about, and did not bear out. */
   private readonly cleared = new WeakMap<Partition, Doubt>();
   private pauseMs = Number.POSITIVE_INFINITY;
   /** When the process was last seen running, on both clocks: the monotonic one stops in a suspended machine. */
   private seenMs = 0;
   private seenWallMs = 0;
-  /** When the last pause ended. Monotonic clock, ms. */
-  private wokeMs = Number.NEGATIVE_INFINITY;
+  /** When the last pause ended; undefined once the metadata after it is applied. Monotonic clock, ms. */
+  private wokeMs: number | undefined;
   private ticker: Timer | undefined;
 
   constructor(
@@ -69,14 +70,17 @@ export class AcknowledgementGuard {
     handoverTimeoutMs: () => number | undefined,
   ) {
     this.runtime = runtime;
-    this.headStart = new HeadStart(runtime);
     this.evidence = evidence;
     this.handoverTimeoutMs = handoverTimeoutMs;
   }
 
-  /** Watches for pauses until {@link close}. */
+  /** Watches for pauses, and for the metadata after them, until {@link close}. */
   readonly watch = (): void => {
     this.lookForPause();
+    if (this.wokeMs !== undefined && this.evidence.isMetadataCurrentAt(this.wokeMs + ELECTION_MS)) {
+      this.wokeMs = undefined;
+      for (const partition of this.deferrals.keys()) if (!this.isInDoubt(partition)) this.release(partition);
+    }
     this.pauseMs = Math.min(PAUSE_MS, (this.handoverTimeoutMs() ?? Number.POSITIVE_INFINITY) / 2);
     this.ticker = this.runtime.timers.after(Math.ceil(this.pauseMs / 2), this.watch);
   };
@@ -93,12 +97,10 @@ export class AcknowledgementGuard {
     leaderEpoch: LeaderEpoch,
     callback: HighWatermarkCallback,
   ): void {
-    this.headStart.give(partition, offset, () => {
-      const error = partition.errorUnlessLedSince(leaderEpoch);
-      if (error === undefined && this.isInDoubt(partition))
-        this.defer(partition, offset, leaderEpoch, callback);
-      else callback(error);
-    });
+    const error = partition.errorUnlessLedSince(leaderEpoch);
+    if (error === undefined && this.isInDoubt(partition))
+      this.defer(partition, offset, leaderEpoch, callback);
+    else callback(error);
   }
 
   private isInDoubt(partition: Partition): boolean {
@@ -107,13 +109,13 @@ export class AcknowledgementGuard {
     const { wokeMs, reassignedMs, change } = this.doubtAbout(partition);
     const cleared = this.cleared.get(partition);
     return (
-      wokeMs > (cleared?.wokeMs ?? Number.NEGATIVE_INFINITY) ||
+      (wokeMs !== undefined && wokeMs !== cleared?.wokeMs) ||
       (change !== undefined && change !== cleared?.change) ||
       (this.seenMs - reassignedMs < ELECTION_MS && reassignedMs !== cleared?.reassignedMs)
     );
   }
 
-  private doubtAbout({ topicId, topicPartition, reassignedMs }: Partition): Required<Doubt> {
+  private doubtAbout({ topicId, topicPartition, reassignedMs }: Partition): Doubt {
     const change = this.evidence.pendingChange(topicId, topicPartition.partition);
     return { wokeMs: this.wokeMs, reassignedMs, change };
   }
@@ -147,13 +149,9 @@ export class AcknowledgementGuard {
       callback(error ?? partition.errorUnlessLedSince(leaderEpoch));
     };
     deferral.releases.add(release);
-    const { wokeMs } = this;
-    const isLate = this.seenMs - wokeMs >= ELECTION_MS;
-    partition.awaitHighWatermark(offset, leaderEpoch, error => {
-      if (error === undefined && isLate)
-        this.cleared.set(partition, { ...this.cleared.get(partition), wokeMs });
-      release(error?.code === Errors.NOT_ENOUGH_REPLICAS_AFTER_APPEND ? undefined : error);
-    });
+    partition.awaitHighWatermark(offset, leaderEpoch, error =>
+      release(error?.code === Errors.NOT_ENOUGH_REPLICAS_AFTER_APPEND ? undefined : error),
+    );
   }
 
   private askLater(partition: Partition): Timer {

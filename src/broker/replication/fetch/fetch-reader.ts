@@ -40,8 +40,6 @@ export interface FetchReaderOptions {
   readonly leaderQuota: ReplicationQuota;
   /** The traffic counters for all topics together. */
   readonly traffic: TopicTraffic;
-  /** Called when records of a partition leave for a follower. */
-  readonly onReplicated: (partition: Partition) => void;
 }
 
 /**
@@ -293,9 +291,6 @@ export class FetchReader {
       this.count(partition?.traffic, isConsumer, result.errorCode, sizeInBytes);
       if (isConsumer) continue;
       if (sizeInBytes === 0 || partition === undefined) continue;
-      const follower = partition.replica(params.replicaId);
-      if (follower !== undefined) follower.sentOffset = partition.log?.logEndOffset ?? -1;
-      this.options.onReplicated(partition);
       const throttled = partition.log?.config.leaderReplicationThrottledReplicas ?? [];
       if (throttled.length === 0 || partition.isInSync(params.replicaId)) continue;
       if (isThrottledReplica(throttled, partition.topicPartition, this.options.brokerId)) {

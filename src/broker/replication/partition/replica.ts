@@ -36,8 +36,6 @@ export class Replica {
   readonly brokerId: number;
   /** -1 until it has fetched from this leader. */
   logEndOffset: Offset = UNKNOWN;
-  /** The leader's log end offset when it last sent records to this replica. */
-  sentOffset: Offset = UNKNOWN;
   /** -1 while it is not known. */
   logStartOffset: Offset = UNKNOWN;
   /** The broker epoch of the last fetch: undefined before the first fetch, -1 if not sent. */
@@ -70,7 +68,6 @@ export class Replica {
     this.earlierSource = undefined;
     if (!isNewLeader) return;
     this.logEndOffset = UNKNOWN;
-    this.sentOffset = UNKNOWN;
     this.logStartOffset = UNKNOWN;
     this.brokerEpoch = undefined;
   }

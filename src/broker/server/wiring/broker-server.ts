@@ -64,6 +64,7 @@ import { MirrorFeature } from './features/mirror-feature.ts';
 import { recordChecksFeature } from './features/record-checks-feature.ts';
 import { ShareDeliveryFeature } from './features/share-delivery-feature.ts';
 import { TierFeature } from './features/tier-feature.ts';
+import { MetadataFreshness } from '../../quorum/metadata-freshness.ts';
 import { PendingChanges } from '../../quorum/pending-changes.ts';
 import { createCoordinators } from './broker-coordinators.ts';
 import { rightsOf } from '../handlers/rights.ts';
@@ -357,6 +358,7 @@ export class BrokerServer {
     const assignments = new AssignmentsManager(runtime, logger, controllerChannel, nodeId, brokerEpoch);
     const transactionChannels = new TransactionChannels(context);
     const pendingChanges = new PendingChanges(shared.raft, shared.loader);
+    const freshness = new MetadataFreshness(shared.raft, shared.network, shared.loader);
     const replicaManager = new ReplicaManager(runtime, logger, logManager, {
       ...context,
       brokerId: nodeId,
@@ -371,6 +373,7 @@ export class BrokerServer {
       leadership: {
         confirm: partition => services.leadership.confirm(partition),
         pendingChange: (topicId, partition) => pendingChanges.offsetOf(topicId, partition),
+        isMetadataCurrentAt: timeMs => freshness.isCurrentAt(timeMs),
       },
       alterPartition: body =>
         controllerChannel.send(ALTER_PARTITION, body, { timeoutMs: ALTER_PARTITION_TIMEOUT_MS }),
