@@ -123,6 +123,24 @@ test('a corrupt replica, a dead broker and a static voter are replaced', async (
   await expectQuorumWithoutNode1();
 });
 
+test('the runbook for static voters replaces a voter that was made dynamic, but not a running one', async () => {
+  await startCluster('static');
+  await fill('orders', [4, 3, 2]);
+  await expect.poll(() => tool('feature set kraft.version=1')).toMatchObject({ exitCode: 0 });
+
+  const { configFile, dataDirectory } = cluster.node(3).process;
+  const twin = join(folder.path, 'twin');
+  writeFileSync(`${twin}.properties`, readFileSync(configFile, 'utf8').replaceAll(dataDirectory, twin));
+  await run(`# A second node 3\nodradek storage format -t "$CLUSTER_ID" -c ${twin}.properties`, 3);
+  const addTwin = async () => (await tool(`quorum add -c ${twin}.properties`)).stderr;
+  expect(await addTwin()).toContain('another running controller has the id 3');
+  await lose(3);
+  expect(await addTwin()).toContain('node 3 does not follow the leader');
+
+  expect(await run(snippetWith('# Replace a static voter\n'), 3)).toContain('Added 3 to the voters');
+  await expectQuorumWithoutNode1();
+});
+
 test('an unclean election prefers a surviving replica to the empty successor of the last leader', async () => {
   await startCluster('static');
   await fill('orders', [4, 3]);

@@ -2,7 +2,7 @@ import type { Uuid } from '../../base/uuid.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 import { describeFeatures } from './features.ts';
-import { describeQuorum } from './quorum.ts';
+import { describeQuorum, type QuorumReplica, type QuorumState } from './quorum.ts';
 
 export interface VoterHealth {
   readonly id: number;
@@ -23,6 +23,8 @@ export interface QuorumHealth {
   readonly isDynamic: boolean;
   /** Sorted by id. */
   readonly voters: readonly VoterHealth[];
+  /** Brokers, and controllers that do not vote. Sorted by id. */
+  readonly observers: readonly VoterHealth[];
 }
 
 const KRAFT_VERSION = 'kraft.version';
@@ -31,18 +33,45 @@ const SILENT_MS = 5_000;
 
 /** Tells how far each voter of the metadata quorum is behind the leader. */
 export async function quorumHealth(client: ClusterClient, from?: HostAndPort): Promise<QuorumHealth> {
-  const { leaderId, leaderEpoch, voters: replicas } = await describeQuorum(client, from);
-  const leader = replicas.find(({ replicaId }) => replicaId === leaderId);
-  const voters = replicas.map(each => ({
-    id: each.replicaId,
-    directoryId: each.replicaDirectoryId,
-    lag: Number(leader?.logEndOffset ?? each.logEndOffset) - Number(each.logEndOffset),
-    silentMs: silenceOf(each.lastFetchTimestamp, leader?.lastFetchTimestamp),
-    behindMs: silenceOf(each.lastCaughtUpTimestamp, leader?.lastFetchTimestamp),
-  }));
+  const state = await describeQuorum(client, from);
   const { features } = await describeFeatures(client, from);
   const level = features.find(({ name }) => name === KRAFT_VERSION)?.level ?? 0;
-  return { leaderId, leaderEpoch, isDynamic: level > 0, voters: voters.sort((a, b) => a.id - b.id) };
+  return {
+    leaderId: state.leaderId,
+    leaderEpoch: state.leaderEpoch,
+    isDynamic: level > 0,
+    ...healthOf(state),
+  };
+}
+
+/** Compares each node with the leader. */
+export function healthOf({
+  leaderId,
+  voters,
+  observers,
+}: QuorumState): Pick<QuorumHealth, 'voters' | 'observers'> {
+  const leader = voters.find(({ replicaId }) => replicaId === leaderId);
+  const compared = (replicas: readonly QuorumReplica[]): VoterHealth[] =>
+    replicas
+      .map(each => ({
+        id: each.replicaId,
+        directoryId: each.replicaDirectoryId,
+        lag: Number(leader?.logEndOffset ?? each.logEndOffset) - Number(each.logEndOffset),
+        silentMs: silenceOf(each.lastFetchTimestamp, leader?.lastFetchTimestamp),
+        behindMs: silenceOf(each.lastCaughtUpTimestamp, leader?.lastFetchTimestamp),
+      }))
+      .sort((a, b) => a.id - b.id);
+  return { voters: compared(voters), observers: compared(observers) };
+}
+
+/** Whether a node is known to have fetched from the leader within the last seconds. */
+export function isFollowing({ silentMs }: Pick<VoterHealth, 'silentMs'>): boolean {
+  return silentMs >= 0 && silentMs <= SILENT_MS;
+}
+
+/** Whether a node is known to have had all records of the leader within the last seconds. */
+export function isCaughtUp({ behindMs }: VoterHealth): boolean {
+  return behindMs >= 0 && behindMs <= SILENT_MS;
 }
 
 /** Whether a voter has not fetched for so long that it is probably down. */

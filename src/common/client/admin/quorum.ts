@@ -1,3 +1,4 @@
+import { parseQuorumVoter } from '../../config/listeners.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { DescribeQuorumRequest, DescribeQuorumResponse } from '../../protocol/messages/55-describe-quorum.ts';
 import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../protocol/messages/80-add-raft-voter.ts';
@@ -8,6 +9,7 @@ import {
 import type { Infer } from '../../protocol/schema.ts';
 import { type ClusterClient, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
+import { ConfigType, describeConfigs } from './configs.ts';
 
 const METADATA_TOPIC = '__cluster_metadata';
 
@@ -46,7 +48,22 @@ export async function describeQuorum(client: ClusterClient, from?: HostAndPort):
   return { leaderId, leaderEpoch, highWatermark, voters, observers, listeners };
 }
 
-type NewVoter = Pick<AddRaftVoterRequest, 'voterId' | 'voterDirectoryId' | 'listeners'>;
+export type NewVoter = Pick<AddRaftVoterRequest, 'voterId' | 'voterDirectoryId' | 'listeners'>;
+
+/** The endpoints in a broker's `controller.quorum.voters`, by node id. Empty if the key is not set. */
+export async function configuredVoters(
+  client: ClusterClient,
+  { id, host, port }: HostAndPort & { readonly id: number },
+): Promise<Map<number, NewVoter['listeners'][number]>> {
+  const keys = ['controller.quorum.voters', 'controller.listener.names'];
+  const configs = await describeConfigs(client, ConfigType.broker, [`${id}`], { from: { host, port }, keys });
+  const [voters = [], [name = ''] = []] = keys.map(key => {
+    const value = configs.get(`${id}`)?.find(entry => entry.name === key)?.value ?? '';
+    return value.split(',').map(each => each.trim());
+  });
+  const parsed = voters.map(parseQuorumVoter).flatMap(each => (each.ok ? [each.value] : []));
+  return new Map(parsed.map(({ nodeId, ...address }) => [nodeId, { name: name.toUpperCase(), ...address }]));
+}
 
 /** Adds a running controller as a voter to a dynamic quorum (KIP-853). */
 export async function addVoter(client: ClusterClient, voter: NewVoter): Promise<void> {

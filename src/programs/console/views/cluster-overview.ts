@@ -2,6 +2,7 @@ import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 import type { LogDirDescription } from '../../../common/client/admin/log-dirs.ts';
 import type { MirrorStatus } from '../../../common/client/admin/mirrors.ts';
 import { isSilent, type QuorumHealth } from '../../../common/client/admin/quorum-health.ts';
+import { hasNewDisk } from '../../diagnosis/health/observing-voters.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Problem } from '../../diagnosis/health/problem.ts';
 import { surveyCluster } from '../../diagnosis/health/survey.ts';
@@ -83,15 +84,16 @@ function diskOf(
   };
 }
 
-function quorumOf({ leaderId, leaderEpoch, voters }: QuorumHealth): Quorum {
+function quorumOf(quorum: QuorumHealth): Quorum {
+  const { leaderId, leaderEpoch, voters } = quorum;
   return {
     leaderId,
     leaderEpoch,
-    voters: voters.map(({ id, lag, silentMs }) => ({
-      id,
-      lag,
-      silentMs: silentMs < 0 ? null : silentMs,
-      silent: isSilent({ silentMs }),
+    voters: voters.map(voter => ({
+      id: voter.id,
+      lag: voter.lag,
+      silentMs: voter.silentMs < 0 ? null : voter.silentMs,
+      silent: isSilent(voter) || hasNewDisk(quorum, voter),
     })),
   };
 }

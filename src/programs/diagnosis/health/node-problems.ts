@@ -7,6 +7,7 @@ import { counted } from '../counted.ts';
 import { someOf } from '../some-of.ts';
 import { keepsMajority } from '../stop-safety.ts';
 import type { Suggest } from '../suggest.ts';
+import { hasNewDisk, newDiskAdvice, unlistedVoters } from './observing-voters.ts';
 import { notChecked, type Problem, problem } from './problem.ts';
 import { given, isPassing, type Survey } from './survey.ts';
 
@@ -107,7 +108,7 @@ export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Prob
   // A voter that has stopped a moment ago is not silent yet, but it does not answer the brokers.
   const missing = quorum.voters.filter(voter => {
     const probe = probeOf(voter.id);
-    if (probe !== undefined && isAbsent(probe)) return true;
+    if ((probe !== undefined && isAbsent(probe)) || hasNewDisk(quorum, voter)) return true;
     return isSilent(voter) || (voter.silentMs < 0 && voter.id !== quorum.leaderId && probe === undefined);
   });
   const count = quorum.voters.length;
@@ -117,14 +118,16 @@ export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Prob
     const probe = probeOf(id);
     const name = `Controller ${id}${probe === undefined ? '' : ` at ${formatHostAndPort(probe)}`}`;
     if (missing.includes(voter)) {
-      const message = `${name} is missing from the quorum`;
-      const next =
-        probe === undefined || isAbsent(probe)
-          ? startAdvice(probe === undefined ? [] : [probe.host])
-          : `It runs, but does not follow the leader. Read its log on ${probe.host}: journalctl -u odradek -n 100`;
+      const isReplaced = hasNewDisk(quorum, voter);
+      const message = isReplaced
+        ? `${name} does not vote: it runs on a new disk, and the voter set still names the old one`
+        : `${name} is missing from the quorum`;
+      const next = isReplaced
+        ? newDiskAdvice(id, probe !== undefined && isAbsent(probe), suggest)
+        : missingVoterAdvice(probe);
       yield keepsMajority(count, missing.length + 1)
         ? problem(
-            'spare-node-down',
+            isReplaced ? 'not-voting' : 'spare-node-down',
             message,
             'Clients are served, and the quorum can lose another controller.',
             next,
@@ -136,6 +139,7 @@ export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Prob
       yield problem('voter-behind', `${name} is ${counted(lag, 'record')} behind`, effect, next);
     }
   }
+  yield* unlistedVoters(quorum, survey, suggest);
   // All nodes of a cluster on one machine fail together anyway.
   const isSpread = new Set(brokers.map(({ host }) => host.toLowerCase())).size > 1;
   if (count === 2 || (count === 1 && isSpread)) {
@@ -146,6 +150,12 @@ export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Prob
       `Add controllers up to three (OPERATIONS.md). To list them, run: ${status} describe --status`,
     );
   }
+}
+
+function missingVoterAdvice(probe: VoterReport | undefined): string {
+  return probe === undefined || isAbsent(probe)
+    ? startAdvice(probe === undefined ? [] : [probe.host])
+    : `It runs, but does not follow the leader. Read its log on ${probe.host}: journalctl -u odradek -n 100`;
 }
 
 function lostQuorum({ configuredVoters }: Survey, probed: readonly VoterReport[]): Problem {

@@ -4,6 +4,7 @@ import { describeBroker } from '../../../common/client/admin/describe-broker.ts'
 import { askApiVersions } from '../../../common/client/admin/features.ts';
 import { describeLogDirs, type LogDirDescription } from '../../../common/client/admin/log-dirs.ts';
 import { type MirrorStatus, mergeReports } from '../../../common/client/admin/mirrors.ts';
+import { configuredVoters as readVoters } from '../../../common/client/admin/quorum.ts';
 import { type QuorumHealth, quorumHealth } from '../../../common/client/admin/quorum-health.ts';
 import { listReassignments, type Reassignment } from '../../../common/client/admin/reassignments.ts';
 import { listPartitions, type PartitionDescription } from '../../../common/client/admin/topics.ts';
@@ -55,6 +56,8 @@ export const HELD_APIS: readonly number[] = [
 const ENTRY_MS = 7_000;
 const NODES_MS = 4_500;
 const METADATA_MS = 3_500;
+/** A part of the last step, so that a slow broker leaves time for the rest of it. */
+const VOTER_LIST_MS = 2_000;
 /** A broker that is about to start refuses connections, so they are tried for this long. */
 const REFUSED_MS = 3_000;
 const RETRY_MS = 250;
@@ -84,6 +87,8 @@ export interface Survey extends ClusterDescription {
   readonly quorum: QuorumHealth | KafkaError;
   /** The controllers in a broker's configuration. They are read only if neither the quorum nor a broker names them. */
   readonly configuredVoters: string | undefined;
+  /** The ids in `controller.quorum.voters` of each broker that has told them. Read only if the quorum has observers. */
+  readonly voterLists: ReadonlyMap<number, readonly number[]>;
   readonly partitions: readonly PartitionDescription[] | KafkaError;
   /** The `min.insync.replicas` of each topic whose configuration could be read. */
   readonly minimums: ReadonlyMap<string, number>;
@@ -121,11 +126,12 @@ export async function surveyCluster(client: ClusterClient): Promise<Survey | Unr
   const inTime = limitOf(client, from, METADATA_MS);
   const hasQuorum = !(quorum instanceof KafkaError);
   const lacksVoters = !hasQuorum && reports.every(({ health }) => health instanceof KafkaError);
-  const [cluster, partitions, reassigning, configuredVoters] = await Promise.all([
+  const [cluster, partitions, reassigning, configuredVoters, voterLists] = await Promise.all([
     inTime(describeCluster(client, { from })),
     inTime(listPartitions(client, from)),
     hasQuorum ? inTime(listReassignments(client, from)) : undefined,
     lacksVoters ? inTime(configuredVotersOf(client, reports)) : undefined,
+    voterListsOf(client, hasQuorum && quorum.observers.length > 0 ? reports : []),
   ]);
   const { clusterId, brokers } = given(cluster) ?? entry.answer;
   return {
@@ -134,6 +140,7 @@ export async function surveyCluster(client: ClusterClient): Promise<Survey | Unr
     reports: reports.filter(({ broker }) => brokers.some(({ id, fenced }) => id === broker.id && !fenced)),
     quorum,
     configuredVoters: given(configuredVoters),
+    voterLists,
     partitions,
     minimums: given(await inTime(minimumsOf(client, from, given(partitions) ?? []))) ?? new Map(),
     reassigning: given(reassigning),
@@ -217,6 +224,18 @@ async function configuredVotersOf(client: ClusterClient, reports: readonly Broke
   const keys = ['controller.quorum.voters', 'controller.quorum.bootstrap.servers'];
   const configs = await ifGiven(describeConfigs(client, ConfigType.broker, [`${from.id}`], { from, keys }));
   return configs?.get(`${from.id}`)?.find(({ value }) => value)?.value ?? undefined;
+}
+
+async function voterListsOf(client: ClusterClient, reports: readonly BrokerReport[]) {
+  const lists = new Map<number, readonly number[]>();
+  const asking = reports
+    .filter(({ silence }) => silence === undefined)
+    .map(async ({ broker }) => {
+      const voters = given(await limitOf(client, broker, VOTER_LIST_MS)(readVoters(client, broker)));
+      if (voters !== undefined) lists.set(broker.id, [...voters.keys()]);
+    });
+  await Promise.all(asking);
+  return lists;
 }
 
 /** Returns a function that waits for an answer of `address` until `limitMs` from now. */

@@ -121,7 +121,7 @@ function knownVoterError(config: KafkaConfig, { peers }: Verdict): ToolError {
   const { address } = peers.find(({ kind }) => kind === 'witness')!;
   const again =
     config.quorumVoters.length > 0
-      ? ''
+      ? ` Then run 'odradek quorum add ${config.nodeId}' with -b, in case the voters were made dynamic.`
       : ` Then make it a voter again, in its container: 'odradek quorum remove ${config.nodeId}', 'odradek container ` +
         "configure /tmp/node.properties' and 'odradek quorum add -c /tmp/node.properties'. Give -b to both quorum commands.";
   return new ToolError(

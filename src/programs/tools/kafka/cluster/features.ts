@@ -1,5 +1,6 @@
 import { FeatureName } from '../../../../broker/metadata/features.ts';
 import { metadataVersionOf } from '../../../../broker/metadata/metadata-version.ts';
+import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { nodeAddress } from '../../../../common/client/cluster/cluster-nodes.ts';
 import { describeFeatures, FeatureChange, updateFeatures } from '../../../../common/client/admin/features.ts';
 import { withClient } from '../../frame/with-cluster.ts';
@@ -64,7 +65,14 @@ const upgrade = kafkaCommand({
   shared: NODE_OPTIONS,
   options: CHANGE_OPTIONS,
   run: (context, options) =>
-    change(context, options, 'upgrade', levelsWanted(context, options, true), FeatureChange.UPGRADE),
+    change(
+      context,
+      options,
+      'upgrade',
+      levelsWanted(context, options, true),
+      FeatureChange.UPGRADE,
+      options.has('release-version'),
+    ),
 });
 
 const downgrade = kafkaCommand({
@@ -131,12 +139,17 @@ async function change(
   verb: 'upgrade' | 'downgrade' | 'disable',
   levels: ReadonlyMap<string, number>,
   kind: FeatureChange,
+  isRelease = false,
 ): Promise<number> {
   if (levels.size === 0) throw new ToolError(`You must specify at least one feature to ${verb}`);
   const isDry = options.has('dry-run');
-  const results = await withClient(context, nodeConnectionOf(options), client =>
-    updateFeatures(client, levels, kind, { validateOnly: isDry }),
-  );
+  const results = await withClient(context, nodeConnectionOf(options), async client => {
+    const converts = isRelease && (await makesVotersDynamic(client, levels));
+    const results = await updateFeatures(client, levels, kind, { validateOnly: isDry });
+    if (converts && results.get(FeatureName.KRAFT_VERSION) === undefined)
+      context.complain(conversionWarning(isDry));
+    return results;
+  });
   let failures = 0;
   for (const [name, error] of results) {
     const level = levels.get(name);
@@ -151,6 +164,23 @@ async function change(
   }
   if (failures === 0) return 0;
   throw new ToolError(`${failures} out of ${levels.size} operation(s) failed.`);
+}
+
+async function makesVotersDynamic(
+  client: ClusterClient,
+  levels: ReadonlyMap<string, number>,
+): Promise<boolean> {
+  if (!levels.has(FeatureName.KRAFT_VERSION)) return false;
+  const { features } = await describeFeatures(client);
+  return features.some(({ name, level }) => name === FeatureName.KRAFT_VERSION && level === 0);
+}
+
+/** In Apache Kafka's tool a release includes `kraft.version`, and its manual converts the voters that way. */
+function conversionWarning(isDry: boolean): string {
+  return isDry
+    ? "Warning: this would make the static voters dynamic, for good. 'odradek feature set --release' leaves them static."
+    : "Warning: the voters were static, and are dynamic now. After a controller's disk is replaced, it votes only " +
+        "once you run 'odradek quorum add'. See OPERATIONS.md.";
 }
 
 /** The subcommands that print the feature levels of a release, without asking a cluster. */

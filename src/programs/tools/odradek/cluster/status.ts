@@ -7,6 +7,7 @@ import { ClusterClient } from '../../../../common/client/cluster/cluster-client.
 import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
 import { KafkaError } from '../../../../common/protocol/errors.ts';
 import { isAbsent, votersOf } from '../../../diagnosis/health/node-problems.ts';
+import { hasNewDisk } from '../../../diagnosis/health/observing-voters.ts';
 import { hostRisksOf, minimumOf } from '../../../diagnosis/health/partition-problems.ts';
 import { notChecked, type Problem } from '../../../diagnosis/health/problem.ts';
 import { given, HELD_APIS, type Survey, surveyCluster } from '../../../diagnosis/health/survey.ts';
@@ -117,12 +118,12 @@ function controllersOf(survey: Survey): { id: number; role: string; state: strin
     probed.some(each => each.nodeId === id && isAbsent(each)) ? 'not answering' : 'running';
   if (quorum instanceof KafkaError)
     return probed.map(({ nodeId: id }) => ({ id, role: 'unknown', state: stateOf(id), lag: null }));
-  return quorum.voters.map(({ id, lag, silentMs }) => ({
-    id,
-    role: id === quorum.leaderId ? 'leader' : 'follower',
-    state: isSilent({ silentMs }) ? `silent for ${Math.round(silentMs / 1000)} s` : stateOf(id),
-    lag,
-  }));
+  return quorum.voters.map(voter => {
+    const { id, lag, silentMs } = voter;
+    if (hasNewDisk(quorum, voter)) return { id, role: 'observer', state: 'running on a new disk', lag: null };
+    const state = isSilent(voter) ? `silent for ${Math.round(silentMs / 1000)} s` : stateOf(id);
+    return { id, role: id === quorum.leaderId ? 'leader' : 'follower', state, lag };
+  });
 }
 
 function printFacts(context: ToolContext, survey: Survey): void {

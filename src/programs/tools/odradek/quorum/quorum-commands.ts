@@ -1,14 +1,14 @@
 import { sub64 } from '../../../../common/base/int64.ts';
 import {
-  addVoter,
   describeQuorum,
+  type NewVoter,
   type QuorumReplica,
   removeVoter,
 } from '../../../../common/client/admin/quorum.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
-import { ToolError } from '../../frame/tool-context.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { NODE_OPTIONS, recover, save } from './recovery-commands.ts';
 
 const describe = command({
@@ -55,22 +55,53 @@ const describe = command({
 });
 
 const add = command({
-  usage: 'add',
-  summary: 'make the running controller of this machine a voter',
-  options: { ...ADMIN_OPTIONS, ...NODE_OPTIONS },
+  usage: 'add [id]',
+  summary: 'make a running controller a voter, also after its disk was replaced',
+  positionals: {
+    id: { type: 'number', describe: 'Its node id, if it has the address of a former or a configured voter' },
+  },
+  options: {
+    ...ADMIN_OPTIONS,
+    ...NODE_OPTIONS,
+    config: {
+      alias: 'c',
+      type: 'string',
+      describe: 'In place of the id: the file of the controller on this machine',
+    },
+  },
   async run(context, args) {
-    const { loadConfig } = await import('../../../nodes/configuration-files.ts');
-    const { readIdentity } = await import('../../../nodes/recovery/saved-node.ts');
-    const { config } = loadConfig(context, args.config, args.override);
-    const { nodeId, directoryId, endpoints } = readIdentity(context.runtime.disk, config);
-    if (endpoints.length === 0)
-      throw new ToolError(`node ${nodeId} is no controller: see process.roles in ${args.config}`);
-    const voter = { voterId: nodeId, voterDirectoryId: directoryId, listeners: [...endpoints] };
-    await withCluster(context, args, client => addVoter(client, voter));
-    context.print(`Added ${nodeId} to the voters`);
+    const { id, config: file } = args;
+    if ((id === undefined) === (file === undefined))
+      throw new ToolError(
+        "quorum add: give either the controller's id, or on its machine -c and its configuration file",
+      );
+    const { makeVoter, runningController } = await import('../../../nodes/recovery/make-voter.ts');
+    const local = file === undefined ? undefined : await localController(context, file, args.override);
+    await withCluster(context, args, async client => {
+      const voter = local ?? (await runningController(client, id!));
+      const { voterId } = voter;
+      const isAdded = await makeVoter(client, voter, directoryId =>
+        context.print(`Removed the lost disk of ${voterId} (directory id ${directoryId}) from the voters`),
+      );
+      context.print(isAdded ? `Added ${voterId} to the voters` : `Node ${voterId} is a voter already`);
+    });
     return 0;
   },
 });
+
+async function localController(
+  context: ToolContext,
+  file: string,
+  overrides: readonly string[] | undefined,
+): Promise<NewVoter> {
+  const { loadConfig } = await import('../../../nodes/configuration-files.ts');
+  const { readIdentity } = await import('../../../nodes/recovery/saved-node.ts');
+  const { config } = loadConfig(context, file, overrides);
+  const { nodeId, directoryId, endpoints } = readIdentity(context.runtime.disk, config);
+  if (endpoints.length === 0)
+    throw new ToolError(`node ${nodeId} is no controller: see process.roles in ${file}`);
+  return { voterId: nodeId, voterDirectoryId: directoryId, listeners: [...endpoints] };
+}
 
 const remove = command({
   usage: 'remove <id>',

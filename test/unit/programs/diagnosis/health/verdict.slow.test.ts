@@ -1,4 +1,4 @@
-import { renameSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NodeDisk } from '../../../../../src/common/runtime/node/disk/node-disk.ts';
@@ -9,6 +9,7 @@ import type { Problem } from '../../../../../src/programs/diagnosis/health/probl
 import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
 import { freePort } from '../../../../support/free-ports.ts';
 import { temporaryFolder } from '../../../../support/broker-target.ts';
+import { wordsOfAdvice } from '../../../../support/suggested-commands.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { TestCluster, type TestClusterOptions } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
@@ -139,6 +140,33 @@ test('separate controllers are named when one is missing, and when all are', asy
   await awaitVerdict(2, ['voter-down']);
   await Promise.all([2, 3].map(id => cluster.node(id).server.stop()));
   expect((await check()).problems).toMatchObject([{ message: expect.stringContaining('(3 of 3): 1 at') }]);
+});
+
+test('a configured voter that does not vote is named, and the advice makes it vote', async () => {
+  const { cluster, run, check, doctor, awaitVerdict } = await start({ roles: COMBINED });
+  const follow = async () => runTool(await wordsOfAdvice((await check()).problems[0]!.next));
+  await expect.poll(() => run('feature set kraft.version=1'), PATIENCE).toMatchObject({ exitCode: 0 });
+  const replaced = cluster.node(3);
+  await replaced.server.stop();
+  rmSync(replaced.directory, { recursive: true });
+  replaced.format(cluster.clusterId);
+  await replaced.restart();
+  await awaitVerdict(2, ['voter-down']);
+  expect(await doctor()).toMatchObject([
+    { message: expect.stringMatching(/^Controller 3 .* does not vote/) },
+  ]);
+  expect((await run('cluster status')).stdout).toMatch(/^3 +observer +running on a new disk/m);
+  expect((await follow()).stdout).toMatch(/^Removed the lost disk of 3 .*\nAdded 3 to the voters\n$/);
+  await awaitVerdict(0, []);
+
+  await run('quorum remove 3');
+  await awaitVerdict(1, ['not-voting', 'no-redundancy']);
+  expect((await follow()).stdout).toBe('Added 3 to the voters\n');
+  await awaitVerdict(0, []);
+  await cluster.node(2).server.stop();
+  await expect
+    .poll(() => run('config set topic orders retention.ms=9999'), PATIENCE)
+    .toMatchObject({ exitCode: 0 });
 });
 
 test('partitions are judged by their worst state, and a topic that cannot lose a broker fails the check', async () => {

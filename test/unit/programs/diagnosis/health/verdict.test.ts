@@ -17,6 +17,7 @@ const quorumOf = (voters: ReturnType<typeof voter>[]) => ({
   leaderEpoch: 1,
   isDynamic: false,
   voters,
+  observers: [],
 });
 const orders = { topic: 'orders', partition: 0, leader: 1, replicas: [1, 2, 3], isr: [1, 2, 3] };
 
@@ -41,6 +42,7 @@ function verdictOn(changes: Partial<Survey>) {
       reports,
       quorum: quorumOf([1, 2, 3].map(voter)),
       configuredVoters: undefined,
+      voterLists: new Map(),
     },
     ...{ partitions: [orders], minimums: new Map([['orders', 2]]), reassigning: [], mirrors: [], ...changes },
   };
@@ -88,6 +90,45 @@ test('a quorum fails the check while it cannot lose a controller', () => {
   expect(kindsOf({ quorum: quorumOf([voter(1)]) })).toEqual(['no-redundancy']);
   const behind = { ...voter(3), lag: 900, behindMs: -1 };
   expect(kindsOf({ quorum: quorumOf([voter(1), voter(2), behind]) })).toEqual(['voter-behind']);
+});
+
+const withObserver = (voters: ReturnType<typeof voter>[], observer: ReturnType<typeof voter>) => ({
+  ...quorumOf(voters),
+  isDynamic: true,
+  observers: [{ ...observer, directoryId: 'new' }],
+});
+
+test('a voter with a new disk is critical only if the quorum cannot lose another', () => {
+  const lost = { ...voter(9), silentMs: -1, behindMs: -1, lag: 900 };
+  const next = 'Make it a voter again: odradek quorum add 9';
+  const [ofThree] = verdictOn({ quorum: withObserver([voter(1), voter(2), lost], voter(9)) });
+  const [ofFive] = verdictOn({ quorum: withObserver([...[1, 2, 3, 4].map(voter), lost], voter(9)) });
+  expect([ofThree, ofFive]).toMatchObject([
+    { kind: 'voter-down', next },
+    { kind: 'not-voting', next },
+  ]);
+  // Apache Kafka goes on listing the lost disk as an observer after the replacement.
+  expect(kindsOf({ quorum: withObserver([1, 2, 3].map(voter), { ...voter(3), silentMs: 60_000 }) })).toEqual(
+    [],
+  );
+});
+
+test.each<[string, ReturnType<typeof voter>, number[][], string[]]>([
+  ['a controller that all brokers list', voter(9), [[9], [9], [9]], ['not-voting']],
+  ['a controller that one broker no longer lists', voter(9), [[9], [], [9]], []],
+  ['a controller of which no broker tells', voter(9), [], []],
+  ['a listed controller that is catching up', { ...voter(9), behindMs: -1 }, [[9], [9], [9]], []],
+  [
+    'a listed controller that has stopped',
+    { ...voter(9), silentMs: 9_000, behindMs: 9_000 },
+    [[9], [9], [9]],
+    [],
+  ],
+  ['a broker that lists itself', voter(3), [[], [], [3]], ['not-voting']],
+  ['a former controller that only other brokers list', voter(3), [[3], [3], []], []],
+])('the verdict on an observer that is %s', (_, observer, lists, kinds) => {
+  const voterLists = new Map(lists.map((ids, index) => [index + 1, ids]));
+  expect(kindsOf({ quorum: withObserver([1, 2, 4].map(voter), observer), voterLists })).toEqual(kinds);
 });
 
 const HOUR_MS = 3_600_000;

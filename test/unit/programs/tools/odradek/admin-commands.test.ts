@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { CommandResult } from '../../../../support/run-command.ts';
+import { wordsOfAdvice } from '../../../../support/suggested-commands.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
 
@@ -101,9 +102,20 @@ test('odradek quorum, feature and log-dir describe the cluster', async () => {
     /^feature +level +possible\n.*group\.version +1 +0 to 1/s,
   );
   expect((await odradek('feature', 'set', 'group.version=9')).exitCode).toBe(1);
-  // The voters of this cluster are in its files: that they can change is a level of its own.
   const raise = async () => (await odradek('feature', 'set', '--release', '4.4')).stdout;
-  expect(await raise()).toBe('kraft.version is 1\n');
+  const raised = await raise();
+  expect(raised).toMatch(
+    /^All features but kraft.version have .*\nkraft.version stays 0, so the voters stay static/,
+  );
+  expect((await odradek('quorum', 'add', '1')).stdout).toBe('Node 1 is a voter already\n');
+  expect((await odradek('quorum', 'add', '7')).stderr).toContain('node 7 does not follow the leader');
+  expect((await odradek('quorum', 'add')).stderr).toContain('give either');
+  const asKafka = `kafka-features --bootstrap-server ${broker.bootstrap} upgrade --release-version 4.4 --dry-run`;
+  expect(await runTool(asKafka.split(' '))).toMatchObject({
+    stdout: expect.stringContaining('kraft.version can be upgraded to 1.'),
+    stderr: expect.stringContaining('would make the static voters dynamic'),
+  });
+  expect((await runTool(await wordsOfAdvice(raised.trim()))).stdout).toBe('kraft.version is 1\n');
   // The broker hears of the new level a moment later.
   await expect.poll(raise).toBe('All features have at least the levels of 4.4\n');
   expect((await odradek('feature', 'set', '--release', '4.4', 'group.version=1')).exitCode).toBe(1);
