@@ -133,7 +133,13 @@ const EFFECTS: readonly RegExp[] = [
 const PROCESS = /\bprocess\.(exit|exitCode|argv|on|once|kill|stdout|stderr|stdin|cwd|env|chdir)\b/;
 
 /** What is never needed. */
-const NEVER: readonly RegExp[] = [/\beval\(/, /@ts-(ignore|nocheck|expect-error)/, /(?<![-/])\bconsole\./];
+const NEVER: readonly RegExp[] = [
+  /\beval\(/,
+  /@ts-(ignore|nocheck|expect-error)/,
+  /(?<![-/])\bconsole\./,
+  // It leaks the peer's issuers: use `certificateOfPeer`.
+  /\.getPeerX509Certificate\b/,
+];
 
 /** Inline forms of `nextTurn`, `sleep` and `Backoff`. They may span lines. */
 const INLINE_WAITS: readonly RegExp[] = [

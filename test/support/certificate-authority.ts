@@ -42,6 +42,9 @@ export const Extension = {
   /** Name constraints that permit only this domain. */
   onlyDomain: (domain: string): Buffer =>
     extension('2.5.29.30', sequence(tagged(0xa0, sequence(tagged(0x82, Buffer.from(domain)))))),
+  /** Netscape's comment, which only makes a certificate larger. */
+  comment: (text: string): Buffer =>
+    sequence(objectIdentifier('2.16.840.1.113730.1.13'), tagged(0x04, tagged(0x16, Buffer.from(text)))),
   /** An extended key usage with one purpose. */
   onlyFor: (role: 'server' | 'client'): Buffer =>
     extension('2.5.29.37', sequence(objectIdentifier(`1.3.6.1.5.5.7.3.${role === 'server' ? 1 : 2}`))),

@@ -8,7 +8,7 @@ import {
 } from '../../runtime/kerberos.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { type SaslClient, SaslError, type SaslServer } from '../sasl/sasl-mechanism.ts';
-import { DerTag, DerValue } from '../tls/der.ts';
+import { DerTag, DerValue } from '../../base/bytes/der.ts';
 
 /*
  * The SASL mechanism GSSAPI (RFC 4752), without a security layer.

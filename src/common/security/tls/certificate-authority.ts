@@ -1,7 +1,7 @@
 import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
 import { addressBytes } from '../../base/text/ip-address.ts';
 import { certificateFields } from './certificate.ts';
-import { DerTag, DerValue } from './der.ts';
+import { DerTag, DerValue } from '../../base/bytes/der.ts';
 import { derObjectIdentifier, derSequence, derTime, derValue } from './der-writer.ts';
 import { pemOf } from './pem.ts';
 

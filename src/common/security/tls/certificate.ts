@@ -1,5 +1,5 @@
 import { daysSinceEpoch } from '../../base/text/calendar.ts';
-import { DerTag, DerValue } from './der.ts';
+import { DerTag, DerValue } from '../../base/bytes/der.ts';
 
 /** The field `version` of a certificate, which certificates of version 1 leave out. */
 const EXPLICIT_VERSION = 0xa0;

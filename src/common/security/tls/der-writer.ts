@@ -1,5 +1,5 @@
 import { dateOf } from '../../base/text/calendar.ts';
-import { DerTag } from './der.ts';
+import { DerTag } from '../../base/bytes/der.ts';
 
 const UTC_TIME = 0x17;
 const GENERALIZED_TIME = 0x18;

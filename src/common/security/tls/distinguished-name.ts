@@ -1,5 +1,5 @@
 import { certificateFields } from './certificate.ts';
-import { DerTag, type DerValue } from './der.ts';
+import { DerTag, type DerValue } from '../../base/bytes/der.ts';
 
 /** The types of attributes that RFC 2253 has names for. Others are written as their object identifier. */
 const ATTRIBUTE_NAMES: ReadonlyMap<string, string> = new Map([

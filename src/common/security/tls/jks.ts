@@ -1,5 +1,5 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { DerTag, DerValue } from './der.ts';
+import { DerTag, DerValue } from '../../base/bytes/der.ts';
 import { decryptPbe } from './password-encryption.ts';
 import { type LockedContents, type LockedKey, StoreError, type StorePasswords } from './store-contents.ts';
 

@@ -11,7 +11,7 @@ import { pathOf } from '../../runtime/certificate-path.ts';
 import type { TlsSettings, TlsVersion } from '../../runtime/runtime.ts';
 import { isUndeclaredAuthority, validityOf } from './certificate.ts';
 import { openSslSuite, versionOfSuite } from './cipher-suites.ts';
-import { DerError } from './der.ts';
+import { DerError } from '../../base/bytes/der.ts';
 import { subjectName } from './distinguished-name.ts';
 import { isPem, pemOf } from './pem.ts';
 import { MappingRulesError, PrincipalMapping } from './principal-mapping.ts';

@@ -1,5 +1,5 @@
 import { createDecipheriv, createHash, pbkdf2Sync } from 'node:crypto';
-import { DerTag, type DerValue } from './der.ts';
+import { DerTag, type DerValue } from '../../base/bytes/der.ts';
 import { decryptRc2 } from './rc2.ts';
 import { decryptRc4 } from './rc4.ts';
 import { StoreError } from './store-contents.ts';

@@ -1,5 +1,5 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
-import { DerTag, DerValue } from './der.ts';
+import { DerTag, DerValue } from '../../base/bytes/der.ts';
 import { decryptPbe } from './password-encryption.ts';
 import { type StoreContents, StoreError } from './store-contents.ts';
 

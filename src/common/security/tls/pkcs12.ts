@@ -1,8 +1,21 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { DerTag, DerValue } from './der.ts';
+import { DerTag, DerValue } from '../../base/bytes/der.ts';
 import { decryptPbe, deriveKey, digestName, KeyPurpose } from './password-encryption.ts';
 import { type LockedContents, type LockedKey, StoreError, type StorePasswords } from './store-contents.ts';
 import { issuedBy } from './certificate-chain.ts';
+
+/*
+ * DER, PKCS12 and the issuing of certificates are implemented by this project, because no library reads all the stores
+ * that Java reads. Node's crypto does the hashes, the signatures, and all ciphers but RC2 and RC4. The table has the
+ * CPU time to load each alternative on Node 20, and its size with its dependencies. None of them reads JKS or JCEKS.
+ *
+ *                        load    size    lacks
+ *   this code            10 ms   43 KB
+ *   Node's `pfx` option  -       -       trust stores, RC2 (the default of older tools), RC4
+ *   node-forge 1.7       80 ms   1.8 MB  certificates with EC keys, which `security init` issues; RC4
+ *   pkijs 4.0            140 ms  2.3 MB  stores that are encrypted with triple DES, RC2 or RC4
+ *   @peculiar/x509 3.1   380 ms  1.8 MB  PKCS12
+ */
 
 const DATA = '1.2.840.113549.1.7.1';
 const ENCRYPTED_DATA = '1.2.840.113549.1.7.6';

@@ -1,4 +1,4 @@
-import { DerError, DerTag } from './der.ts';
+import { DerError, DerTag } from '../../base/bytes/der.ts';
 import { isJks, readJks } from './jks.ts';
 import { isPem, readPem, readPemCertificates } from './pem.ts';
 import { readPkcs12 } from './pkcs12.ts';

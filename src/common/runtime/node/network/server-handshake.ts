@@ -4,6 +4,7 @@ import { ClosedByPeerError } from '../../closed-by-peer.ts';
 import type { TlsPeer, TlsSettings } from '../../runtime.ts';
 import { UntrustedPeerError } from '../../tls-failure.ts';
 import { setImmediate } from '../real-time.ts';
+import { certificateOfPeer } from './peer-certificate.ts';
 import { Alert, closeWithAlert } from './tls-alert.ts';
 import { TlsContext } from './tls-context.ts';
 import { handleOf } from './verify-chain.ts';
@@ -63,7 +64,7 @@ export function serverHandshake(below: TcpSocket, settings: TlsSettings): Promis
     socket.on('error', ignore).once('close', onClose);
     socket.once('secure', () => {
       const refusal = requestCert ? context.refusalOf(socket, 'client') : undefined;
-      const certificate = socket.getPeerX509Certificate()?.raw;
+      const certificate = requestCert ? certificateOfPeer(socket) : undefined;
       if (certificate === undefined && settings.clientAuthentication === 'required') {
         const isTls13 = socket.getProtocol() === 'TLSv1.3';
         refuse(new Error(NO_CERTIFICATE), isTls13 ? Alert.CERTIFICATE_REQUIRED : Alert.HANDSHAKE_FAILURE);

@@ -62,7 +62,7 @@ export class TlsContext {
 
   /**
    * Returns why the certificate of a peer is refused, or `undefined` if it is admitted. Call it during the event
-   * `secure`, and before `getPeerX509Certificate`, which takes the chain out of the socket.
+   * `secure`.
    */
   refusalOf(socket: tls.TLSSocket, peer: 'client' | 'server'): VerifyError | UntrustedPeerError | undefined {
     const first = handleOf(socket)!.verifyError();

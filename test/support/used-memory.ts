@@ -1,0 +1,51 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { setImmediate } from 'node:timers/promises';
+import { loadKoffi } from '../../src/common/runtime/node/koffi.ts';
+
+/** The memory that a process has in use, in bytes. */
+export interface UsedMemory {
+  /** JavaScript's objects. */
+  readonly heapBytes: number;
+  /** The contents of buffers, and other memory that V8 knows to belong to objects. */
+  readonly externalBytes: number;
+  /** All that malloc has given out, to buffers, OpenSSL and V8 itself. NaN without glibc 2.33 or later. */
+  readonly mallocBytes: number;
+}
+
+/** The fields of glibc's `struct mallinfo2`, in their order. */
+const MALLINFO = 'arena ordblks smblks hblks hblkhd usmblks fsmblks uordblks fordblks keepcost'.split(' ');
+
+type Mallinfo = () => Record<'hblkhd' | 'uordblks', number>;
+
+interface Koffi {
+  struct(fields: Record<string, string>): unknown;
+  load(library: string): { func(name: string, result: unknown, parameters: []): Mallinfo };
+}
+
+function loadMallinfo(): Mallinfo | undefined {
+  try {
+    const koffi = loadKoffi<Koffi>();
+    const result = koffi.struct(Object.fromEntries(MALLINFO.map(field => [field, 'size_t'])));
+    return koffi.load('libc.so.6').func('mallinfo2', result, []);
+  } catch {
+    return undefined;
+  }
+}
+
+const mallinfo = loadMallinfo();
+export const KNOWS_MALLOC = mallinfo !== undefined;
+
+setFlagsFromString('--expose-gc');
+const collectGarbage = runInNewContext('gc') as () => void;
+
+/** The memory of this process that is left once all garbage is collected. */
+export async function usedMemory(): Promise<UsedMemory> {
+  collectGarbage();
+  // Node frees the native parts of collected objects in a later turn, and V8 those of buffers until the next collection.
+  await setImmediate();
+  collectGarbage();
+  const { heapUsed, external } = process.memoryUsage();
+  const { hblkhd = Number.NaN, uordblks = Number.NaN } = mallinfo?.() ?? {};
+  return { heapBytes: heapUsed, externalBytes: external, mallocBytes: hblkhd + uordblks };
+}
