@@ -36,7 +36,7 @@ const RANKS: readonly (readonly string[])[] = [
   ['broker/backup'],
   ['broker/server'],
   ['programs/nodes'],
-  ['programs/restore', 'programs/console'],
+  ['programs/restore', 'programs/console', 'programs/support'],
   ['programs/registry'],
   ['programs/local-cluster'],
   ['programs/tools', 'cluster'],

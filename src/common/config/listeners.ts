@@ -28,6 +28,11 @@ export type Parsed<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly problem: string };
 
+/** Whether a host is this machine, whatever a name server says. */
+export function isLoopback(host: string): boolean {
+  return /^(localhost|127(\.\d{1,3}){3}|::1)$/.test(host);
+}
+
 /** Whether `host` is the address that stands for all interfaces. */
 export function isWildcardHost(host: string): boolean {
   return host === '0.0.0.0' || host === '::';

@@ -3,7 +3,8 @@ import { ToolError } from '../../common/base/tool-error.ts';
 import type { HttpAddress, IncomingRequest } from '../../common/runtime/runtime.ts';
 import type { ConsoleSettings } from './console-settings.ts';
 import { ProblemError } from './problem.ts';
-import { isLoopback, type PublicUrl, TrustedProxies } from './reverse-proxy.ts';
+import { isLoopback } from '../../common/config/listeners.ts';
+import { type PublicUrl, TrustedProxies } from './reverse-proxy.ts';
 
 /** The headers of every response. */
 export const SECURITY_HEADERS: Readonly<Record<string, string>> = {

@@ -32,11 +32,6 @@ export function parsePublicUrl(text: string): PublicUrl {
   return { origin: url.origin, host: url.hostname.replace(/^\[|\]$/g, ''), port, isSecure, path };
 }
 
-/** Whether a host is this machine, whatever a name server says. */
-export function isLoopback(host: string): boolean {
-  return /^(localhost|127(\.\d{1,3}){3}|::1)$/.test(host);
-}
-
 /** The proxies that the operator has named. Only they can speak for a browser. */
 export class TrustedProxies {
   private readonly ranges: readonly AddressRange[];

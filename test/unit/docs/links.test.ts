@@ -5,6 +5,7 @@ import { projectRoot } from '../../support/project.ts';
 
 const PAGES = [
   'README.md',
+  '.github/SECURITY.md',
   ...readdirSync(join(projectRoot, 'docs'), { recursive: true, encoding: 'utf8' })
     .filter(name => name.endsWith('.md'))
     .map(name => join('docs', name)),

@@ -13,6 +13,8 @@ export interface Validator {
   readonly allowed: string;
   /** Advice for a value that is not allowed. */
   readonly hint?: string;
+  /** Set if it accepts only words of a fixed list. */
+  readonly isChoice?: true;
   accepts(value: Exclude<ConfigValue, null>): boolean;
 }
 
@@ -37,12 +39,17 @@ export function betweenOr(minimum: number, maximum: number, other: number): Vali
 }
 
 export function oneOf(...allowed: readonly string[]): Validator {
-  return { allowed: `one of ${allowed.join(', ')}`, accepts: value => allowed.includes(value as string) };
+  return {
+    allowed: `one of ${allowed.join(', ')}`,
+    isChoice: true,
+    accepts: value => allowed.includes(value as string),
+  };
 }
 
 export function oneOfIgnoringCase(...allowed: readonly string[]): Validator {
   return {
     allowed: `one of ${allowed.join(', ')} (in any case)`,
+    isChoice: true,
     accepts: value => allowed.some(each => each.toLowerCase() === (value as string).toLowerCase()),
   };
 }
@@ -51,6 +58,7 @@ export function oneOfIgnoringCase(...allowed: readonly string[]): Validator {
 export function someOf(allowed: readonly string[]): Validator {
   return {
     allowed: `at least one of ${allowed.join(', ')}`,
+    isChoice: true,
     accepts: value => {
       const elements = value as readonly string[];
       if (elements.length === 0) return false;
@@ -63,6 +71,7 @@ export function someOf(allowed: readonly string[]): Validator {
 export function anyOf(...allowed: readonly string[]): Validator {
   return {
     allowed: `any of ${allowed.join(', ')}`,
+    isChoice: true,
     accepts: value => (value as readonly string[]).every(each => allowed.includes(each)),
   };
 }

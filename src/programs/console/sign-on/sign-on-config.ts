@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { ToolError } from '../../../common/base/tool-error.ts';
-import { isLoopback } from '../reverse-proxy.ts';
+import { isLoopback } from '../../../common/config/listeners.ts';
 
 /** The file of `--oidc-config`. */
 export interface SignOnConfig {

@@ -218,6 +218,14 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
     },
   ],
   [
+    'support-bundle',
+    {
+      usage: 'support-bundle',
+      summary: 'write an archive for a bug report, without records or secrets',
+      load: async () => (await import('./doctor/support-bundle-command.ts')).supportBundleCommand,
+    },
+  ],
+  [
     'completion',
     {
       usage: 'completion <shell> [words..]',

@@ -9,7 +9,14 @@ async function completed(...words: string[]): Promise<string[]> {
 test('first words are commands, and the scripts of Kafka', async () => {
   expect(await completed('to')).toEqual(['topic']);
   expect(await completed('kafka-con')).toContain('kafka-configs');
-  expect(await completed('s')).toEqual(['schema', 'search', 'security', 'server', 'storage']);
+  expect(await completed('s')).toEqual([
+    'schema',
+    'search',
+    'security',
+    'server',
+    'storage',
+    'support-bundle',
+  ]);
   expect(await completed('nothing')).toEqual([]);
 });
 
