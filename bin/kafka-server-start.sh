@@ -7,6 +7,16 @@ if [ "$1" = -daemon ]; then
   daemon=yes
   shift
 fi
+# Whether this is the first start of the shipped sample: the file itself, with the shipped settings and no options, in
+# the project's folder. An empty data/ may be a disk that is not mounted, also if -daemon has left its logs there.
+is_new_sample() {
+  [ $# = 1 ] && [ "$1" -ef "$bin/../config/server.properties" ] && [ . -ef "$bin/.." ] || return 1
+  [ "$(grep '^[^#]' "$1" | cksum)" = '256023751 401' ] || return 1
+  # The sample of `npm run cluster` shows that the disk is there.
+  [ -d data/cluster ] && first=data/node-1 || first=data
+  [ ! -e $first ] && [ ! -L $first ]
+}
+if is_new_sample "$@"; then set -- "$1" --format-if-new; fi
 # The thread pool serves DNS and file operations, with a share for each log directory. Four threads are too few when
 # several disks are slow.
 export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
