@@ -9,6 +9,13 @@ import {
   STATE_REPLACED,
 } from './share-partition.ts';
 
+/** The client's byte rate. It is asked before records are acquired, because acquired records must be sent. */
+export interface ShareQuota {
+  /** Returns whether the client may get about `bytes` more. If so, {@link settle} must follow. */
+  reserve(bytes: number): boolean;
+  settle(reservedBytes: number, sentBytes: number): void;
+}
+
 /** The parameters of a ShareFetch request that apply to all its partitions. */
 export interface ShareFetchParams {
   readonly memberId: string;
@@ -20,6 +27,8 @@ export interface ShareFetchParams {
   /** Whether `maxRecords` is a hard limit. Otherwise the batch that reaches it is acquired as a whole. */
   readonly isStrict: boolean;
   readonly batchSize: number;
+  /** A fetch that it refuses is answered at once, with the records that it has by then. */
+  readonly quota?: ShareQuota | undefined;
 }
 
 /** A partition of a ShareFetch request. */
@@ -66,6 +75,7 @@ export class ShareFetch {
   private isLooking = false;
   private hasProgress = false;
   private isExpired = false;
+  private isThrottled = false;
   private isDone = false;
   private readonly onRecords = (): void => this.lookSoon();
 
@@ -127,7 +137,7 @@ export class ShareFetch {
     const results = isEnough ? await this.acquireIfRoom(found) : errors;
     this.isLooking = false;
     if (this.isDone) return;
-    if (results.length > 0 || wasExpired) {
+    if (results.length > 0 || wasExpired || this.isThrottled) {
       this.complete(results);
       return;
     }
@@ -189,13 +199,16 @@ export class ShareFetch {
     reads: Found['reads'],
     errors: readonly ShareFetchResult[],
   ): Promise<readonly ShareFetchResult[]> {
-    const { memberId, maxRecords, isStrict, batchSize } = this.params;
+    const { memberId, maxRecords, isStrict, batchSize, quota } = this.params;
     const results = [...errors];
     let left = maxRecords;
     const isTurnOver = this.runtime.turns.answers.begin();
     for (const { target, source, read } of reads) {
       if (isTurnOver()) await this.runtime.turns.answers.next();
       if (left <= 0 || this.isDone) break;
+      this.isThrottled = quota?.reserve(read.data.sizeInBytes) === false;
+      if (this.isThrottled) break;
+      let sentBytes = 0;
       const wanted = {
         memberId,
         maxRecords: left,
@@ -209,10 +222,13 @@ export class ShareFetch {
         if (records === undefined) this.hasProgress = true;
         if (records === undefined || records.count === 0) continue;
         left -= records.count;
+        sentBytes = bytesOf(records.records);
         results.push({ topicId: target.topicId, partition: target.partition, error: undefined, ...records });
       } catch (error) {
         if (error === STATE_REPLACED) this.hasProgress = true;
         else results.push(failed(target, error));
+      } finally {
+        quota?.settle(read.data.sizeInBytes, sentBytes);
       }
     }
     return results;
@@ -234,6 +250,11 @@ export class ShareFetch {
       if (!this.isDone && !this.isLooking) void this.look();
     });
   }
+}
+
+/** The size of the records of one partition's result. */
+export function bytesOf(records: readonly Buffer[] | undefined): number {
+  return (records ?? []).reduce((size, { length }) => size + length, 0);
 }
 
 function failed({ topicId, partition }: ShareFetchTarget, error: unknown): ShareFetchResult {

@@ -1,9 +1,10 @@
 import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import { ShareFetchRequest, ShareFetchResponse } from '../../../common/protocol/messages/78-share-fetch.ts';
 import { within } from '../../../common/runtime/waits.ts';
-import type { ShareFetchParams, ShareFetchResult } from '../../share-delivery/share-fetch.ts';
+import { bytesOf, type ShareFetchParams, type ShareFetchResult } from '../../share-delivery/share-fetch.ts';
 import type { ShareTopicPartition } from '../../share-delivery/share-log.ts';
 import { FINAL_EPOCH, type ShareSession } from '../../share-delivery/share-session.ts';
+import { ShareFetchQuota } from '../quotas/share-fetch-quota.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { defineHandler } from './handler.ts';
@@ -38,21 +39,22 @@ export const shareFetch = defineHandler({
     const acknowledging = acknowledgeAll(context, member, request.topics, isRenewal, broker, mayRead);
     const isFinal = request.shareSessionEpoch === FINAL_EPOCH;
     const isFetch = !isFinal && !isRenewal;
-    const fetching = isFetch ? fetch(context, request, session, broker, mayRead) : [];
+    const quota = broker.quotas.fetch.isEnabled
+      ? new ShareFetchQuota(broker.quotas.fetch, context)
+      : undefined;
+    const params = { ...paramsOf(context, request, session, broker), quota };
+    const fetching = isFetch ? fetch(context, params, session, broker, mayRead) : [];
     const [acknowledged, fetched] = await Promise.all([
       acknowledging,
       counted(fetching, acknowledging, broker),
     ]);
     if (isFinal) void broker.sharePartitions.endSession(session);
     if (fetched === undefined) return undefined;
-    const sizeInBytes = sizeOf(fetched);
+    const lockMs = broker.sharePartitions.recordLockDurationMs(member.groupId);
     const empty = isFetch ? session.alsoListed(fetched).map(id => ({ error: undefined, ...id })) : [];
     return {
-      // The records are already acquired, so the client gets them and is throttled afterwards.
-      throttleTimeMs: broker.quotas.fetch.isEnabled
-        ? broker.quotas.fetch.recordAndGetThrottleMs(context, sizeInBytes)
-        : 0,
-      acquisitionLockTimeoutMs: broker.sharePartitions.recordLockDurationMs(member.groupId),
+      throttleTimeMs: quota?.throttleTimeMs(lockMs) ?? 0,
+      acquisitionLockTimeoutMs: lockMs,
       ...answerOf(context, withAcknowledgements(request, [...fetched, ...empty], acknowledged), broker),
     };
   },
@@ -74,10 +76,6 @@ async function counted(
 
 function sizeOf(fetched: Results): number {
   return fetched.reduce((size, { records }) => size + bytesOf(records), 0);
-}
-
-function bytesOf(records: readonly Buffer[] | undefined): number {
-  return (records ?? []).reduce((size, { length }) => size + length, 0);
 }
 
 function hasAcknowledgements({ topics }: ShareFetchRequest): boolean {
@@ -127,7 +125,7 @@ type Results = readonly ShareFetchResult[];
 /** Fetches the partitions of the session; `undefined` if the client has gone meanwhile. */
 function fetch(
   context: RequestContext,
-  request: ShareFetchRequest,
+  params: ShareFetchParams,
   session: ShareSession,
   broker: BrokerServices,
   mayRead: ((topic: string) => boolean) | undefined,
@@ -145,7 +143,6 @@ function fetch(
   }
   if (readable.length === 0 && refused.length > 0) return Promise.resolve(refused);
   return new Promise(resolve => {
-    const params = paramsOf(context, request, session, broker);
     const cancel = broker.sharePartitions.fetch(session.groupId, params, readable, results =>
       resolve([...refused, ...results]),
     );
@@ -165,7 +162,8 @@ function paramsOf(
   const maxBytes = Math.min(
     request.maxBytes,
     broker.config.int('fetch.max.bytes'),
-    Math.floor(broker.quotas.fetch.maxValueInWindow(context)),
+    // However small the quota is, a fetch that it admits gets one batch.
+    Math.max(1, Math.floor(broker.quotas.fetch.maxValueInWindow(context))),
   );
   return {
     memberId,

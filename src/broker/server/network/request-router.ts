@@ -10,6 +10,7 @@ import type { ClientSoftware, ListenerKind, RequestContext } from './request-con
 import type { HandlerTable } from './handler-table.ts';
 import type { RequestRecorder, RequestTimes } from './request-recorder.ts';
 import type { RequestTimeQuota } from '../quotas/request-time-quota.ts';
+import { shareThrottleMs } from '../quotas/share-fetch-quota.ts';
 import {
   apiKeyOf,
   apiVersionOf,
@@ -373,8 +374,13 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
 
 /** Returns the answer with the longer of two throttle times: its own, and that of the request-time quota. */
 function charged(context: RoutedContext, answer: unknown, quota: RequestTimeQuota): unknown {
-  const throttleMs = quota.recordAndGetThrottleMs(context, context.busyMs);
-  const { throttleTimeMs = 0 } = answer as { readonly throttleTimeMs?: number };
+  const dueMs = quota.recordAndGetThrottleMs(context, context.busyMs);
+  // Only ShareFetch and ShareAcknowledge tell a lock duration.
+  const { throttleTimeMs = 0, acquisitionLockTimeoutMs: lockMs = 0 } = answer as {
+    readonly throttleTimeMs?: number;
+    readonly acquisitionLockTimeoutMs?: number;
+  };
+  const throttleMs = lockMs > 0 ? shareThrottleMs(dueMs, lockMs) : dueMs;
   return throttleMs > throttleTimeMs ? { ...(answer as object), throttleTimeMs: throttleMs } : answer;
 }
 

@@ -1,5 +1,6 @@
 import type { LimitedLogger } from '../../../common/base/logger.ts';
 import { type RateWindow, SampledRate } from '../../../common/base/metrics/sampled-rate.ts';
+import { TokenBucket } from '../../../common/base/metrics/token-bucket.ts';
 import type { ClientQuotaKey } from '../../../common/config/keys/quota-keys.ts';
 import type { ClientQuotaEntity } from '../../metadata/image/client-quotas-image.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
@@ -40,6 +41,8 @@ interface Sensor {
   /** The value of {@link ClientQuotaManager.changes} when the limit was looked up. */
   limitOf: number;
   readonly meter: QuotaMeter;
+  /** Counts the usage that was reserved. Unlike the meter, it remembers a debt for longer than the window. */
+  reserved?: TokenBucket;
   throttledUntilMs: number;
   throttleCount: number;
 }
@@ -100,6 +103,29 @@ export class ClientQuotaManager {
     sensor?.meter.record(value, nowMs, sensor.limit.bound);
   }
 
+  /**
+   * Asks for a usage that cannot be taken back once it has happened. Returns 0 if `client` is within its limit, and
+   * then {@link settle} must follow. Otherwise reserves nothing, and returns the throttle time in ms.
+   */
+  reserve(client: QuotaClient, estimate: number): number {
+    const nowMs = this.clock.monotonicMs();
+    const sensor = this.sensorOf(client, nowMs);
+    if (sensor === undefined) return 0;
+    const { bound } = sensor.limit;
+    sensor.reserved ??= new TokenBucket(this.options.window);
+    const throttleMs = this.throttleMs(sensor, nowMs, sensor.reserved.throttleMs(bound, nowMs));
+    if (throttleMs === 0) sensor.reserved.record(estimate, nowMs, bound);
+    return throttleMs;
+  }
+
+  /** Replaces the `estimate` of {@link reserve} by the real usage. */
+  settle(client: QuotaClient, estimate: number, value: number): void {
+    const nowMs = this.clock.monotonicMs();
+    const sensor = this.sensorOf(client, nowMs);
+    sensor?.reserved?.record(value - estimate, nowMs, sensor.limit.bound);
+    sensor?.meter.record(value, nowMs, sensor.limit.bound);
+  }
+
   /** The highest usage in one window that never leads to throttling, if `client` has used nothing before. */
   maxValueInWindow({ principal, clientId }: QuotaClient): number {
     if (!this.isEnabled) return Number.POSITIVE_INFINITY;
@@ -144,9 +170,9 @@ export class ClientQuotaManager {
     return sensor;
   }
 
-  private throttleMs(sensor: Sensor, nowMs: number): number {
+  private throttleMs(sensor: Sensor, nowMs: number, atLeastMs = 0): number {
     const throttleMs = Math.min(
-      sensor.meter.throttleMs(sensor.limit.bound, nowMs),
+      Math.max(atLeastMs, sensor.meter.throttleMs(sensor.limit.bound, nowMs)),
       this.options.throttleMaxMs,
     );
     if (throttleMs <= 0) return 0;

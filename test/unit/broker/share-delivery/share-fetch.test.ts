@@ -21,6 +21,7 @@ import {
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { AcknowledgeType, RecordState } from '../../../../src/broker/share-delivery/record-state.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
+import { runTool } from '../../../support/tool-runner.ts';
 import { RawClient } from '../server/raw-client.ts';
 
 /* Share groups over real sockets, on a broker with its own share coordinator. */
@@ -39,6 +40,8 @@ beforeAll(async () => {
       'share.coordinator.state.topic.num.partitions': '1',
       'share.coordinator.state.topic.replication.factor': '1',
       'share.coordinator.state.topic.min.isr': '1',
+      // A throttle time of the request quota could then outlast the locks.
+      'quota.window.size.seconds': '60',
     },
   });
   admin = await RawClient.connect(broker.port);
@@ -90,6 +93,8 @@ class Member {
   readonly client: RawClient;
   private readonly memberId: string;
   private epoch = 0;
+  /** The throttle time of the last answer. */
+  throttleMs = 0;
 
   private constructor(client: RawClient, memberId: string) {
     this.client = client;
@@ -102,19 +107,25 @@ class Member {
 
   /** The offsets that it acquires, as ranges with their delivery count. */
   async fetch(version = 2, fields: object = {}): Promise<string[]> {
-    const answer = await this.client.ask(SHARE_FETCH, version, {
-      groupId: GROUP,
-      memberId: this.memberId,
-      shareSessionEpoch: this.epoch,
-      maxWaitMs: 5_000,
-      minBytes: 1,
-      maxRecords: 100,
-      batchSize: 100,
-      topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }],
-      forgottenTopicsData: [],
-      ...fields,
-    });
+    const answer = await this.client.ask(
+      SHARE_FETCH,
+      version,
+      {
+        groupId: GROUP,
+        memberId: this.memberId,
+        shareSessionEpoch: this.epoch,
+        maxWaitMs: 5_000,
+        minBytes: 1,
+        maxRecords: 100,
+        batchSize: 100,
+        topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }],
+        forgottenTopicsData: [],
+        ...fields,
+      },
+      this.memberId,
+    );
     if (answer?.errorCode !== Errors.NONE) return [`error ${answer?.errorCode}`];
+    this.throttleMs = answer.throttleTimeMs;
     this.epoch++;
     return answer.responses.flatMap(({ partitions }) =>
       partitions.flatMap(({ errorCode, acquiredRecords }) =>
@@ -129,12 +140,18 @@ class Member {
 
   async acknowledge(type: number, first: number, last = first): Promise<number | undefined> {
     const acknowledgementBatches = [{ firstOffset: first, lastOffset: last, acknowledgeTypes: [type] }];
-    const answer = await this.client.ask(SHARE_ACKNOWLEDGE, 2, {
-      groupId: GROUP,
-      memberId: this.memberId,
-      shareSessionEpoch: this.epoch++,
-      topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }],
-    });
+    const answer = await this.client.ask(
+      SHARE_ACKNOWLEDGE,
+      2,
+      {
+        groupId: GROUP,
+        memberId: this.memberId,
+        shareSessionEpoch: this.epoch++,
+        topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }],
+      },
+      this.memberId,
+    );
+    this.throttleMs = answer?.throttleTimeMs ?? 0;
     return answer?.responses[0]?.partitions[0]?.errorCode;
   }
 }
@@ -154,6 +171,40 @@ it('members divide the records of a partition, and keep the order of its keys', 
   expect(await back).toEqual(['1-1:2', '3-3:2']);
   expect(await ben.acknowledge(AcknowledgeType.ACCEPT, 1, 3)).toBe(Errors.NONE);
   ben.client.close();
+});
+
+/** Sets a quota for the member of this name, and produces one record. Returns the member and the record's offset. */
+async function limitedMember(name: string, quota: string): Promise<[Member, number]> {
+  expect((await runTool(['quota', 'set', quota, '--client', name, '-b', broker.bootstrap])).stderr).toBe('');
+  await produce(name.repeat(1_000));
+  const { logEndOffset } = broker.services.logManager.getLog({ topic: 'jobs', partition: 0 })!;
+  return [await Member.connect(name), Number(logEndOffset) - 1];
+}
+
+it('a member above its byte rate acquires nothing, and its acknowledgements take effect', async () => {
+  const [dan, offset] = await limitedMember('dan', 'consumer_byte_rate=1');
+  expect([await dan.fetch(), dan.throttleMs]).toEqual([[`${offset}-${offset}:1`], 0]);
+  await produce('next');
+  const acknowledgementBatches = [
+    { firstOffset: offset, lastOffset: offset, acknowledgeTypes: [AcknowledgeType.ACCEPT] },
+  ];
+  const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }];
+  expect([await dan.fetch(2, { topics }), dan.throttleMs]).toEqual([[], 1_000]);
+  dan.client.close();
+  const other = await Member.connect('other');
+  expect(await other.fetch()).toEqual([`${offset + 1}-${offset + 1}:1`]);
+  expect(await other.acknowledge(AcknowledgeType.ACCEPT, offset + 1)).toBe(Errors.NONE);
+  other.client.close();
+});
+
+it('a member above its request quota can acknowledge long before its locks run out', async () => {
+  const [eve, offset] = await limitedMember('eve', 'request_percentage=0.0000001');
+  expect([await eve.fetch(), eve.throttleMs]).toEqual([[`${offset}-${offset}:1`], 1_000]);
+  expect([await eve.acknowledge(AcknowledgeType.ACCEPT, offset), eve.throttleMs]).toEqual([
+    Errors.NONE,
+    1_000,
+  ]);
+  eve.client.close();
 });
 
 it('a session is refused where its epoch is wrong, and a renewal that fetches', async () => {
