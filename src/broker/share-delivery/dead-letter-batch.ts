@@ -1,5 +1,7 @@
-import { diff64, type Offset } from '../../common/base/int64.ts';
+import { add64, diff64, type Offset } from '../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import type { RecordInput } from '../../common/record/record.ts';
+import type { RecordBatch } from '../../common/record/record-batch.ts';
 import { inFormatV2, storedBatchesOf } from '../../common/record/stored-batch.ts';
 import { RecordBatchBuilder } from '../../common/record/record-batch-builder.ts';
 import type { RecordSelector } from './record-selector.ts';
@@ -9,7 +11,6 @@ import type { ShareLog, ShareTopicPartition } from './share-log.ts';
 /** The size of one read and of one batch of dead letters, bytes. A single record may exceed it. */
 const BATCH_BYTES = 1024 * 1024;
 
-const HEADER = '__dlq.errors.';
 const MESSAGES: Readonly<Record<DeadLetterCause, string>> = {
   rejected: 'Offset rejected by client.',
   exhausted: 'Offset delivery count exceeded the threshold.',
@@ -24,8 +25,22 @@ export interface DeadLetter {
   readonly cause: DeadLetterCause;
 }
 
-/** The key and value of a record; `undefined` if the log has deleted the record, or if its batch is corrupt. */
-export type RecordCopy = { readonly key: Buffer | null; readonly value: Buffer | null } | undefined;
+/**
+ * The letter's own headers. They follow those of the record, and replace all of the same name (KAFKA-21197). So a letter
+ * that dies again names only its last origin, and does not grow.
+ */
+const OWN_HEADERS = Object.entries<(letter: DeadLetter) => unknown>({
+  '__dlq.errors.topic': ({ source }) => source.topic,
+  '__dlq.errors.partition': ({ source }) => source.partition,
+  '__dlq.errors.offset': ({ offset }) => offset,
+  '__dlq.errors.group': ({ groupId }) => groupId,
+  '__dlq.errors.delivery.count': ({ deliveryCount }) => deliveryCount,
+  '__dlq.errors.message': ({ cause }) => MESSAGES[cause],
+});
+const OWN_KEYS = OWN_HEADERS.map(([key]) => Buffer.from(key));
+
+/** The content of a record; `undefined` if the log has deleted the record, or if its batch is corrupt. */
+export type RecordCopy = Pick<RecordInput, 'key' | 'value' | 'copiedHeaders'> | undefined;
 
 /** The records are on their way from the tier. The caller waits for `pending` without holding up other groups. */
 export class RecordsPending extends Error {
@@ -68,7 +83,7 @@ export async function readCopies(
           .map(offset => diff64(offset, baseOffset))
           .map(first => ({ first, last: first }));
         const part = batch.isControlBatch ? undefined : await selector.select(batch, ranges, bytesLeft);
-        const found = new Map(Array.from(part?.records() ?? [], record => [record.offset, record]));
+        const found = copiesIn(part);
         for (const offset of wanted) if (offset <= (part ?? batch).lastOffset) copies.push(found.get(offset));
         bytesLeft -= part?.sizeInBytes ?? 0;
         if (bytesLeft <= 0 || copies.length === offsets.length) return copies;
@@ -94,25 +109,25 @@ export function deadLetterBatch(
   const builder = new RecordBatchBuilder();
   const limit = Math.min(maxBytes, BATCH_BYTES);
   for (const [index, copy] of copies.entries()) {
-    const headers = headersOf(letters[index]!);
-    const record = { timestamp, key: copy?.key ?? null, value: copy?.value ?? null, headers };
+    const headers = OWN_HEADERS.map(([key, read]) => ({
+      key,
+      value: Buffer.from(String(read(letters[index]!))),
+    }));
+    const record = { timestamp, key: null, value: null, ...copy, headers };
     if (builder.count > 0 && builder.sizeInBytes + builder.sizeOf(record) > limit) break;
     builder.append(record);
   }
   return { count: builder.count, records: builder.build() };
 }
 
-function headersOf({ groupId, source, offset, deliveryCount, cause }: DeadLetter) {
-  const values = {
-    topic: source.topic,
-    partition: source.partition,
-    offset,
-    group: groupId,
-    'delivery.count': deliveryCount,
-    message: MESSAGES[cause],
-  };
-  return Object.entries(values).map(([name, value]) => ({
-    key: HEADER + name,
-    value: Buffer.from(String(value)),
-  }));
+/** The records of a batch that {@link RecordSelector} has made, by offset. */
+function copiesIn(part: RecordBatch | undefined): Map<Offset, RecordCopy> {
+  const copies = new Map<Offset, RecordCopy>();
+  if (part === undefined) return copies;
+  for (const cursor = part.cursor(); !cursor.done; ) {
+    cursor.next();
+    const copy = { key: cursor.key(), value: cursor.value(), copiedHeaders: cursor.copyHeaders(OWN_KEYS) };
+    copies.set(add64(part.baseOffset, cursor.offsetDelta), copy);
+  }
+  return copies;
 }

@@ -117,7 +117,9 @@ export class RecordBatchBuilder {
     writeNullable(writer, record.key);
     writeNullable(writer, record.value);
     const headers = record.headers ?? NO_HEADERS;
-    writer.varint(headers.length);
+    const { copiedHeaders } = record;
+    writer.varint(headers.length + (copiedHeaders?.count ?? 0));
+    if (copiedHeaders !== undefined) writer.bytes(copiedHeaders.bytes);
     for (const { key, value } of headers) {
       const size = Buffer.byteLength(key);
       writer.varint(size);
@@ -238,7 +240,9 @@ function recordBodySize(record: RecordInput, delta: Int64, offsetDelta: number):
   let size = 1 + varlongSize(delta) + varintSize(offsetDelta);
   size += nullableSize(record.key) + nullableSize(record.value);
   const headers = record.headers ?? NO_HEADERS;
-  size += uvarintSize(headers.length * 2);
+  const { copiedHeaders } = record;
+  size +=
+    uvarintSize((headers.length + (copiedHeaders?.count ?? 0)) * 2) + (copiedHeaders?.bytes.length ?? 0);
   for (const { key, value } of headers) {
     const keySize = Buffer.byteLength(key);
     size += varintSize(keySize) + keySize + nullableSize(value);

@@ -1,6 +1,6 @@
 import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { type Int64, toInt64 } from '../base/int64.ts';
-import { NO_HEADERS, type RecordHeader } from './record.ts';
+import { type EncodedHeaders, NO_HEADERS, type RecordHeader } from './record.ts';
 
 /**
  * Walks over the records of a v2 batch (uncompressed bytes) without an allocation per record: after {@link next} the
@@ -200,5 +200,33 @@ export class RecordCursor {
       headers.push({ key, value: valueLength < 0 ? null : this.buffer.subarray(valueStart, this.position) });
     }
     return headers;
+  }
+
+  /** A copy of the current record's headers, without those whose key is among `omitted`. */
+  copyHeaders(omitted: readonly Buffer[]): EncodedHeaders {
+    const { buffer } = this;
+    const recordEnd = this.position;
+    const bytes = Buffer.allocUnsafe(recordEnd - this.headersStart);
+    let size = 0;
+    let count = this.headerCount;
+    let uncopied = (this.position = this.headersStart);
+    for (let i = 0; i < this.headerCount; i++) {
+      const start = this.position;
+      const keyLength = this.varint(recordEnd);
+      const keyEnd = (this.position += keyLength);
+      const valueLength = this.varint(recordEnd);
+      if (valueLength > 0) this.position += valueLength;
+      let isOmitted = false;
+      for (const key of omitted)
+        isOmitted ||= key.length === keyLength && key.compare(buffer, keyEnd - keyLength, keyEnd) === 0;
+      if (!isOmitted && valueLength >= -1) continue;
+      size += buffer.copy(bytes, size, uncopied, isOmitted ? start : keyEnd);
+      uncopied = this.position;
+      if (isOmitted) count--;
+      // Not every client reads a length below -1 as null. The varint of -1 is 1.
+      else bytes[size++] = 1;
+    }
+    size += buffer.copy(bytes, size, uncopied, recordEnd);
+    return { count, bytes: bytes.subarray(0, size) };
   }
 }

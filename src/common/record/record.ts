@@ -5,6 +5,12 @@ export interface RecordHeader {
   readonly value: Buffer | null;
 }
 
+/** Headers in the format of a record, without their count. A record can have far too many for an object each. */
+export interface EncodedHeaders {
+  readonly count: number;
+  readonly bytes: Buffer;
+}
+
 /** The fields of one record as a producer supplies them, before it has an offset. */
 export interface RecordInput {
   /** Milliseconds since the epoch, or -1. */
@@ -12,6 +18,8 @@ export interface RecordInput {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers?: readonly RecordHeader[] | undefined;
+  /** Headers of another record, which are written before `headers`. */
+  readonly copiedHeaders?: EncodedHeaders | undefined;
 }
 
 /**

@@ -193,7 +193,7 @@ async function returned(session: UserSession, letter: ReadRecord, name: string):
     throw new ProblemError(
       'not-found',
       `${name} holds no copy, and its original in ${topic} cannot be read.`,
-      'With errors.deadletterqueue.copy.record.enable=true on the group, later dead letters hold the key and the value.',
+      'With errors.deadletterqueue.copy.record.enable=true on the group, later dead letters hold the key, the value and the headers.',
     );
   }
   const content = contentOf(letter);
@@ -228,7 +228,7 @@ async function checkOrigin(
     throw refusal('bad-request', `That topic has no partition ${partition}.`);
 }
 
-/** Reads the original of a share group's dead letter, which alone has the headers. A newer topic may have its name. */
+/** Reads the original of a share group's dead letter, which may lack its headers. A newer topic may have its name. */
 async function originalOf(
   session: UserSession,
   letter: ReadRecord,
@@ -247,8 +247,8 @@ async function originalOf(
   return isOriginal ? record : undefined;
 }
 
-function hasCopy({ key, value }: ReadRecord): boolean {
-  return key !== null || value !== null;
+function hasCopy({ key, value, headers }: ReadRecord): boolean {
+  return key !== null || value !== null || headers.some(each => !SHARE_GROUP.added.test(each.key));
 }
 
 /** Resolves to the places of the new records, in the order of `records`. */

@@ -10,7 +10,7 @@ export interface LetterWriter {
   readonly added: RegExp;
 }
 
-/** A share group's dead letter has none of the original's headers, and may lack key and value. */
+/** A share group's dead letter may lack the original's key, value and headers. In Apache Kafka 4.4.0 it never has the headers. */
 export const SHARE_GROUP: LetterWriter = { prefix: '__dlq.errors.', added: /^__dlq\.errors\./ };
 
 const WRITERS: readonly LetterWriter[] = [

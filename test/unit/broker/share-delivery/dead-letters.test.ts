@@ -2,6 +2,9 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
 import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { AcknowledgeType } from '../../../../src/broker/share-delivery/record-state.ts';
+import type { RecordHeader } from '../../../../src/common/record/record.ts';
+import { RecordBatch } from '../../../../src/common/record/record-batch.ts';
+import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { FLAWS, unreadableBatch } from '../../../support/unreadable-batches.ts';
 import { GROUP, PARTITION, ShareWorld, type TestMember, TOPIC_ID } from './share-harness.ts';
 
@@ -176,6 +179,99 @@ describe('copies in dead letters', () => {
     world.log.append(['k=a', 'k=b', 'no key', 'k=c', 'k=d']);
     await rejectAll();
     expect([values(), waiting()]).toEqual([['a', 'b', 'c', 'd'], [1]]);
+  });
+});
+
+describe('the headers of a record', () => {
+  const header = (key: string, value: string | null): RecordHeader => ({
+    key,
+    value: value === null ? null : Buffer.from(value),
+  });
+  const OWN = ['topic', 'partition', 'offset', 'group', 'delivery.count', 'message'].map(
+    name => `__dlq.errors.${name}`,
+  );
+  let batches: RecordBatch[];
+  const letters = () => batches.flatMap(batch => Array.from(batch.records(), ({ headers }) => headers));
+
+  function batchWith(
+    headers: readonly RecordHeader[],
+    compression: CompressionType = CompressionType.NONE,
+  ): Buffer {
+    const builder = new RecordBatchBuilder({ baseOffset: world.log.endOffset, compression });
+    return builder.append({ timestamp: 1, key: null, value: null, headers }).build();
+  }
+
+  beforeEach(() => {
+    world.config.set(COPIES, 'true');
+    batches = [];
+    world.deadLetters.errorOf = batch => {
+      batches.push(batch);
+      return Errors.NONE;
+    };
+  });
+
+  it.each([CompressionType.NONE, CompressionType.GZIP])(
+    'come first in its letter, but for those that the letter has itself (codec %i)',
+    async compression => {
+      const kept = [
+        header('a', '1'),
+        header('null', null),
+        header('', ''),
+        header('a', '2'),
+        header('__dlq.errors.more', 'é'),
+      ];
+      const [topic, group] = [header(OWN[0]!, 'older'), header(OWN[3]!, null)];
+      world.log.add(
+        batchWith([topic, ...kept.slice(0, 2), group, topic, ...kept.slice(2), group], compression),
+      );
+      await rejectAll();
+      const [letter = []] = letters();
+      expect(letter.slice(0, kept.length)).toEqual(kept);
+      expect(letter.slice(kept.length).map(({ key }) => key)).toEqual(OWN);
+      expect(letter[kept.length]).toEqual(header(OWN[0]!, 't'));
+    },
+  );
+
+  it('are not in a letter without a copy', async () => {
+    world.config.set(COPIES, 'false');
+    world.log.add(batchWith([header('secret', 'x')]));
+    await rejectAll();
+    expect(letters().map(each => each.map(({ key }) => key))).toEqual([OWN]);
+  });
+
+  it('do not grow if its letter dies again', async () => {
+    world.log.add(batchWith([header('trace', '7')]));
+    await rejectAll();
+    world.log.add(batchWith(letters()[0]!));
+    await ann.fetch();
+    await ann.acknowledge(REJECT, 1);
+    await world.runtime.settle();
+    expect(letters().map(each => each.map(({ key }) => key))).toEqual(Array(2).fill(['trace', ...OWN]));
+    expect(offsets()).toEqual([0, 1]);
+  });
+
+  it('keep a name that is no UTF-8, and get the usual form of a null value', async () => {
+    const bytes = batchWith([header('k', null)]);
+    // The name becomes 0xff, and the length of the value -2.
+    bytes.set([0xff, 3], bytes.length - 2);
+    new RecordBatch(bytes).updateCrc();
+    world.log.add(bytes);
+    await rejectAll();
+    expect(batches[0]!.bytes.includes(Buffer.from([2, 0xff, 1]))).toBe(true);
+    expect(letters()[0]).toHaveLength(1 + OWN.length);
+  });
+
+  it('count for the size of its letter, which waits for the limit that the warning names', async () => {
+    world.deadLetters.topics.set('dlq.t', { ...TOPIC, maxMessageBytes: 2_000 });
+    const large = header('large', 'x'.repeat(1_900));
+    for (const headers of [[large], [header('a', 'x'.repeat(900))], [header('b', 'x'.repeat(900))]])
+      world.log.add(batchWith(headers));
+    await rejectAll();
+    expect([offsets(), waiting()]).toEqual([[1, 2], [1]]);
+    const maxMessageBytes = Number(/max.message.bytes to (\d+)/.exec(warnings()[0]!)![1]);
+    world.deadLetters.topics.set('dlq.t', { ...TOPIC, maxMessageBytes });
+    await world.runtime.pass(RETRY_MS);
+    expect([letters()[2]![0], batches.at(-1)!.sizeInBytes]).toEqual([large, maxMessageBytes]);
   });
 });
 

@@ -360,6 +360,21 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       expect(await api.problem('POST /api/resend', request)).toMatchObject({ status: 404 });
     });
 
+    test("returns the copy in a share group's dead letter if the original is gone, also one of only headers", async () => {
+      await makeTopic(client, 'emptied');
+      const own = { key: 'trace', value: '7' };
+      const origin = Object.entries({ topic: 'emptied', partition: '0', offset: '5' }).map(
+        ([name, value]) => ({ key: `__dlq.errors.${name}`, value }),
+      );
+      await filled('dlq.emptied', [{ value: null, headers: [own, ...origin] }]);
+      await api.call('POST /api/resend', {
+        topic: 'dlq.emptied',
+        records: [{ partition: 0, offset: '0' }],
+        to: 'origin',
+      });
+      expect(await contents('emptied')).toMatchObject([{ value: null, headers: [own] }]);
+    });
+
     test("returns Connect's dead letter without the headers of its failure", async () => {
       await makeTopic(client, 'source', 2);
       const own = { key: 'trace', value: '7' };
