@@ -18,7 +18,7 @@ import {
   topicDefaultText,
   unreadableTopicKeys,
 } from '../../../common/config/topic/topic-config.ts';
-import { OWN_TOPIC_KEY_NAMES, TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
+import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
 import { CLIENT_METRICS_KEYS, GROUP_RESOURCE_KEYS } from './resource-keys.ts';
 
 /** Kafka's codes for the source of a config value. */
@@ -81,7 +81,7 @@ export function describeTopicConfigs(
   const described: DescribedConfig[] = [];
   for (const key of TOPIC_KEYS.values()) {
     // Tools copy the described keys to other clusters, and Apache Kafka refuses a key that it does not know.
-    if ((key.internal || OWN_TOPIC_KEY_NAMES.has(key.name)) && !own.has(key.name)) continue;
+    if ((key.internal || key.isOdradekOnly) && !own.has(key.name)) continue;
     const inherited = key.inherits === undefined ? [] : brokerSynonyms(broker, key.inherits.name);
     const value = shown(key, own.get(key.name));
     const synonyms =

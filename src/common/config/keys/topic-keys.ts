@@ -20,23 +20,35 @@ export interface TopicKeyDefinition<
 > extends KeyDefinition<Name, Type> {
   /** The broker's key that gives the default, if there is one (the strongest, see `brokerKeyFallbacks`). */
   readonly inherits: Inherits;
+  /** Apache Kafka does not have the key, and would refuse it. So DescribeConfigs shows it only where it is set. */
+  readonly isOdradekOnly: boolean;
+  /** A mirror copies the value from its source. False for replication, the tier, the disks and the cluster's state. */
+  readonly isMirrored: boolean;
 }
+
+/** The flags of a row. A key of Apache Kafka is mirrored by default, and a key of our own must say whether it is. */
+type TopicKeyFlags =
+  | { readonly isOdradekOnly?: false; readonly isMirrored?: boolean }
+  | { readonly isOdradekOnly: true; readonly isMirrored: boolean };
+
+const DEFAULT_FLAGS = { isOdradekOnly: false, isMirrored: true } as const;
 
 /** Defines the topic key `name` and its synonym on the broker. They share type, limits, default and documentation. */
 function inherited<Name extends string, BrokerName extends string, Type extends KeyType>(
   name: Name,
   brokerKey: KeyDefinition<BrokerName, Type>,
-  changes: Partial<Pick<KeyDefinition, 'defaultText' | 'validator' | 'documentation'>> = {},
+  changes: Partial<Pick<KeyDefinition, 'defaultText' | 'validator' | 'documentation'>> & TopicKeyFlags = {},
 ): TopicKeyDefinition<Name, Type, KeyDefinition<BrokerName, Type>> {
   const inherits = { ...brokerKey, updateMode: 'cluster-wide' } as const;
-  return { ...inherits, importance: 'MEDIUM', ...changes, name, inherits };
+  return { ...inherits, importance: 'MEDIUM', ...DEFAULT_FLAGS, ...changes, name, inherits };
 }
 
 /** Defines a topic key that has no synonym on the broker. */
 function own<Name extends string, Type extends KeyType>(
   key: KeyDefinition<Name, Type>,
+  flags: TopicKeyFlags = {},
 ): TopicKeyDefinition<Name, Type, undefined> {
-  return { ...key, updateMode: 'cluster-wide', inherits: undefined };
+  return { ...key, ...DEFAULT_FLAGS, ...flags, updateMode: 'cluster-wide', inherits: undefined };
 }
 
 export const COMPRESSION_TYPES = ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'] as const;
@@ -95,6 +107,7 @@ export const TOPIC_TABLE = {
       'A partition is fsynced when it has this many new records.',
       { check: atLeast(1) },
     ),
+    { isMirrored: false },
   ),
   flushMs: inherited(
     'flush.ms',
@@ -108,6 +121,7 @@ export const TOPIC_TABLE = {
       defaultText: '9223372036854775807',
       validator: atLeast(0),
       documentation: 'The longest time in ms before new records are fsynced.',
+      isMirrored: false,
     },
   ),
   retentionBytes: inherited(
@@ -143,6 +157,7 @@ export const TOPIC_TABLE = {
         'the total retention.',
       { check: atLeast(-2) },
     ),
+    { isMirrored: false },
   ),
   localRetentionMs: inherited(
     'local.retention.ms',
@@ -154,6 +169,7 @@ export const TOPIC_TABLE = {
         'means the same as the total retention.',
       { check: atLeast(-2) },
     ),
+    { isMirrored: false },
   ),
   remoteStorageEnable: own(
     boolean(
@@ -162,6 +178,7 @@ export const TOPIC_TABLE = {
       'MEDIUM',
       'Whether old segments of the topic go to tiered storage.',
     ),
+    { isMirrored: false },
   ),
   remoteCopyDisable: own(
     boolean(
@@ -170,6 +187,7 @@ export const TOPIC_TABLE = {
       'MEDIUM',
       'Whether copying to tiered storage is stopped. The stored segments are still read, and expire.',
     ),
+    { isMirrored: false },
   ),
   remoteDeleteOnDisable: own(
     boolean(
@@ -178,6 +196,7 @@ export const TOPIC_TABLE = {
       'MEDIUM',
       'Whether the records in tiered storage are deleted while remote.storage.enable is false.',
     ),
+    { isMirrored: false },
   ),
   remoteCopyLagMs: inherited(
     'remote.copy.lag.ms',
@@ -189,6 +208,7 @@ export const TOPIC_TABLE = {
         'reached. 0 means at once, and -1 means the local retention in ms.',
       { check: atLeast(-1) },
     ),
+    { isMirrored: false },
   ),
   remoteCopyLagBytes: inherited(
     'remote.copy.lag.bytes',
@@ -200,6 +220,7 @@ export const TOPIC_TABLE = {
         'passed. -1 means the local retention in bytes.',
       { check: atLeast(-1) },
     ),
+    { isMirrored: false },
   ),
   maxMessageBytes: inherited(
     'max.message.bytes',
@@ -241,6 +262,7 @@ export const TOPIC_TABLE = {
       'The time in ms for which the files of a deleted segment stay on the disk.',
       { check: atLeast(0) },
     ),
+    { isMirrored: false },
   ),
   deleteRetentionMs: inherited(
     'delete.retention.ms',
@@ -301,6 +323,7 @@ export const TOPIC_TABLE = {
       'HIGH',
       'Whether a replica that is not in sync may become the leader when no other can. That can lose records.',
     ),
+    { isMirrored: false },
   ),
   minInsyncReplicas: inherited(
     'min.insync.replicas',
@@ -311,6 +334,7 @@ export const TOPIC_TABLE = {
       'A write with acks=all is refused if fewer replicas than this are in sync.',
       { check: atLeast(1) },
     ),
+    { isMirrored: false },
   ),
   compressionType: inherited(
     'compression.type',
@@ -355,6 +379,7 @@ export const TOPIC_TABLE = {
         status: noEffect('segments grow as they are written'),
       },
     ),
+    { isMirrored: false },
   ),
   messageTimestampType: inherited(
     'message.timestamp.type',
@@ -397,6 +422,7 @@ export const TOPIC_TABLE = {
         'message.timestamp.type=LogAppendTime.',
       { check: between(0, DELAY_MAX_MS) },
     ),
+    { isOdradekOnly: true, isMirrored: true },
   ),
   restoreMark: own(
     string(
@@ -406,6 +432,7 @@ export const TOPIC_TABLE = {
       "'odradek topic restore' keeps its restore point here, and removes the key when the topic is complete. Until " +
         'then clients cannot read or write the topic, and it is not backed up.',
     ),
+    { isOdradekOnly: true, isMirrored: false },
   ),
   isRetentionPaused: own(
     boolean(
@@ -415,6 +442,7 @@ export const TOPIC_TABLE = {
       "'odradek topic restore' sets this if retention.ms would soon delete restored records. Delete the key " +
         'to resume retention.',
     ),
+    { isOdradekOnly: true, isMirrored: false },
   ),
   mirrorState: own(
     string(
@@ -423,6 +451,7 @@ export const TOPIC_TABLE = {
       'LOW',
       "The controller sets it on the topics of a mirror, which are read-only. 'odradek mirror promote' removes it.",
     ),
+    { isOdradekOnly: true, isMirrored: false },
   ),
   leaderReplicationThrottledReplicas: own(
     list(
@@ -432,6 +461,7 @@ export const TOPIC_TABLE = {
       'The replicas whose replication is throttled while they lead.',
       { check: throttledReplicas },
     ),
+    { isMirrored: false },
   ),
   followerReplicationThrottledReplicas: own(
     list(
@@ -441,6 +471,7 @@ export const TOPIC_TABLE = {
       'The replicas whose replication is throttled while they follow.',
       { check: throttledReplicas },
     ),
+    { isMirrored: false },
   ),
 } as const;
 
@@ -460,6 +491,7 @@ function recordCheckKeys<Part extends 'key' | 'value'>(part: Part) {
         'MEDIUM',
         `Whether each ${part} must name a schema that the registry has under the topic's subject.`,
       ),
+      { isOdradekOnly: true, isMirrored: true },
     ),
     own(
       string(
@@ -469,6 +501,7 @@ function recordCheckKeys<Part extends 'key' | 'value'>(part: Part) {
         `How the subject of a ${part} is named: after the topic, the record's type, or both.`,
         { check: oneOf(...Object.values(SUBJECT_STRATEGIES)) },
       ),
+      { isOdradekOnly: true, isMirrored: true },
     ),
     own(
       boolean(
@@ -477,6 +510,7 @@ function recordCheckKeys<Part extends 'key' | 'value'>(part: Part) {
         'MEDIUM',
         `Whether each ${part} must name a schema of the topic's subject, and its bytes must fit that schema.`,
       ),
+      { isOdradekOnly: true, isMirrored: true },
     ),
   ] as const;
 }
@@ -500,20 +534,12 @@ const RECORD_CHECK_KEYS = [
         },
       },
     ),
+    { isOdradekOnly: true, isMirrored: true },
   ),
 ] as const;
 
 /** The keys by which a topic demands valid records. Apache Kafka does not have them. */
 export const RECORD_CHECK_KEY_NAMES: ReadonlySet<string> = new Set(RECORD_CHECK_KEYS.map(({ name }) => name));
-
-/** The keys of topics that Apache Kafka does not have. */
-export const OWN_TOPIC_KEY_NAMES: ReadonlySet<string> = new Set([
-  ...RECORD_CHECK_KEY_NAMES,
-  TOPIC_TABLE.deliveryDelayMs.name,
-  TOPIC_TABLE.restoreMark.name,
-  TOPIC_TABLE.isRetentionPaused.name,
-  TOPIC_TABLE.mirrorState.name,
-]);
 
 /** The keys of topics that have no field in `LogConfig`. */
 const KEYS_WITHOUT_FIELD = [
@@ -534,6 +560,7 @@ const KEYS_WITHOUT_FIELD = [
       'The same as segment.bytes, but without its lower limit. It is meant for tests.',
       { internal: true },
     ),
+    { isMirrored: false },
   ),
 ] as const;
 
@@ -544,6 +571,13 @@ export const TOPIC_KEYS: ReadonlyMap<string, TopicKey> = new Map(
   [...Object.values(TOPIC_TABLE), ...KEYS_WITHOUT_FIELD]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map(key => [key.name, key]),
+);
+
+/** The keys of topics that Apache Kafka does not have. */
+export const OWN_TOPIC_KEY_NAMES: ReadonlySet<string> = new Set(
+  [...KEYS_WITHOUT_FIELD, ...Object.values(TOPIC_TABLE)]
+    .filter(key => key.isOdradekOnly)
+    .map(({ name }) => name),
 );
 
 /** The text that a topic with `own` values has set for a key; `undefined` if it has set none. */

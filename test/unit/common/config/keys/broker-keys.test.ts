@@ -156,8 +156,21 @@ describe('the keys of the broker', () => {
 });
 
 describe('the keys of topics', () => {
-  test('are those of Apache Kafka, with its types and defaults', () => {
-    const shared = [...TOPIC_KEYS.values()].filter(({ name }) => !OWN_KEYS.includes(name));
+  test("are mirrored, except for those of replication, the tier, the disks and the cluster's state", () => {
+    const isLocal = (name: string): boolean =>
+      /^(min\.insync|unclean|leader|follower|remote|local|flush|file|preallocate|backup|odradek|internal)\b/.test(
+        name,
+      );
+    const wrong = [...TOPIC_KEYS.values()].filter(({ name, isMirrored }) => isMirrored && isLocal(name));
+    expect(wrong.map(({ name }) => name)).toEqual([]);
+    const ofKafka = [...TOPIC_KEYS.values()].filter(
+      ({ name, isOdradekOnly }) => !isOdradekOnly && !isLocal(name),
+    );
+    expect(ofKafka.filter(key => !key.isMirrored).map(({ name }) => name)).toEqual([]);
+  });
+
+  test('are those of Apache Kafka, with its types and defaults, unless they have isOdradekOnly', () => {
+    const shared = [...TOPIC_KEYS.values()].filter(key => !key.isOdradekOnly);
     const ours = new Map(shared.map(key => [key.name, [key.type, defaultOf(key)]]));
     const theirs = new Map(
       [...reference('topic-configs.tsv')].map(([name, [type, text]]) => [name, cells(type!, text!)]),
