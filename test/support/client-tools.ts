@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fetchWithMaven } from './apache-kafka.ts';
 import { oneAtATime, preparedFolder } from './prepared-folder.ts';
 import { projectRoot, toolsDirectory } from './project.ts';
@@ -299,6 +299,29 @@ export async function fetchNestjs(age: keyof typeof NESTJS): Promise<string> {
   const own = ['common', 'core', 'microservices'].map(name => `@nestjs/${name}@${version}`);
   const others = ['kafkajs@2.2.4', 'reflect-metadata@0.2.2', 'rxjs@7.8.2'];
   return npmPackages(join(toolsDirectory, 'nestjs', version), [...own, ...others]);
+}
+
+/** Fetches Platformatic's client. Returns the folder of its packages. */
+export function fetchPlatformaticKafka(): Promise<string> {
+  const version = '2.15.0';
+  return npmPackages(join(toolsDirectory, 'platformatic-kafka', version), [`@platformatic/kafka@${version}`]);
+}
+
+/**
+ * Fetches Confluent's JavaScript client, and compiles it for this Node, which takes two minutes. Its prebuilt library is
+ * not in npm's registry. Returns the folder of its packages.
+ */
+export async function fetchConfluentJavaScript(): Promise<string> {
+  const [name, version] = ['@confluentinc/kafka-javascript', '1.11.1'];
+  const path = join(toolsDirectory, 'confluent-javascript', `${version}-node-${process.versions.modules}`);
+  const folder = await preparedFolder(path, async () => {
+    const cwd = join(await npmPackages(join(path, 'client'), [`${name}@${version}`]), name);
+    // A static build would download the sources of OpenSSL and others. Without optimization it compiles much sooner.
+    const env = { ...process.env, CKJS_LINKING: 'dynamic', CFLAGS: '-O0 -g0', CXXFLAGS: '-O0 -g0' };
+    const flags = ['--build-from-source', `--nodedir=${dirname(dirname(process.execPath))}`];
+    await runCommand('npm', ['run', 'install', '--', ...flags], { cwd, env, timeoutMs: 600_000 });
+  });
+  return join(folder, 'client/node_modules');
 }
 
 /** Fetches the JavaScript clients of a schema registry. Returns the folder of their packages. */

@@ -1,11 +1,14 @@
 import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { fetchNode } from '../../../bin/build/release-parts.mjs';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import {
+  fetchConfluentJavaScript,
   fetchJavaClient,
   fetchKcat,
+  fetchPlatformaticKafka,
   fetchPython,
   JAVA_FLAGS,
   NEWEST_JAVA_CLIENT,
@@ -18,7 +21,18 @@ import { TestBroker } from '../../support/test-broker.ts';
 
 /* The examples of docs/applications/CONNECTING.md. */
 
-test.each<[string, string, () => Promise<string[]>]>([
+/** The oldest Node that Platformatic's client supports. */
+const PLATFORMATIC_NODE = '22.22.0';
+
+/** A row has the file, its text, the command that runs it, and the folder of its npm packages. */
+test.for<[string, string, () => Promise<string[]>, (() => Promise<string>)?]>([
+  ['confluent.mjs', snippetWith('hello-confluent'), async () => [process.execPath], fetchConfluentJavaScript],
+  [
+    'platformatic.mjs',
+    snippetWith('hello-platformatic'),
+    async () => [fetchNode(PLATFORMATIC_NODE, process.arch).binary],
+    fetchPlatformaticKafka,
+  ],
   ['hello.mjs', snippetWith('hello-node'), async () => [process.execPath]],
   ['hello.py', snippetWith('hello-python'), async () => [await fetchPython()]],
   ['kcat.sh', snippetWith('kcat -b'), () => fetchKcat().then(() => ['sh', '-e'])],
@@ -28,13 +42,14 @@ test.each<[string, string, () => Promise<string[]>]>([
     async () => ['java', ...JAVA_FLAGS, '-cp', `${await fetchJavaClient(NEWEST_JAVA_CLIENT)}/*`],
   ],
   ['main.go', snippetWith('hello-go'), async () => ['go', 'run']],
-])('%s reads what it has written', async (file, text, command) => {
+])('%s reads what it has written', { timeout: 900_000 }, async ([file, text, command, fetchPackages]) => {
   const [program, ...args] = await command();
+  const packages = (await fetchPackages?.()) ?? join(projectRoot, 'node_modules');
   const { path: cwd, remove } = temporaryFolder('connecting');
   onTestFinished(remove);
   const cluster = await createCluster({ brokers: 1, topics: { events: 1 } });
   onTestFinished(() => cluster.close());
-  symlinkSync(join(projectRoot, 'node_modules'), join(cwd, 'node_modules'));
+  symlinkSync(packages, join(cwd, 'node_modules'));
   for (const name of ['go.mod', 'go.sum'])
     copyFileSync(join(projectRoot, 'docs/examples/go', name), join(cwd, name));
   writeFileSync(join(cwd, file), atBroker(text, cluster.bootstrapServers));

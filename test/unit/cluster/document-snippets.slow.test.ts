@@ -43,8 +43,11 @@ const questions = documentSnippets().filter(
     QUESTIONS.test(text) && !text.startsWith('# ') && !/TIERED-STORAGE|BACKUP|RESTORE/.test(place),
 );
 
+/** Packages that the project does not have. */
+const OTHER_PACKAGES = /@(opentelemetry|confluentinc|platformatic)\//;
+
 const programs = documentSnippets().filter(
-  ({ language, text }) => language === 'js' && /^import /m.test(text) && !text.includes('@opentelemetry/'),
+  ({ language, text }) => language === 'js' && /^import /m.test(text) && !OTHER_PACKAGES.test(text),
 );
 
 /** The snippets that no test runs, each by a part of its text, and why. */
