@@ -1,4 +1,4 @@
-import type { Offset } from '../../common/base/int64.ts';
+import { max64, type Offset, sub64 } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import { NO_LEADER_CHANGE } from '../metadata/image/partition-registration.ts';
 import type { MetadataLoader } from '../metadata/loader/metadata-loader.ts';
@@ -18,7 +18,10 @@ export class PendingChanges {
     this.loader = loader;
   }
 
-  /** The offset of the partition's latest pending change. Each batch is decoded once, when it is first needed. */
+  /**
+   * The offset of the partition's latest pending change. Each batch is decoded once, when it is first needed. If the node
+   * is so far behind that some pending batches are not in memory, these count as a change of every partition.
+   */
   offsetOf(topicId: Uuid, partition: number): Offset | undefined {
     const batches = this.raft.undeliveredBatches;
     const { lastReadOffset } = this.loader;
@@ -30,7 +33,9 @@ export class PendingChanges {
         for (const value of batch.records) this.note(value, batch.lastOffset);
     }
     const offset = this.offsets.size === 0 ? undefined : this.offsets.get(`${topicId}-${partition}`);
-    return offset !== undefined && offset > lastReadOffset ? offset : undefined;
+    const lastUnseen = batches.length === 0 ? -1 : sub64(batches[0]!.baseOffset, 1);
+    const latest = max64(offset ?? -1, lastUnseen);
+    return latest > lastReadOffset ? latest : undefined;
   }
 
   private note(value: Buffer, offset: Offset): void {

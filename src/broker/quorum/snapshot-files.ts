@@ -170,7 +170,6 @@ class FileSnapshotWriter implements RawSnapshotWriter {
   }
 
   freezeSync(): void {
-    this.state = 'freezing';
     this.file.syncSync();
     this.publish();
   }

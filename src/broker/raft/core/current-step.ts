@@ -61,8 +61,8 @@ export class CurrentStep {
     return Math.max(this.requests.readyAtMs(peer), this.nowMs + 1);
   }
 
-  /** Sends no request to `peer` for the retry backoff, and ignores the response to the one in flight. */
-  pause(peer: number): void {
-    this.requests.pause(peer, this.nowMs);
+  /** Sends no request to `peer` for the retry backoff and `extraMs`, and ignores the response to the one in flight. */
+  pause(peer: number, extraMs = 0): void {
+    this.requests.pause(peer, this.nowMs + extraMs);
   }
 }

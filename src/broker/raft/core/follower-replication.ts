@@ -15,7 +15,7 @@ const READER: ReplicaKey = { id: -1, directoryId: ZERO_UUID };
 
 /**
  * Replication on the side of the replica that fetches. A follower fetches from its leader the data that its log lacks:
- * records, or a snapshot where the leader no longer has the records. An unattached replica sends the same fetch to
+ * records, or a snapshot if the leader names one. An unattached replica sends the same fetch to
  * nodes that may know the leader.
  */
 export class FollowerReplication {
@@ -102,9 +102,13 @@ export class FollowerReplication {
       fetchOffset: log.endOffset,
       lastFetchedEpoch: log.lastEpoch,
       highWatermark: highWatermark ?? -1,
-      // The longest time for which the leader may hold the fetch. The response must come before the fetch timeout.
-      maxWaitMs: Math.min(this.options.fetchMaxWaitMs, Math.floor(this.options.fetchTimeoutMs / 2)),
+      maxWaitMs: this.maxWaitMs,
     });
+  }
+
+  /** The longest time for which the leader may hold a fetch. The response must come before the fetch timeout. */
+  private get maxWaitMs(): number {
+    return Math.min(this.options.fetchMaxWaitMs, Math.floor(this.options.fetchTimeoutMs / 2));
   }
 
   private requestSnapshot(to: number, { id, position }: NonNullable<FollowerState['snapshot']>): void {
@@ -228,18 +232,18 @@ export class FollowerReplication {
   // The driver's answers to the last part of a snapshot.
 
   /** The snapshot `id` is on disk, in place of the log. `voters`: the voter set in it, if it has one. */
-  snapshotInstalled(id: OffsetAndEpoch, voters: VoterSetAtOffset | undefined): void {
+  snapshotInstalled(id: OffsetAndEpoch, sizeInBytes: number, voters: VoterSetAtOffset | undefined): void {
     const { replica } = this;
-    replica.log.replaceBySnapshot(id, voters ?? replica.log.voters);
+    replica.log.replaceBySnapshot(id, sizeInBytes, voters ?? replica.log.voters);
     replica.raiseHighWatermark(id.offset);
     if (replica.state.name === 'follower') replica.state.snapshot = undefined;
   }
 
-  /** The fetched bytes are not a valid snapshot: the follower begins again with a fetch. */
+  /** The fetched snapshot is not installed. The follower begins again with a fetch, after as long as one may be held. */
   snapshotRefused(): void {
     const { state } = this.replica;
     if (state.name !== 'follower') return;
     state.snapshot = undefined;
-    this.step.pause(state.leaderId);
+    this.step.pause(state.leaderId, this.maxWaitMs);
   }
 }

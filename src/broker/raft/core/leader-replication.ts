@@ -1,13 +1,18 @@
 import { invariant } from '../../../common/base/assert.ts';
-import { add64, type LeaderEpoch, type Offset } from '../../../common/base/int64.ts';
+import { add64, diff64, type LeaderEpoch, type Offset } from '../../../common/base/int64.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import type { CurrentStep } from './current-step.ts';
 import type { LeaderState } from './leader-state.ts';
 import { compareOffsetAndEpoch } from './log-summary.ts';
+import type { OffsetAndEpoch } from '../raft-client.ts';
 import type { FetchRequest, FetchSnapshotRequest } from './raft-message.ts';
 import type { RaftReplica } from './raft-replica.ts';
 import type { AppendBatch, RaftCoreOptions } from './ready.ts';
 import { planVoterChange, type VoterChange } from './voter-changes.ts';
+
+const DEFAULT_SNAPSHOT_LEAD_MIN = 10_000;
+/** A record of the log costs a replica at least as much work as this many bytes of a snapshot. */
+const RECORD_COST_BYTES = 50;
 
 /** Whether the leader may move the high watermark to `offset`, below which a majority of the voters has all records. */
 export type CommitRule = (offset: Offset, leader: LeaderState) => boolean;
@@ -130,6 +135,11 @@ export class LeaderReplication {
         return;
       }
     }
+    const shortcut = this.shortcutFor(request);
+    if (shortcut !== undefined) {
+      step.respond(request, { ...replica.fetchResponse(Errors.NONE), snapshotId: shortcut });
+      return;
+    }
     if (request.replica.id >= 0) {
       state.leader.recordFetch(request.replica, fetchOffset, log.endOffset, step.nowMs);
     }
@@ -142,6 +152,20 @@ export class LeaderReplication {
       const deadlineMs = step.nowMs + request.maxWaitMs;
       state.leader.parked.set(parkingKey(request), { request, deadlineMs });
     }
+  }
+
+  /**
+   * The latest snapshot, if a replica whose log is a prefix of this one catches up sooner with it: an empty replica, as in
+   * Apache Kafka, or one that is far behind. A reader without an id gets the records that it asks for: it compares
+   * histories, or its disk is full.
+   */
+  private shortcutFor({ replica, fetchOffset }: FetchRequest): OffsetAndEpoch | undefined {
+    const { latestSnapshotId: id, latestSnapshotBytes } = this.replica.log;
+    if (id === undefined || replica.id < 0 || id.offset <= fetchOffset) return undefined;
+    const { snapshotLeadMin = DEFAULT_SNAPSHOT_LEAD_MIN } = this.options;
+    const lead = diff64(id.offset, fetchOffset);
+    const isFarBehind = lead >= snapshotLeadMin && lead * RECORD_COST_BYTES >= latestSnapshotBytes;
+    return fetchOffset === 0 || isFarBehind ? id : undefined;
   }
 
   handleFetchSnapshot(request: FetchSnapshotRequest): void {

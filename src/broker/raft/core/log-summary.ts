@@ -39,6 +39,8 @@ export interface LogSummaryInit {
   /** Ascending. */
   readonly epochs: readonly EpochStart[];
   readonly latestSnapshotId: OffsetAndEpoch | undefined;
+  /** The size of the file of that snapshot. Default 0. */
+  readonly latestSnapshotBytes?: number;
   /** Ascending by offset. The first one counts for all records before the second one. */
   readonly voterSets: readonly VoterSetAtOffset[];
 }
@@ -66,6 +68,7 @@ export class LogSummary {
    */
   truncations = 0;
   latestSnapshotId: OffsetAndEpoch | undefined;
+  latestSnapshotBytes: number;
   private epochs: EpochStart[];
   private voterSets: VoterSetAtOffset[];
 
@@ -76,6 +79,7 @@ export class LogSummary {
     this.durableEndOffset = init.endOffset;
     this.epochs = [...init.epochs];
     this.latestSnapshotId = init.latestSnapshotId;
+    this.latestSnapshotBytes = init.latestSnapshotBytes ?? 0;
     this.voterSets = [...init.voterSets];
     invariant(this.voterSets.length > 0, 'voters', 'there is no first voter set');
   }
@@ -182,7 +186,7 @@ export class LogSummary {
   }
 
   /** The snapshot `id` replaces the whole log. */
-  replaceBySnapshot(id: OffsetAndEpoch, voters: VoterSetAtOffset): void {
+  replaceBySnapshot(id: OffsetAndEpoch, sizeInBytes: number, voters: VoterSetAtOffset): void {
     this.startOffset = id.offset;
     this.startEpoch = id.epoch;
     this.endOffset = id.offset;
@@ -190,6 +194,7 @@ export class LogSummary {
     this.truncations++;
     this.epochs = [];
     this.latestSnapshotId = id;
+    this.latestSnapshotBytes = sizeInBytes;
     this.voterSets = [voters];
   }
 }

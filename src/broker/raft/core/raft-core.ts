@@ -252,13 +252,13 @@ export class RaftCore {
         this.leader.maybeAdvanceHighWatermark();
         return undefined;
       case 'snapshotCreated':
-        replica.snapshotCreated(event.id);
+        replica.snapshotCreated(event.id, event.sizeInBytes);
         return undefined;
       case 'logStartAdvanced':
         replica.logStartAdvanced(event.startOffset);
         return undefined;
       case 'snapshotInstalled':
-        this.follower.snapshotInstalled(event.id, event.voters);
+        this.follower.snapshotInstalled(event.id, event.sizeInBytes, event.voters);
         return undefined;
       case 'snapshotRefused':
         this.follower.snapshotRefused();

@@ -22,6 +22,11 @@ export interface RaftCoreOptions {
   readonly retryBackoffMs: number;
   /** How long a leader may hold a fetch of this replica while there are no new records. */
   readonly fetchMaxWaitMs: number;
+  /**
+   * A leader sends its log, and not its snapshot, to a replica that lacks fewer of the snapshot's offsets than this.
+   * Default 10,000: an idle cluster writes as many records in 83 minutes.
+   */
+  readonly snapshotLeadMin?: number;
   /** Returns an integer in [0, bound). The core has no other source of randomness. */
   readonly random: (bound: number) => number;
   /**
@@ -69,16 +74,17 @@ export type RaftEvent =
   /** All records below `endOffset` are on disk. `truncations`: the value in `LogSummary` when the flush began. */
   | { readonly type: 'flushed'; readonly endOffset: Offset; readonly truncations: number }
   /** This node has written the snapshot `id` of its own log. */
-  | { readonly type: 'snapshotCreated'; readonly id: OffsetAndEpoch }
+  | { readonly type: 'snapshotCreated'; readonly id: OffsetAndEpoch; readonly sizeInBytes: number }
   /** The records below `startOffset` were deleted; a snapshot holds their content. */
   | { readonly type: 'logStartAdvanced'; readonly startOffset: Offset }
   /** The fetched snapshot is on disk and has replaced the log. `voters`: the voter set in it, if it has one. */
   | {
       readonly type: 'snapshotInstalled';
       readonly id: OffsetAndEpoch;
+      readonly sizeInBytes: number;
       readonly voters: VoterSetAtOffset | undefined;
     }
-  /** The fetched snapshot is invalid. */
+  /** The fetched snapshot is invalid, or the disk has no room for it. */
   | { readonly type: 'snapshotRefused' }
   /** The disk is full, or all that the core has ordered is written again. See `RaftReplica.hasRoom`. */
   | { readonly type: 'room'; readonly hasRoom: boolean }

@@ -2,7 +2,7 @@ import type { Timestamp } from '../../../common/base/int64.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { FetchedPayload } from './fetched-entries.ts';
 import type { LogEntry } from '../core/log-summary.ts';
-import { decodeBatch, encodeControlBatch, encodeDataBatch } from '../storage/raft-batch.ts';
+import { encodeControlBatch, encodeDataBatch } from '../storage/raft-batch.ts';
 import type { CommittedBatch } from '../raft-client.ts';
 
 /** The record values of a batch that this node appends as the leader. */
@@ -24,7 +24,7 @@ export interface EncodedEntry {
 /** Encodes an entry that this node appends as the leader; takes the bytes of a fetched one as they are. */
 export function encodeEntry(entry: LogEntry, clock: Clock): EncodedEntry {
   const payload = entry.payload as EntryPayload | undefined;
-  if (payload?.type === 'bytes') return { bytes: payload.batch.bytes, batch: decodeBatch(payload.batch) };
+  if (payload?.type === 'bytes') return payload;
   const { baseOffset, lastOffset, epoch, controls: controlRecords } = entry;
   const appendTimestamp = payload?.timestamp ?? clock.wallMs();
   const position = { baseOffset, epoch, timestamp: appendTimestamp };

@@ -1,12 +1,14 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { LogEntry } from '../core/log-summary.ts';
+import type { CommittedBatch } from '../raft-client.ts';
 import { decodeBatch, validBatches } from '../storage/raft-batch.ts';
 
-/** The payload of a `LogEntry` that was fetched: the batch as the leader sent it. */
+/** The payload of a `LogEntry` that was fetched: the bytes that the leader sent, and their records. */
 export interface FetchedPayload {
   readonly type: 'bytes';
-  readonly batch: RecordBatch;
+  readonly bytes: Buffer;
+  readonly batch: CommittedBatch;
 }
 
 export interface FetchedEntries {
@@ -46,6 +48,6 @@ function entryOf(batch: RecordBatch): LogEntry {
       `the batch at offset ${baseOffset} has leader epoch ${epoch} and producer id ${batch.producerId}`,
     );
   }
-  const payload: FetchedPayload = { type: 'bytes', batch };
+  const payload: FetchedPayload = { type: 'bytes', bytes: batch.bytes, batch: decoded };
   return { baseOffset, lastOffset: batch.lastOffset, epoch, controls: decoded.controlRecords, payload };
 }

@@ -1,12 +1,11 @@
+import { countWhile } from '../../../common/base/collections/count-while.ts';
 import { add64, type Offset } from '../../../common/base/int64.ts';
 import type { CommittedBatch, LeaderAndEpoch, RaftListener } from '../raft-client.ts';
 import type { ReplicatedLog } from '../storage/replicated-log.ts';
 import { decodeBatch, validBatches } from '../storage/raft-batch.ts';
 import { RecordsSnapshotReader } from '../storage/snapshot-file.ts';
 
-/** The most bytes that are read from the log for one listener in one turn of the event loop. */
-const CATCH_UP_BYTES = 256 * 1024;
-/** The most records from memory in one call of a listener, which applies them as one change. */
+/** The most records in one call of a listener, which applies them as one change. */
 const DELIVERY_RECORDS_MAX = 500;
 
 /** The position of one listener in the log. */
@@ -16,7 +15,8 @@ export class ListenerContext {
   nextOffset: Offset = 0;
   /** A read of the log for this listener is under way. */
   reading = false;
-  removed = false;
+  /** The committed batches of the last read of the log, until the listener has got all of them. */
+  readAhead: readonly CommittedBatch[] = [];
   private heardLeader: LeaderAndEpoch | undefined;
   private started = false;
 
@@ -39,13 +39,21 @@ export class ListenerContext {
       raw.close();
     }
     this.nextOffset = id.offset;
+    this.readAhead = [];
   }
 
-  deliver(batches: readonly CommittedBatch[]): void {
-    const last = batches.at(-1);
-    if (last === undefined) return;
-    this.nextOffset = add64(last.lastOffset, 1);
-    this.listener.handleCommit(batches);
+  /** Gives the listener its next batches below `endOffset`: as many as it gets in one turn of the event loop. */
+  deliverSome(batches: readonly CommittedBatch[], endOffset: Offset): void {
+    const start = countWhile(batches.length, slot => batches[slot]!.baseOffset < this.nextOffset);
+    let end = start;
+    for (let records = 0; end < batches.length && batches[end]!.lastOffset < endOffset; end++) {
+      records += batches[end]!.records.length;
+      if (records > DELIVERY_RECORDS_MAX && end > start) break;
+    }
+    if (end === batches.length) this.readAhead = [];
+    if (end === start) return;
+    this.nextOffset = add64(batches[end - 1]!.lastOffset, 1);
+    this.listener.handleCommit(batches.slice(start, end));
   }
 
   /**
@@ -60,31 +68,13 @@ export class ListenerContext {
   }
 }
 
-/** The first of `batches`, as many as a listener gets in one turn of the event loop, and at least one. */
-export function forOneTurn(batches: readonly CommittedBatch[]): readonly CommittedBatch[] {
-  let records = 0;
-  const end = batches.findIndex(batch => {
-    records += batch.records.length;
-    return records > DELIVERY_RECORDS_MAX;
-  });
-  return end === -1 ? batches : batches.slice(0, Math.max(1, end));
-}
-
-/** Reads committed batches from `startOffset` on, up to `endOffset` (exclusive) or {@link CATCH_UP_BYTES}. */
-export function readCommitted(
-  log: ReplicatedLog,
-  startOffset: Offset,
-  endOffset: Offset,
-): CommittedBatch[] | Promise<CommittedBatch[]> {
-  const decode = (bytes: Buffer): CommittedBatch[] => {
-    const batches: CommittedBatch[] = [];
-    for (const batch of validBatches(bytes)) {
-      if (batch.baseOffset < startOffset) continue;
-      if (batch.baseOffset >= endOffset) break;
-      batches.push(decodeBatch(batch));
-    }
-    return batches;
-  };
-  const bytes = log.read(startOffset, CATCH_UP_BYTES);
-  return Buffer.isBuffer(bytes) ? decode(bytes) : bytes.then(decode);
+/** Decodes the batches of `bytes` from `startOffset` on, up to `endOffset` (exclusive). */
+export function committedIn(bytes: Buffer, startOffset: Offset, endOffset: Offset): CommittedBatch[] {
+  const batches: CommittedBatch[] = [];
+  for (const batch of validBatches(bytes)) {
+    if (batch.baseOffset < startOffset) continue;
+    if (batch.baseOffset >= endOffset) break;
+    batches.push(decodeBatch(batch));
+  }
+  return batches;
 }

@@ -1,8 +1,15 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Timers } from '../../../common/runtime/runtime.ts';
-import { forOneTurn, ListenerContext, readCommitted } from './listener-context.ts';
+import { committedIn, ListenerContext } from './listener-context.ts';
+import { RecentBatches } from './recent-batches.ts';
 import type { CommittedBatch, LeaderAndEpoch, RaftListener } from '../raft-client.ts';
 import type { ReplicatedLog } from '../storage/replicated-log.ts';
+
+/** The most bytes of one read of the log. */
+const CATCH_UP_BYTES = 256 * 1024;
+
+/** The reads that have begun in one turn, by their first offset. Listeners at the same position share one. */
+type Reads = Map<Offset, CommittedBatch[] | Promise<CommittedBatch[]>>;
 
 /** The driver, as {@link ListenerPump} uses it. */
 export interface ListenedQuorum {
@@ -10,6 +17,8 @@ export interface ListenedQuorum {
   isRunning(): boolean;
   /** Exclusive; `undefined` after a start, until the replica learns it. */
   highWatermark(): Offset | undefined;
+  /** As `ReplicatedLog.read`, including the batches that wait for room on the disk. */
+  read(startOffset: Offset, maxBytes: number): Buffer | Promise<Buffer>;
   leaderAndEpoch(): LeaderAndEpoch;
   /** The offset at which the current epoch begins; `undefined` unless this node leads. */
   epochStartOffset(): Offset | undefined;
@@ -28,8 +37,7 @@ export class ListenerPump {
   private readonly quorum: ListenedQuorum;
   private readonly listeners = new Set<ListenerContext>();
   private scheduled = false;
-  /** The batches at the end of the log that some listener has not got yet, without a gap. */
-  private recent: CommittedBatch[] = [];
+  private readonly recent = new RecentBatches();
 
   constructor(timers: Timers, log: ReplicatedLog, quorum: ListenedQuorum) {
     this.timers = timers;
@@ -43,11 +51,7 @@ export class ListenerPump {
   }
 
   unregister(listener: RaftListener): void {
-    for (const context of this.listeners) {
-      if (context.listener !== listener) continue;
-      context.removed = true;
-      this.listeners.delete(context);
-    }
+    for (const context of this.listeners) if (context.listener === listener) this.listeners.delete(context);
   }
 
   beginShutdown(): void {
@@ -55,21 +59,21 @@ export class ListenerPump {
   }
 
   get undelivered(): readonly CommittedBatch[] {
-    return this.recent;
+    return this.recent.batches;
   }
 
   // Changes of the log.
 
   appended(batch: CommittedBatch): void {
-    this.recent.push(batch);
+    this.recent.add(batch);
   }
 
   truncatedTo(offset: Offset): void {
-    this.recent = this.recent.filter(batch => batch.lastOffset < offset);
+    this.recent.truncateTo(offset);
   }
 
   replacedBySnapshot(): void {
-    this.recent = [];
+    this.recent.truncateTo(0);
   }
 
   /** Calls the listeners soon, in a later turn of the event loop. */
@@ -80,7 +84,8 @@ export class ListenerPump {
       this.scheduled = false;
       if (!this.quorum.isRunning()) return;
       try {
-        for (const context of this.listeners) this.pump(context);
+        const reads: Reads = new Map();
+        for (const context of this.listeners) this.pump(context, reads);
         this.dropHeard();
       } catch (error) {
         this.quorum.fail(error);
@@ -89,36 +94,40 @@ export class ListenerPump {
   }
 
   /** Gives a listener its next batches, with at most one read of the log. */
-  private pump(context: ListenerContext): void {
+  private pump(context: ListenerContext, reads: Reads): void {
     if (context.reading) return;
     context.maybeLoadSnapshot(this.log);
     const highWatermark = this.quorum.highWatermark();
     if (highWatermark !== undefined && context.nextOffset < highWatermark) {
       const from = context.nextOffset;
-      const first = this.recent[0];
-      if (first !== undefined && first.baseOffset <= from) {
-        const due = this.recent.filter(batch => batch.baseOffset >= from && batch.lastOffset < highWatermark);
-        context.deliver(forOneTurn(due));
-      } else {
-        const batches = readCommitted(this.log, from, highWatermark);
-        if (Array.isArray(batches)) context.deliver(batches);
-        else {
-          this.deliverLater(context, batches);
+      const isRecent = context.readAhead.length === 0 && this.recent.reachesBackTo(from);
+      if (!isRecent && context.readAhead.length === 0) {
+        const batches = reads.get(from) ?? this.read(from, highWatermark);
+        reads.set(from, batches);
+        if (!Array.isArray(batches)) {
+          this.keepWhenRead(context, batches);
           return;
         }
+        context.readAhead = batches;
       }
+      context.deliverSome(isRecent ? this.recent.batches : context.readAhead, highWatermark);
       if (context.nextOffset < highWatermark && context.nextOffset > from) this.schedule();
     }
     context.maybeTellLeader(this.quorum.leaderAndEpoch(), this.quorum.epochStartOffset());
   }
 
-  private deliverLater(context: ListenerContext, batches: Promise<CommittedBatch[]>): void {
+  private read(startOffset: Offset, endOffset: Offset): CommittedBatch[] | Promise<CommittedBatch[]> {
+    const bytes = this.quorum.read(startOffset, CATCH_UP_BYTES);
+    const decode = (read: Buffer): CommittedBatch[] => committedIn(read, startOffset, endOffset);
+    return Buffer.isBuffer(bytes) ? decode(bytes) : bytes.then(decode);
+  }
+
+  private keepWhenRead(context: ListenerContext, batches: Promise<CommittedBatch[]>): void {
     context.reading = true;
     batches
       .then(read => {
         context.reading = false;
-        if (!this.quorum.isRunning() || context.removed) return;
-        context.deliver(read);
+        context.readAhead = read;
         this.schedule();
       })
       .catch((error: unknown) => {
@@ -132,8 +141,6 @@ export class ListenerPump {
   private dropHeard(): void {
     let heard: Offset = this.quorum.highWatermark() ?? 0;
     for (const context of this.listeners) if (context.nextOffset < heard) heard = context.nextOffset;
-    let count = 0;
-    while (count < this.recent.length && this.recent[count]!.lastOffset < heard) count++;
-    if (count > 0) this.recent.splice(0, count);
+    this.recent.dropBelow(heard);
   }
 }

@@ -1,4 +1,6 @@
 import type { Offset, Timestamp } from '../../../common/base/int64.ts';
+import type { Logger } from '../../../common/base/logger.ts';
+import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { VoterSetAtOffset } from '../core/log-summary.ts';
 import type { OffsetAndEpoch, SnapshotWriter } from '../raft-client.ts';
@@ -25,6 +27,7 @@ export interface SnapshottedQuorum {
  */
 export class LocalSnapshots {
   private readonly runtime: Runtime;
+  private readonly logger: Logger;
   private readonly log: ReplicatedLog;
   private readonly quorum: SnapshottedQuorum;
   private readonly cleanIntervalMs: number;
@@ -32,11 +35,13 @@ export class LocalSnapshots {
 
   constructor(
     runtime: Runtime,
+    logger: Logger,
     log: ReplicatedLog,
     quorum: SnapshottedQuorum,
     cleanIntervalMs = DEFAULT_CLEAN_INTERVAL_MS,
   ) {
     this.runtime = runtime;
+    this.logger = logger;
     this.log = log;
     this.quorum = quorum;
     this.cleanIntervalMs = cleanIntervalMs;
@@ -64,10 +69,32 @@ export class LocalSnapshots {
       header,
       () => clock.wallMs(),
       () => {
-        this.quorum.dispatch({ type: 'snapshotCreated', id });
+        this.quorum.dispatch({ type: 'snapshotCreated', id, sizeInBytes: raw.sizeInBytes });
         this.clean();
       },
     );
+  }
+
+  /**
+   * Reads the log for another node. A start does not check the records that the latest snapshot covers. If they turn out
+   * to be corrupt, the log begins at that snapshot from then on. The result is empty if the log no longer has the
+   * records: the other node asks again, and gets the snapshot.
+   */
+  readForPeer(startOffset: Offset, maxBytes: number): Buffer | Promise<Buffer> {
+    const records = this.log.read(startOffset, maxBytes);
+    if (Buffer.isBuffer(records)) return records;
+    return records.catch((error: unknown) => {
+      const code = errorCodeOf(error);
+      const latest = this.log.latestSnapshotId();
+      if (code === Errors.CORRUPT_MESSAGE && latest !== undefined && startOffset < latest.offset) {
+        this.logger.warn('old metadata records are corrupt, and are deleted: a snapshot has their content', {
+          offset: startOffset,
+          snapshotOffset: latest.offset,
+        });
+        this.clean(() => this.log.deleteBeforeSnapshot(latest));
+      } else if (code !== Errors.OFFSET_OUT_OF_RANGE) throw error;
+      return Buffer.alloc(0);
+    });
   }
 
   /** Periodically removes the snapshots and records that are past retention, until {@link stopCleaning}. */
@@ -82,10 +109,10 @@ export class LocalSnapshots {
     this.timer?.cancel();
   }
 
-  private clean(): void {
+  private clean(remove = () => this.log.maybeClean()): void {
     if (!this.quorum.isRunning()) return;
     try {
-      if (!this.log.maybeClean()) return;
+      if (!remove()) return;
     } catch (error) {
       this.quorum.fail(error);
       return;

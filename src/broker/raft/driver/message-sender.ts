@@ -1,5 +1,6 @@
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors } from '../../../common/protocol/errors.ts';
 import type { FetchResponse, FetchSnapshotResponse, RaftMessage } from '../core/raft-message.ts';
+import type { LocalSnapshots } from './local-snapshots.ts';
 import type { RaftTransport } from './raft-transport.ts';
 import type { ReplicatedLog } from '../storage/replicated-log.ts';
 
@@ -9,12 +10,19 @@ const FETCH_MAX_BYTES = 8 * 1024 * 1024;
 /** Gives the messages of the core to the transport. Adds the bytes of records and snapshots, which the core lacks. */
 export class MessageSender {
   private readonly log: ReplicatedLog;
+  private readonly snapshots: LocalSnapshots;
   private readonly transport: RaftTransport;
   private readonly fail: (error: unknown) => void;
 
   /** `fail`: is called if the log cannot be read. */
-  constructor(log: ReplicatedLog, transport: RaftTransport, fail: (error: unknown) => void) {
+  constructor(
+    log: ReplicatedLog,
+    snapshots: LocalSnapshots,
+    transport: RaftTransport,
+    fail: (error: unknown) => void,
+  ) {
     this.log = log;
+    this.snapshots = snapshots;
     this.transport = transport;
     this.fail = fail;
   }
@@ -32,15 +40,12 @@ export class MessageSender {
       this.transport.send(response, undefined);
       return;
     }
-    const records = this.log.read(readFrom, Math.min(FETCH_MAX_BYTES, maxBytes));
+    const records = this.snapshots.readForPeer(readFrom, Math.min(FETCH_MAX_BYTES, maxBytes));
     if (Buffer.isBuffer(records)) {
       this.transport.send(response, records);
       return;
     }
-    records
-      .catch(emptyIfRemoved)
-      .then(read => this.transport.send(response, read))
-      .catch(this.fail);
+    records.then(read => this.transport.send(response, read)).catch(this.fail);
   }
 
   private sendSnapshot(response: FetchSnapshotResponse): void {
@@ -55,13 +60,4 @@ export class MessageSender {
     this.transport.send({ ...response, size, bytes: raw.read(position, length) }, undefined);
     raw.close();
   }
-}
-
-/**
- * Gives no records if a truncation or a snapshot has removed them from the log since the core decided to send them. The
- * follower then fetches again.
- */
-function emptyIfRemoved(error: unknown): Buffer {
-  if (error instanceof KafkaError && error.code === Errors.OFFSET_OUT_OF_RANGE) return Buffer.alloc(0);
-  throw error;
 }

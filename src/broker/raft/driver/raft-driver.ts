@@ -122,11 +122,11 @@ export class RaftDriver implements RaftClient {
     const fail = (error: unknown): void => this.fail(error);
     const isRunning = (): boolean => this.isRunning;
     const highWatermark = (): Offset | undefined => this.core.highWatermark;
-    this.sender = new MessageSender(log, transport, fail);
     this.receiver = new MessageReceiver(limitedLogger);
     this.installer = new SnapshotInstaller(log, limitedLogger);
     this.snapshots = new LocalSnapshots(
       runtime,
+      this.logger,
       log,
       {
         isRunning,
@@ -137,9 +137,11 @@ export class RaftDriver implements RaftClient {
       },
       options.cleanIntervalMs,
     );
+    this.sender = new MessageSender(log, this.snapshots, transport, fail);
     this.listeners = new ListenerPump(runtime.timers, log, {
       isRunning,
       highWatermark,
+      read: (offset, maxBytes) => this.unstored?.read(offset) ?? log.read(offset, maxBytes),
       leaderAndEpoch: () => this.core.leaderAndEpoch,
       epochStartOffset: () => this.core.epochStartOffset,
       fail,
@@ -255,7 +257,10 @@ export class RaftDriver implements RaftClient {
     return this.core.log.endOffset;
   }
 
-  /** The newest batches, which some listener has not got yet. They may be uncommitted, and may still be truncated. */
+  /**
+   * The newest batches, which some listener has not got yet. They may be uncommitted, and may still be truncated. If
+   * the listeners are far behind, the older ones are missing.
+   */
   get undeliveredBatches(): ListenerPump['undelivered'] {
     return this.listeners.undelivered;
   }
@@ -263,7 +268,8 @@ export class RaftDriver implements RaftClient {
   /** The batch at offset 0; `undefined` if the log does not have it, or the driver does not run. */
   readFirstBatch(): Buffer | Promise<Buffer> | undefined {
     const { log } = this;
-    return this.isRunning && log.startOffset === 0 && log.endOffset > 0 ? log.read(0, 1) : undefined;
+    const hasBatch = this.isRunning && log.startOffset === 0 && log.endOffset > 0;
+    return hasBatch ? this.snapshots.readForPeer(0, 1) : undefined;
   }
 
   status(): QuorumStatus {
@@ -512,13 +518,8 @@ export class RaftDriver implements RaftClient {
     }
     const { baseOffset } = entries[0]!;
     const { lastOffset } = entries.at(-1)!;
-    if (!this.ifRoom(() => this.write(chunks, baseOffset, lastOffset))) {
-      const batches = entries.map((entry, index) => ({
-        baseOffset: entry.baseOffset,
-        bytes: chunks[index]!,
-      }));
-      this.unstored!.add(batches.filter(batch => batch.baseOffset >= log.endOffset));
-    }
+    if (!this.ifRoom(() => this.write(chunks, baseOffset, lastOffset)))
+      this.unstored!.add(chunks.filter((_, index) => entries[index]!.baseOffset >= log.endOffset));
     const count = diff64(lastOffset, baseOffset) + 1;
     if (core.isLeader) this.activity.appended(count, lastOffset, this.nowMs());
     else this.activity.fetchedRecords += count;
@@ -603,7 +604,15 @@ export class RaftDriver implements RaftClient {
   }
 
   private writeSnapshotChunk(chunk: SnapshotChunk): void {
-    const event = this.installer.write(chunk, this.core.leaderAndEpoch.leaderId);
+    let event: RaftEvent | undefined;
+    try {
+      // A full disk is tried too: the snapshot may fit, and then makes room by replacing the log.
+      event = this.installer.write(chunk, this.core.leaderAndEpoch.leaderId);
+    } catch (error) {
+      this.onWriteFailed(error);
+      this.installer.close();
+      event = { type: 'snapshotRefused' };
+    }
     if (event === undefined) return;
     if (event.type === 'snapshotInstalled') {
       this.listeners.replacedBySnapshot();

@@ -28,10 +28,9 @@ export class SnapshotInstaller {
     this.writer?.append(chunk.bytes);
     if (!chunk.last) return undefined;
     const { writer } = this;
-    this.writer = undefined;
     const problem = writer === undefined ? undefined : snapshotProblem(writer);
     if (problem !== undefined) {
-      writer?.close();
+      this.close();
       this.logger.error(
         'corrupt snapshot',
         'the leader sent a corrupt snapshot, and this node fetches it again. If this goes on, the disk of the leader or ' +
@@ -41,6 +40,7 @@ export class SnapshotInstaller {
       return { type: 'snapshotRefused' };
     }
     writer?.freezeSync();
+    this.writer = undefined;
     const raw = log.readSnapshot(chunk.id);
     if (raw === undefined) throw new Error(`the snapshot ${chunk.id.offset}-${chunk.id.epoch} is not there`);
     const { kraftVersion, voters } = readSnapshotHeader(raw);
@@ -49,11 +49,14 @@ export class SnapshotInstaller {
     return {
       type: 'snapshotInstalled',
       id: chunk.id,
+      sizeInBytes: raw.sizeInBytes,
       voters: voters === undefined ? undefined : { offset: sub64(chunk.id.offset, 1), voters, kraftVersion },
     };
   }
 
+  /** Deletes the unfinished snapshot, if there is one. */
   close(): void {
     this.writer?.close();
+    this.writer = undefined;
   }
 }

@@ -14,12 +14,16 @@ const SCAN_BYTES = 4 * 1024 * 1024;
  */
 export async function readLogSummary(log: ReplicatedLog, staticVoters: VoterSet): Promise<LogSummaryInit> {
   const voterSets = await readVoterSets(log, staticVoters);
+  const latestSnapshotId = log.latestSnapshotId();
+  const latest = latestSnapshotId && log.readSnapshot(latestSnapshotId);
+  latest?.close();
   return {
     startOffset: log.startOffset,
     startEpoch: readStartEpoch(log),
     endOffset: log.endOffset,
     epochs: log.epochStarts(),
-    latestSnapshotId: log.latestSnapshotId(),
+    latestSnapshotId,
+    latestSnapshotBytes: latest?.sizeInBytes ?? 0,
     voterSets,
   };
 }

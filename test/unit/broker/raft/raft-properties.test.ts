@@ -39,7 +39,7 @@ function act(simulation: RaftSimulation, decision: number, dynamic: boolean, wip
   else if (kind < 110) simulation.flush(id);
   else if (kind < 113) simulation.crash(id, pick % 3);
   else if (kind < 120) simulation.start(id);
-  else if (kind < 122) simulation.snapshot(id);
+  else if (kind < 122) simulation.snapshot(id, pick % 7 < 4);
   else if (kind < 123) simulation.resign(id);
   else if (kind < 124) {
     if (wipes) simulation.wipe(id);
@@ -92,6 +92,7 @@ describe('a quorum of pure cores under faults', () => {
       'leader',
       'truncation',
       'snapshot installed',
+      'snapshot installed in place of records that the leader has',
       'crash with an unflushed tail',
       'crash of a leader',
       'voter added',

@@ -166,7 +166,7 @@ describe('a follower', () => {
     expect(replica.asks).toMatchObject({ type: 'fetchSnapshot', position: 4 });
     const last = replica.answer({ ...piece, position: 4, bytes: Buffer.alloc(6, 2) });
     expect([last.snapshotChunk?.last, last.messages]).toEqual([true, []]);
-    const installed = replica.step({ type: 'snapshotInstalled', id, voters: undefined });
+    const installed = replica.step({ type: 'snapshotInstalled', id, sizeInBytes: 10, voters: undefined });
     expect(installed).toMatchObject({
       highWatermark: 20,
       messages: [{ type: 'fetch', fetchOffset: 20, lastFetchedEpoch: 3 }],
@@ -210,7 +210,10 @@ describe('a voter that answers UNSUPPORTED_VERSION', () => {
 
 describe('a leader', () => {
   /** A sole voter: it leads epoch 4, whose first record is at 10. Its log starts at 4, behind a snapshot. */
-  function answerTo(fields: Partial<FetchRequest>): Partial<FetchResponse> {
+  function answerTo(
+    fields: Partial<FetchRequest>,
+    log: Partial<LogSummaryInit> = {},
+  ): Partial<FetchResponse> {
     const replica = new Alone([1], 1, {
       startOffset: 4,
       startEpoch: 1,
@@ -219,6 +222,7 @@ describe('a leader', () => {
         { epoch: 3, startOffset: 6 },
       ],
       latestSnapshotId: { epoch: 1, offset: 4 },
+      ...log,
     });
     expect([replica.core.stateName, replica.core.epoch]).toEqual(['leader', 4]);
     const request = { from: 9, to: 1, correlationId: 7, epoch: 4, replica: key(9) };
@@ -259,6 +263,43 @@ describe('a leader', () => {
     ],
   ])('answers a fetch %s', (_, request, answer) => {
     expect(answerTo(request)).toEqual(answer);
+  });
+
+  describe('that still has all records before its snapshot', () => {
+    const snapshotId = { epoch: 3, offset: 50_000 };
+    const log = {
+      startOffset: 0,
+      startEpoch: 0,
+      endOffset: 50_100,
+      epochs: [
+        { epoch: 1, startOffset: 0 },
+        { epoch: 3, startOffset: 6 },
+      ],
+      latestSnapshotId: snapshotId,
+    };
+    const empty = { fetchOffset: 0, lastFetchedEpoch: 0 };
+    const at = (fetchOffset: number) => ({ fetchOffset, lastFetchedEpoch: 3 });
+
+    it.each<[string, Partial<FetchRequest>, number, Partial<FetchResponse>]>([
+      ['an empty replica with the snapshot, however large', empty, 1e9, { snapshotId }],
+      ['a replica that is far behind with the snapshot', at(40_000), 500_000, { snapshotId }],
+      ['a replica that is not far behind with records', at(40_001), 100, { readFrom: 40_001 }],
+      ['with records if the snapshot is the larger work', at(40_000), 500_001, { readFrom: 40_000 }],
+      ['a reader without an id with records', { ...empty, replica: key(-1) }, 100, { readFrom: 0 }],
+      [
+        'a diverging replica with the end of its epoch first',
+        { fetchOffset: 7, lastFetchedEpoch: 1 },
+        100,
+        { divergingEpoch: { epoch: 1, offset: 6 } },
+      ],
+    ])('answers %s', (_, request, latestSnapshotBytes, answer) => {
+      expect(answerTo(request, { ...log, latestSnapshotBytes })).toEqual({ error: 0, ...answer });
+    });
+
+    it('does not send the snapshot of formatting', () => {
+      const formatted = { ...log, latestSnapshotId: { epoch: 0, offset: 0 } };
+      expect(answerTo(empty, formatted)).toEqual({ error: 0, readFrom: 0 });
+    });
   });
 });
 

@@ -18,6 +18,7 @@ import { VoterSet, voterNode } from '../../../../../src/broker/raft/voter-set.ts
 import { encodeControlBatch, encodeDataBatch } from '../../../../../src/broker/raft/storage/raft-batch.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { encodeSnapshot } from '../../../../../src/broker/raft/storage/snapshot-file.ts';
+import { PendingChanges } from '../../../../../src/broker/quorum/pending-changes.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryLog, NO_ROOM } from '../support/memory-log.ts';
 import { directoryId } from '../support/raft-simulation.ts';
@@ -429,6 +430,7 @@ describe('RaftDriver among three voters', () => {
     const part = { type: 'fetchSnapshotResponse', snapshotId, position: 0 };
     await ask();
     answer({ ...part, size: bytes.length, bytes });
+    harness.clock.advance(DEFAULT_TIMEOUTS.fetchMaxWaitMs);
     expect(await nextRequest()).toMatchObject({ type: 'fetch', fetchOffset: 0 });
     expect(harness.log.snapshots).toEqual([]);
     await ask();
@@ -437,6 +439,71 @@ describe('RaftDriver among three voters', () => {
     expect(harness.log.snapshots).toHaveLength(1);
     expect(harness.fatal).toEqual([]);
   });
+
+  it('goes on as a reader if its disk has no room for a snapshot, and installs it when there is room', async () => {
+    const { harness, sent, answer, nextRequest } = await following();
+    const { log, clock } = harness;
+    const offer = async (): Promise<void> => {
+      answer({ snapshotId });
+      await nextRequest();
+      answer({
+        type: 'fetchSnapshotResponse',
+        snapshotId,
+        position: 0,
+        size: snapshot.length,
+        bytes: snapshot,
+      });
+    };
+    log.isFull = true;
+    await offer();
+    const asked = sent.length;
+    clock.advance(DEFAULT_TIMEOUTS.fetchMaxWaitMs);
+    expect(sent).toHaveLength(asked);
+    expect(await nextRequest()).toMatchObject({ type: 'fetch', fetchOffset: 0, replica: { id: -1 } });
+    log.isFull = false;
+    clock.advance(1_000);
+    await offer();
+    expect(await nextRequest()).toMatchObject({ type: 'fetch', fetchOffset: 9, replica: { id: 1 } });
+    expect(harness.fatal).toEqual([]);
+  });
+
+  it.each([
+    ['on its disk', false],
+    ['waiting for room on its disk', true],
+  ])(
+    'keeps only the newest of many batches decoded, and delivers the others that are %s',
+    async (_, isFull) => {
+      const { harness, answer, nextRequest } = await following();
+      const { driver, log } = harness;
+      const recorder = new Recorder();
+      const sizes = new Set<number>();
+      const handleCommit = recorder.handleCommit.bind(recorder);
+      recorder.handleCommit = batches => {
+        sizes.add(batches.length);
+        handleCommit(batches);
+      };
+      driver.register(recorder);
+      log.isFull = isFull;
+      const count = 40_000;
+      const values = Array.from({ length: count }, (_, offset) => `${offset}`);
+      const batches = values.map((each, offset) => encodeDataBatch([value(each)], at(offset)));
+      // The leader needs this follower to commit anything, so nothing can be delivered before the last batch.
+      for (let offset = 0; offset < count; offset += 10_000) {
+        answer({}, Buffer.concat(batches.slice(offset, offset + 10_000)));
+        await nextRequest();
+      }
+      expect(driver.undeliveredBatches.length).toBeLessThan(30_000);
+      expect(driver.undeliveredBatches.at(-1)).toMatchObject({ lastOffset: count - 1 });
+      const changes = new PendingChanges(driver, { lastReadOffset: -1 });
+      expect(changes.offsetOf(ZERO_UUID, 0)).toBe(Number(driver.undeliveredBatches[0]!.baseOffset) - 1);
+      answer({ highWatermark: count });
+      for (let round = 0; round < 20; round++) await harness.settle();
+      expect(recorder.values.join()).toBe(values.join());
+      expect(Math.max(...sizes)).toBe(500);
+      expect(driver.undeliveredBatches).toEqual([]);
+      expect(harness.fatal).toEqual([]);
+    },
+  );
 
   it('goes on when a snapshot from its leader overtakes the one that it writes itself', async () => {
     const { harness, answer, nextRequest } = await following();

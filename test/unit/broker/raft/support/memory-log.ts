@@ -131,6 +131,7 @@ export class MemoryLog implements ReplicatedLog {
         return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
       },
       append: bytes => {
+        if (this.isFull) throw NO_ROOM;
         chunks.push(bytes);
       },
       read: (position, length) => Buffer.concat(chunks).subarray(position, position + length),

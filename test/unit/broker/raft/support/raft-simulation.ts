@@ -177,6 +177,7 @@ export class RaftSimulation {
       {
         ...DEFAULT_TIMEOUTS,
         ...this.options.timeouts,
+        snapshotLeadMin: 2,
         self: node.self,
         bootstrapIds: [...this.nodes.keys()],
         random: this.random,
@@ -319,22 +320,26 @@ export class RaftSimulation {
     this.process(node, node.core.step({ type: 'resign', epoch: node.core.epoch }, this.nowMs));
   }
 
-  /** A snapshot at the high watermark; the log behind it goes. */
-  snapshot(id: number): void {
+  /** A snapshot at the high watermark. The log before it is deleted, unless `keepsLog` is set and the log is durable. */
+  snapshot(id: number, keepsLog = false): void {
     const node = this.node(id);
     const highWatermark = Number(node.core?.highWatermark ?? 0);
     if (node.core === undefined || highWatermark <= node.startOffset) return;
     const last = node.entries.filter(entry => entry.lastOffset < highWatermark).at(-1);
     if (last === undefined || Number(last.lastOffset) + 1 !== highWatermark) return;
     const snapshotId = { offset: highWatermark, epoch: last.epoch };
-    this.process(node, node.core.step({ type: 'snapshotCreated', id: snapshotId }, this.nowMs));
+    this.process(
+      node,
+      node.core.step({ type: 'snapshotCreated', id: snapshotId, sizeInBytes: 8 }, this.nowMs),
+    );
     const voters = node.core.log.votersBelow(highWatermark);
     this.snapshots.set(highWatermark, voters);
+    node.snapshotId = snapshotId;
+    if (keepsLog && highWatermark <= node.durableEndOffset) return;
     this.process(node, node.core.step({ type: 'logStartAdvanced', startOffset: highWatermark }, this.nowMs));
     node.entries = node.entries.filter(entry => entry.baseOffset >= highWatermark);
     node.startOffset = highWatermark;
     node.startEpoch = last.epoch;
-    node.snapshotId = snapshotId;
     node.baseVoters = voters;
     this.count('snapshot');
   }
@@ -446,6 +451,9 @@ export class RaftSimulation {
 
   private install(node: SimulatedNode, id: OffsetAndEpoch): void {
     const voters = this.snapshots.get(Number(id.offset))!;
+    const leader = this.nodes.get(node.core!.leaderAndEpoch.leaderId ?? -1);
+    if (node.endOffset > 0 && leader !== undefined && leader.startOffset < node.endOffset)
+      this.count('snapshot installed in place of records that the leader has');
     node.entries = [];
     node.startOffset = Number(id.offset);
     node.startEpoch = id.epoch;
@@ -453,7 +461,10 @@ export class RaftSimulation {
     node.snapshotId = id;
     node.baseVoters = voters;
     this.count('snapshot installed');
-    this.process(node, node.core!.step({ type: 'snapshotInstalled', id, voters }, this.nowMs));
+    this.process(
+      node,
+      node.core!.step({ type: 'snapshotInstalled', id, sizeInBytes: 8, voters }, this.nowMs),
+    );
   }
 
   private noteVote(node: SimulatedNode, epoch: number, candidate: ReplicaKey): void {
@@ -501,7 +512,9 @@ export class RaftSimulation {
         throw new Violation('M6', `${known} and ${signature(entry)} are committed at one offset`);
       }
     }
-    if (core.isLeader) this.checkMajority(node, core, highWatermark);
+    // A replica starts with the high watermark of its snapshot, which was checked when it was committed.
+    if (core.isLeader && highWatermark !== node.snapshotId?.offset)
+      this.checkMajority(node, core, highWatermark);
     for (const entry of node.entries) {
       if (entry.lastOffset < highWatermark) this.committed.set(Number(entry.baseOffset), signature(entry));
     }
