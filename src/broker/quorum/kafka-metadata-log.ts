@@ -1,6 +1,6 @@
 import { invariant } from '../../common/base/assert.ts';
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { diff64, type LeaderEpoch, max64, type Offset, sub64 } from '../../common/base/int64.ts';
+import { diff64, INT64_MAX, type LeaderEpoch, max64, type Offset, sub64 } from '../../common/base/int64.ts';
 import { type Logger, silentLogger } from '../../common/base/logger.ts';
 import { METADATA_TOPIC_ID } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
@@ -78,8 +78,9 @@ export class KafkaMetadataLog implements ReplicatedLog {
   private dirFailure: Error | undefined;
 
   /**
-   * Opens or creates the log. Always reads all segments, and truncates the log after the last valid batch. Throws
-   * KAFKA_STORAGE_ERROR with instructions if a voter has lost metadata.
+   * Opens or creates the log. Checks the batches after the latest snapshot. If one of them is invalid, it checks all, and
+   * truncates the log before the first invalid one. Throws KAFKA_STORAGE_ERROR with instructions if a voter has lost
+   * metadata.
    */
   static open(runtime: Runtime, logger: Logger, options: KafkaMetadataLogOptions): KafkaMetadataLog {
     return new KafkaMetadataLog(runtime, logger.child('metadata-log'), options);
@@ -111,6 +112,9 @@ export class KafkaMetadataLog implements ReplicatedLog {
       verifiesTransactions: () => false,
       producerIdExpirationMs: () => Number.MAX_SAFE_INTEGER,
     };
+    this.snapshots = new SnapshotFiles(runtime.disk, directory);
+    const { latest } = this.snapshots;
+    const isLatestValid = latest !== undefined && this.snapshots.problemOf(latest) === undefined;
     const loaded = loadLog(environment, {
       directory,
       topicPartition: METADATA_PARTITION,
@@ -119,14 +123,14 @@ export class KafkaMetadataLog implements ReplicatedLog {
       hadCleanShutdown: false,
       recoveryPoint: 0,
       logStartOffset: 0,
+      coveredOffset: isLatestValid ? latest.offset : undefined,
       isNew: !exists,
     });
     this.disk = disk;
     this.log = new UnifiedLog(environment, dir, loaded);
     this.log.assignTopicId(METADATA_TOPIC_ID);
     this.directory = this.log.directory;
-    this.snapshots = new SnapshotFiles(runtime.disk, this.directory);
-    this.setCorruptSnapshotsAside();
+    if (!isLatestValid) this.setCorruptSnapshotsAside();
     this.startAtSnapshot();
     this.checkCompleteness();
   }
@@ -282,35 +286,29 @@ export class KafkaMetadataLog implements ReplicatedLog {
   }
 
   /**
-   * Moves the log start to the next snapshot as long as there are at least two, and either log and snapshots are too
-   * large or the oldest snapshot is too old. Returns whether it moved.
+   * Moves the log start to the oldest snapshot that retention keeps, or to the newest one. A snapshot is not kept if it is
+   * too old, or if the log and the snapshots are too large with it. Returns whether anything was deleted.
    */
   maybeClean(): boolean {
-    let cleaned = false;
-    for (;;) {
-      const [oldest, next] = this.snapshots.ids;
-      if (oldest === undefined || next === undefined) return cleaned;
-      const isTooLarge = this.isTooLarge();
-      if (!isTooLarge && !this.isTooOld(oldest)) return cleaned;
-      const { retentionBytes, retentionMs } = this.options;
-      this.logger.info('deleting the metadata records before a snapshot', {
-        offset: next.offset,
-        epoch: next.epoch,
-        setting: isTooLarge
-          ? `metadata.max.retention.bytes=${retentionBytes}`
-          : `metadata.max.retention.ms=${retentionMs}`,
-      });
-      if (!this.deleteBeforeSnapshot(next)) return cleaned;
-      cleaned = true;
+    const { log, snapshots } = this;
+    const { retentionBytes, retentionMs } = this.options;
+    const { ids } = snapshots;
+    let snapshotBytes = retentionBytes < 0 ? 0 : ids.reduce((sum, id) => sum + snapshots.sizeInBytes(id), 0);
+    let setting: string | undefined;
+    let first = 0;
+    for (; first < ids.length - 1; first++) {
+      const id = ids[first]!;
+      const segments = log.segments.overlapping(id.offset, INT64_MAX);
+      const bytes = segments.reduce((sum, segment) => sum + segment.writtenBytes, snapshotBytes);
+      if (retentionBytes >= 0 && bytes > retentionBytes)
+        setting = `metadata.max.retention.bytes=${retentionBytes}`;
+      else if (this.isTooOld(id)) setting = `metadata.max.retention.ms=${retentionMs}`;
+      else break;
+      snapshotBytes -= snapshots.sizeInBytes(id);
     }
-  }
-
-  private isTooLarge(): boolean {
-    const { retentionBytes } = this.options;
-    if (retentionBytes < 0) return false;
-    let size = this.log.sizeInBytes;
-    for (const id of this.snapshots.ids) size += this.snapshots.sizeInBytes(id);
-    return size > retentionBytes;
+    if (first === 0) return false;
+    this.logger.info('deleting the metadata records before a snapshot', { ...ids[first], setting });
+    return this.deleteBeforeSnapshot(ids[first]!);
   }
 
   private isTooOld(id: OffsetAndEpoch): boolean {

@@ -30,6 +30,11 @@ export interface LoadOptions {
   readonly suspects?: readonly SegmentFacts[];
   /** The caller has the producer state in memory and passes it to `takeOver`, so none is read. */
   readonly inheritsProducers?: boolean;
+  /**
+   * For the metadata log: the end of a valid snapshot. The batches below it are not needed, so they are not checked if
+   * all later ones are intact.
+   */
+  readonly coveredOffset?: Offset | undefined;
   /** Called before each segment that is recovered. */
   readonly onRecovery?: (segment: LogSegment) => void;
   /** The directory was just created and is empty. */

@@ -7,6 +7,7 @@ import { add64, INT64_MAX, max64, min64, type Offset } from '../../../common/bas
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { CorruptCheckpointError } from '../disk/checkpoint-file.ts';
 import { keepProtected, protectedStart } from './earlier-protection.ts';
+import { isIntactFrom } from './intact-end.ts';
 import { isSetAside } from './set-aside-tail.ts';
 import { type EpochEntry, LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
@@ -134,8 +135,11 @@ class LogLoader {
       });
     }
     const producers = this.openProducerState();
-    const from = yield* recovery.startSteps();
+    const { coveredOffset = 0 } = options;
+    const isIntact = coveredOffset > 0 && (yield* isIntactFrom(this.segments, epochs, coveredOffset));
+    const from = isIntact ? undefined : yield* recovery.startSteps();
     if (from !== undefined) yield* this.recover(producers, from);
+    if (isIntact) this.adoptUnsynced();
     let end = yield* this.readEnd(producers);
     if (end.nextOffset < options.logStartOffset) {
       // All remaining records are below the log start offset: they were deleted before.
@@ -153,6 +157,8 @@ class LogLoader {
     const logStartOffset = this.logStart();
     yield* this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
     if (options.inheritsProducers === true) producers.settleAt(nextOffset);
+    // The metadata log has no producers, so neither its start nor a truncation has to replay it.
+    if (isIntact) producers.updateMapEndOffset(nextOffset);
     yield* producers.loadSteps(logStartOffset, nextOffset);
     yield* replaySteps(producers, this.segments, nextOffset);
     producers.finishLoading();
@@ -365,6 +371,12 @@ class LogLoader {
     const learner = recovery.epochLearner(this.epochs, this.storedEpochs);
     const end = yield* recovery.recover(unflushed, producers, learner);
     this.endBehindCorruption = segments.active.corruption.length > 0 ? end : undefined;
+  }
+
+  /** Takes the segments as they are, in place of a recovery. Some of their bytes may be in the page cache only. */
+  private adoptUnsynced(): void {
+    this.recoveredFrom = this.options.recoveryPoint;
+    for (const segment of this.segments.all) segment.syncedBytes = 0;
   }
 
   private *readEnd(producers: ProducerStateManager): ReadSteps<Pick<SegmentEnd, 'nextOffset' | 'lastEpoch'>> {

@@ -88,6 +88,9 @@ export class SegmentIndexes {
   /** Set while {@link prepare} reads or rebuilds the indexes off the event loop. Rejects with the error of a read. */
   preparing: Promise<void> | undefined;
 
+  /** Set at startup if the segment is used without a recovery, although its process may have been killed. */
+  isUnclosed = false;
+
   private readonly environment: SegmentEnvironment;
   private readonly segment: IndexedSegment;
   /** The last entries were verified against the .log, or made by this process, so that batches can be added. */
@@ -200,28 +203,30 @@ export class SegmentIndexes {
       yield* this.transactions.use();
       if (this.isCorrupt) yield* this.rebuild();
       else if (!this.isVerified) {
-        const isRight = yield* this.openAndVerify();
+        const highest = yield* this.openAndVerify();
         if (this.isVerified || this.isCorrupt) continue;
-        if (isRight) this.maxTimestamp = this.times.highest;
-        this.isVerified = isRight;
-        this.isCorrupt = !isRight;
+        this.maxTimestamp = highest ?? this.maxTimestamp;
+        this.isVerified = highest !== undefined;
+        this.isCorrupt = !this.isVerified;
       } else if (this.owesProof) yield* this.prove();
     }
   }
 
-  private *openAndVerify(): ReadSteps<boolean> {
+  /** Returns the highest timestamp of the segment, or `undefined` if the indexes do not match the .log. */
+  private *openAndVerify(): ReadSteps<TimestampOffset | undefined> {
     const { offsets, times, segment } = this;
-    if (segment.writtenBytes > 0 && !(offsets.file.exists && times.file.exists)) return false;
+    if (segment.writtenBytes > 0 && !(offsets.file.exists && times.file.exists)) return undefined;
     try {
       yield* times.open();
       yield* offsets.open();
-      const { isRight, isSound, end, unreadFrom } = yield* verifyEnds(segment, offsets, times);
-      if (this.isVerified) return true;
+      const ends = yield* verifyEnds(segment, offsets, times, this.isUnclosed);
+      const { isRight, isSound, end, unreadFrom, unindexed: highest = times.highest } = ends;
+      if (this.isVerified) return highest;
       this.noteEnd(isSound, end);
       if (this.recordedTimestamp === undefined) this.unreadFrom = unreadFrom;
-      return isRight && times.highest.timestamp >= (this.recordedTimestamp ?? -1);
+      return isRight && highest.timestamp >= (this.recordedTimestamp ?? -1) ? highest : undefined;
     } catch (error) {
-      if (error instanceof CorruptIndexError) return false;
+      if (error instanceof CorruptIndexError) return undefined;
       throw error;
     }
   }

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { silentLogger } from '../../../../src/common/base/logger.ts';
 import { METADATA_TOPIC_ID } from '../../../../src/common/base/uuid.ts';
 import { logConfigOf } from '../../../../src/common/config/topic/topic-config.ts';
@@ -22,6 +22,7 @@ import type {
   RaftListener,
   SnapshotReader,
 } from '../../../../src/broker/raft/raft-client.ts';
+import { LocalSnapshots } from '../../../../src/broker/raft/driver/local-snapshots.ts';
 import { RaftDriver } from '../../../../src/broker/raft/driver/raft-driver.ts';
 import { noTransport } from '../../../../src/broker/raft/driver/raft-transport.ts';
 import { DEFAULT_TIMEOUTS } from '../../../../src/broker/raft/core/ready.ts';
@@ -131,6 +132,124 @@ describe('a log that was cut behind a snapshot inside its first segment', () => 
     expect([again.startOffset, again.endOffset]).toEqual([4, 5]);
     await again.close();
     await killed.close();
+  });
+});
+
+describe('a long log with a snapshot near its end', () => {
+  const COUNT = 2_000;
+  const SNAPSHOT = { offset: COUNT - 100, epoch: 2 };
+  const segmentPath = (): string => join(partition, '00000000000000000000.log');
+  const batchAt = (baseOffset: number): Buffer =>
+    encodeDataBatch([Buffer.alloc(100, 'x')], {
+      baseOffset,
+      epoch: baseOffset < 10 ? 1 : 2,
+      timestamp: baseOffset,
+    });
+  const BATCH_BYTES = batchAt(0).length;
+
+  /** The log stays open, as after kill -9. */
+  async function written(): Promise<KafkaMetadataLog> {
+    const log = open();
+    log.appendAsFollower(Buffer.concat(Array.from({ length: COUNT }, (_, offset) => batchAt(offset))));
+    await log.flush();
+    log.updateHighWatermark(COUNT);
+    snapshot(log, SNAPSHOT);
+    return log;
+  }
+
+  function change(offset: number, byte = BATCH_BYTES - 2): void {
+    const bytes = readFileSync(segmentPath());
+    bytes[offset * BATCH_BYTES + byte]! ^= 1;
+    writeFileSync(segmentPath(), bytes);
+  }
+
+  it('is opened and truncated without a read of the records that the snapshot covers', async () => {
+    await written();
+    const positions: number[] = [];
+    const { disk } = runtime;
+    const openSync = disk.openSync.bind(disk);
+    const spy = vi.spyOn(disk, 'openSync').mockImplementation((path, mode) => {
+      const file = openSync(path, mode);
+      const readSync = file.readSync.bind(file);
+      file.readSync = (target, offset, length, position) => {
+        // The first batch tells the age of the segment.
+        if (path === segmentPath() && length > BATCH_BYTES) positions.push(position);
+        return readSync(target, offset, length, position);
+      };
+      return file;
+    });
+    const log = open();
+    expect([log.endOffset, log.lastFetchedEpoch]).toEqual([COUNT, 2]);
+    log.truncateToEndOffset(COUNT - 50);
+    spy.mockRestore();
+    expect(positions).not.toEqual([]);
+    expect(Math.min(...positions)).toBeGreaterThan((COUNT - 500) * BATCH_BYTES);
+    append(log, 3, 'next');
+    expect(await values(log, COUNT - 50)).toEqual(['next']);
+    await log.close();
+  });
+
+  it.each([
+    ['a torn end', () => truncateSync(segmentPath(), COUNT * BATCH_BYTES - 3), COUNT - 1],
+    ['a corrupt batch after the snapshot', () => change(COUNT - 20), COUNT - 20],
+    ['a wrong base offset after the snapshot', () => change(COUNT - 1, 6), COUNT - 1],
+    ['no leader epochs', () => rmSync(join(partition, 'leader-epoch-checkpoint')), COUNT],
+    ['no index', () => rmSync(join(partition, '00000000000000000000.index')), COUNT],
+  ])('is recovered if it has %s', async (_, damage, endOffset) => {
+    await written();
+    damage();
+    const log = open();
+    expect([log.endOffset, log.epochStarts()]).toEqual([
+      endOffset,
+      [
+        { epoch: 1, startOffset: 0 },
+        { epoch: 2, startOffset: 10 },
+      ],
+    ]);
+    await log.close();
+  });
+
+  it('learns an epoch whose first batch was written, but not its entry in the checkpoint', async () => {
+    append(await written(), 3, 'unflushed');
+    const log = open();
+    expect(log.epochStarts().at(-1)).toEqual({ epoch: 3, startOffset: COUNT });
+    await log.close();
+  });
+
+  it('keeps its newest records if an old one is corrupt, and begins at the snapshot once a peer asks for that one', async () => {
+    await (await written()).close();
+    change(1_000);
+    const log = open();
+    expect(log.endOffset).toBe(COUNT);
+    const events: unknown[] = [];
+    const snapshots = new LocalSnapshots(runtime, silentLogger, log, {
+      isRunning: () => true,
+      highWatermark: () => COUNT,
+      votersBelow: () => expect.unreachable(),
+      dispatch: event => events.push(event),
+      fail: error => events.push(error),
+    });
+    expect(await snapshots.readForPeer(990, 1_000_000)).toHaveLength(10 * BATCH_BYTES);
+    expect(events).toEqual([]);
+    expect(await snapshots.readForPeer(1_000, 1_000_000)).toHaveLength(0);
+    expect(events).toEqual([{ type: 'logStartAdvanced', startOffset: SNAPSHOT.offset }]);
+    await log.close();
+    const again = open();
+    expect([again.startOffset, again.endOffset]).toEqual([SNAPSHOT.offset, COUNT]);
+    await again.close();
+  });
+
+  it('deletes all snapshots that are past retention with one fsync of the directory', async () => {
+    const first = await written();
+    for (let offset = 100; offset <= 1_800; offset += 100) snapshot(first, { offset, epoch: 2 });
+    await first.close();
+    const log = open({ retentionBytes: 100_000 });
+    const spy = vi.spyOn(runtime.disk, 'syncDirectorySync');
+    expect(log.maybeClean()).toBe(true);
+    expect(spy).toHaveBeenCalledTimes(1);
+    spy.mockRestore();
+    expect([log.startOffset, log.snapshotIds()]).toEqual([SNAPSHOT.offset, [SNAPSHOT]]);
+    await log.close();
   });
 });
 
