@@ -78,9 +78,9 @@ export class KafkaMetadataLog implements ReplicatedLog {
   private dirFailure: Error | undefined;
 
   /**
-   * Opens or creates the log. Checks the batches after the latest snapshot. If one of them is invalid, it checks all, and
-   * truncates the log before the first invalid one. Throws KAFKA_STORAGE_ERROR with instructions if a voter has lost
-   * metadata.
+   * Opens or creates the log. Checks the batches after the latest snapshot. If one of them is invalid, it checks all,
+   * and truncates the log before the first invalid one. Throws KAFKA_STORAGE_ERROR with instructions if a voter has
+   * lost metadata.
    */
   static open(runtime: Runtime, logger: Logger, options: KafkaMetadataLogOptions): KafkaMetadataLog {
     return new KafkaMetadataLog(runtime, logger.child('metadata-log'), options);
@@ -286,8 +286,8 @@ export class KafkaMetadataLog implements ReplicatedLog {
   }
 
   /**
-   * Moves the log start to the oldest snapshot that retention keeps, or to the newest one. A snapshot is not kept if it is
-   * too old, or if the log and the snapshots are too large with it. Returns whether anything was deleted.
+   * Moves the log start to the oldest snapshot that retention keeps, or to the newest one. A snapshot is not kept if it
+   * is too old, or if the log and the snapshots are too large with it. Returns whether anything was deleted.
    */
   maybeClean(): boolean {
     const { log, snapshots } = this;

@@ -19,8 +19,8 @@ export class PendingChanges {
   }
 
   /**
-   * The offset of the partition's latest pending change. Each batch is decoded once, when it is first needed. If the node
-   * is so far behind that some pending batches are not in memory, these count as a change of every partition.
+   * The offset of the partition's latest pending change. Each batch is decoded once, when it is first needed. If the
+   * node is so far behind that some pending batches are not in memory, these count as a change of every partition.
    */
   offsetOf(topicId: Uuid, partition: number): Offset | undefined {
     const batches = this.raft.undeliveredBatches;

@@ -6,7 +6,8 @@ import type { LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
 
 /**
  * Whether a recovery would change nothing in a log without gaps, from the batch before `offset` to the end: all batches
- * are whole and valid, their offsets are consecutive, and `epochs` has their leader epochs. Only these batches are read.
+ * are whole and valid, their offsets are consecutive, and `epochs` has their leader epochs. Only these batches are
+ * read.
  */
 export function* isIntactFrom(
   segments: LogSegments,

@@ -18,8 +18,8 @@ export interface LoadOptions {
   readonly highWatermark?: Offset;
   /**
    * Set on a broker with a tier, where a log may start below its first segment. `config` cannot tell, since it may be
-   * out of date. `given`: the log starts at `logStartOffset`. `epochs`: the checkpoint does not list the log yet, and it
-   * starts with its leader epochs.
+   * out of date. `given`: the log starts at `logStartOffset`. `epochs`: the checkpoint does not list the log yet, and
+   * it starts with its leader epochs.
    */
   readonly remoteStart?: 'given' | 'epochs' | undefined;
   /** The partition is or may have been in the cleaner checkpoint, so that offsets may be missing anywhere. */

@@ -20,8 +20,8 @@ interface IndexEnds {
 }
 
 /**
- * Checks that the last entries match the batches that they point to, and no entries are missing at the end. The entry of
- * the highest timestamp is added when a segment is closed, so it may be missing if `isUnclosed`.
+ * Checks that the last entries match the batches that they point to, and no entries are missing at the end. The entry
+ * of the highest timestamp is added when a segment is closed, so it may be missing if `isUnclosed`.
  */
 export function* verifyEnds(
   segment: SearchedSegment,

@@ -239,7 +239,9 @@ export class FollowerReplication {
     if (replica.state.name === 'follower') replica.state.snapshot = undefined;
   }
 
-  /** The fetched snapshot is not installed. The follower begins again with a fetch, after as long as one may be held. */
+  /**
+   * The fetched snapshot is not installed. The follower begins again with a fetch, after as long as one may be held.
+   */
   snapshotRefused(): void {
     const { state } = this.replica;
     if (state.name !== 'follower') return;

@@ -155,8 +155,8 @@ export class LeaderReplication {
   }
 
   /**
-   * The latest snapshot, if a replica whose log is a prefix of this one catches up sooner with it: an empty replica, as in
-   * Apache Kafka, or one that is far behind. A reader without an id gets the records that it asks for: it compares
+   * The latest snapshot, if a replica whose log is a prefix of this one catches up sooner with it: an empty replica, as
+   * in Apache Kafka, or one that is far behind. A reader without an id gets the records that it asks for: it compares
    * histories, or its disk is full.
    */
   private shortcutFor({ replica, fetchOffset }: FetchRequest): OffsetAndEpoch | undefined {

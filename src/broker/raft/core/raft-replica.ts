@@ -28,8 +28,8 @@ export class RaftReplica {
   readonly self: ReplicaKey;
   readonly log: LogSummary;
   /**
-   * False while the driver cannot store the core's orders. The replica then promises nothing: it does not vote or run for
-   * leader, and fetches as a reader without an id, which no leader counts.
+   * False while the driver cannot store the core's orders. The replica then promises nothing: it does not vote or run
+   * for leader, and fetches as a reader without an id, which no leader counts.
    */
   hasRoom = true;
   private readonly options: RaftCoreOptions;

@@ -76,8 +76,8 @@ export class LocalSnapshots {
   }
 
   /**
-   * Reads the log for another node. A start does not check the records that the latest snapshot covers. If they turn out
-   * to be corrupt, the log begins at that snapshot from then on. The result is empty if the log no longer has the
+   * Reads the log for another node. A start does not check the records that the latest snapshot covers. If they turn
+   * out to be corrupt, the log begins at that snapshot from then on. The result is empty if the log no longer has the
    * records: the other node asks again, and gets the snapshot.
    */
   readForPeer(startOffset: Offset, maxBytes: number): Buffer | Promise<Buffer> {

@@ -10,7 +10,8 @@ const RECORD_OVERHEAD_BYTES = 120;
 
 /**
  * The decoded batches at the end of the log that some listener has not got yet, without a gap. If they need too much
- * memory, the oldest ones are dropped, and the listeners read those from the log. The newest one is never dropped for that.
+ * memory, the oldest ones are dropped, and the listeners read those from the log. The newest one is never dropped for
+ * that.
  */
 export class RecentBatches {
   private kept: CommittedBatch[] = [];

@@ -8,7 +8,9 @@ const BYTES_MAX = 32 * 1024 * 1024;
 /** Batches are joined into chunks of about this size, because a buffer for each would cost several times its bytes. */
 const CHUNK_BYTES = 64 * 1024;
 
-/** The part of a replica's state that is in memory only, because its disk is full. Nobody has been promised any of it. */
+/**
+ * The part of a replica's state that is in memory only, because its disk is full. Nobody has been promised any of it.
+ */
 export class UnstoredTail {
   /** The election state, if it differs from the one on disk. It must be stored before the batches. */
   election: ElectionState | undefined;
