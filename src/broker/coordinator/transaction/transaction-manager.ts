@@ -214,13 +214,16 @@ export class TransactionManager {
    * | Prepare...     | any             | CONCURRENT_TRANSACTIONS | CONCURRENT_TRANSACTIONS |
    * | CompleteCommit | e + 1: repeated | NONE                    | INVALID_TXN_STATE       |
    * | CompleteCommit | e               | INVALID_TXN_STATE       | PrepareAbort            |
-   * | CompleteAbort  | e + 1: repeated | INVALID_TXN_STATE       | NONE                    |
+   * | CompleteAbort  | e + 1: repeated | PRODUCER_FENCED         | NONE                    |
    * | CompleteAbort  | e               | INVALID_TXN_STATE       | PrepareAbort            |
    * | any other epoch                  | PRODUCER_FENCED         | PRODUCER_FENCED         |
    *
    * If the epochs were used up, epoch 0 of the next producer id counts as e + 1. If an older client ended the last
    * transaction, e + 1 is that client's epoch, and the request is fenced. Aborting an empty transaction raises the
    * epoch, so that records still in transit are refused.
+   *
+   * A commit of an aborted transaction has come after its timeout or a fence. Clients recover from PRODUCER_FENCED, and
+   * not from INVALID_TXN_STATE (KAFKA-20785).
    */
   private endAndBumpEpoch(
     metadata: TransactionMetadata,
@@ -245,7 +248,8 @@ export class TransactionManager {
     const isRepeated = isComplete && (isRotated || isBumped);
     if (isRepeated) {
       const wasCommit = state === TransactionState.COMPLETE_COMMIT;
-      if (wasCommit !== isCommit) return refused(Errors.INVALID_TXN_STATE);
+      if (wasCommit !== isCommit)
+        return refused(isCommit ? Errors.PRODUCER_FENCED : Errors.INVALID_TXN_STATE);
       return unchanged(producerOf(metadata));
     }
     if (producerEpoch !== request.producerEpoch) return refused(Errors.PRODUCER_FENCED);

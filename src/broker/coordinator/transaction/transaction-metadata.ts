@@ -28,7 +28,7 @@ export interface TransactionMetadata {
   readonly producerEpoch: number;
   /**
    * The epoch that the producer sent when it got the current one; -1 for none. It identifies a retry of that request.
-   * It is not stored in the log, so it is -1 after a load.
+   * A load restores it, except from a value of version 0, of Apache Kafka or of an earlier release.
    */
   readonly lastProducerEpoch: number;
   /** The timeout of each transaction, ms. */

@@ -23,8 +23,8 @@ const FLEXIBLE_VALUE_MIN_LEVEL = 1;
  * The records of `__transaction_state`:
  *
  *     key:   type int16 (0) | transactional id
- *     value: version int16 (0; 1: flexible, with the producer ids before and after and the client's version) | fields,
- *            or null
+ *     value: version int16 (0; 1: flexible, with the producer ids before and after, the epoch before and the client's
+ *            version) | fields, or null
  *
  * `transactionVersion` gives the level of the feature `transaction.version`.
  */
@@ -57,6 +57,7 @@ function encodeMetadata(metadata: TransactionMetadata, version: number): Buffer 
           previousProducerId: metadata.previousProducerId,
           nextProducerId: metadata.nextProducerId,
           clientTransactionVersion: metadata.clientTransactionVersion,
+          lastProducerEpoch: metadata.lastProducerEpoch,
         };
   return encodeValue(TransactionLogValue, version, {
     producerId: metadata.producerId,
@@ -80,7 +81,7 @@ function decodeMetadata(bytes: Buffer): TransactionMetadata {
     previousProducerId: value.previousProducerId ?? NO_PRODUCER_ID,
     nextProducerId: value.nextProducerId ?? NO_PRODUCER_ID,
     producerEpoch: value.producerEpoch,
-    lastProducerEpoch: NO_PRODUCER_EPOCH,
+    lastProducerEpoch: value.lastProducerEpoch ?? NO_PRODUCER_EPOCH,
     transactionTimeoutMs: value.transactionTimeoutMs,
     state: storedState(value.transactionStatus),
     partitions: decodePartitions(value.transactionPartitions),

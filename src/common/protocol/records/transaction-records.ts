@@ -33,6 +33,8 @@ export const TransactionLogValue = message(
     transactionLastUpdateTimestampMs: f('int64', '0+'),
     transactionStartTimestampMs: f('int64', '0+'),
     clientTransactionVersion: f('int16', '1+', { tag: 2, tagged: '1+' }),
+    /** Odradek's own tag, which Apache Kafka and earlier releases skip. Kafka 4.4 has no such field (KAFKA-20357). */
+    lastProducerEpoch: f('int16', '1+', { default: -1, tag: 10_040, tagged: '1+' }),
   },
 );
 export type TransactionLogValue = Infer<typeof TransactionLogValue>;

@@ -184,7 +184,8 @@ describe('EndTxn of a client of version 2', () => {
     ['CompleteCommit', same, 'commit', '1000/1', 'CompleteCommit 1000/1'],
     ['CompleteCommit', same, 'abort', 'INVALID_TXN_STATE', 'CompleteCommit 1000/1'],
     ['CompleteAbort', same, 'abort', '1000/1', 'CompleteAbort 1000/1'],
-    ['CompleteAbort', same, 'commit', 'INVALID_TXN_STATE', 'CompleteAbort 1000/1'],
+    // A commit that the coordinator's abort has overtaken.
+    ['CompleteAbort', same, 'commit', 'PRODUCER_FENCED', 'CompleteAbort 1000/1'],
     // The end of the next transaction, in which nothing was written.
     ['CompleteCommit', next, 'commit', 'INVALID_TXN_STATE', 'CompleteCommit 1000/1'],
     ['CompleteCommit', next, 'abort', '1000/2', 'CompleteAbort 1000/2'],
@@ -267,6 +268,22 @@ describe('EndTxn of a client of version 2', () => {
     expect(await h.end(producer(7, 32_765), 'commit')).toBe('INVALID_PRODUCER_ID_MAPPING');
     expect(await h.add(producer(1000, 0))).toBe('NONE');
     expect(await h.end(last, 'commit')).toBe('PRODUCER_FENCED');
+  });
+
+  it('fences a commit after the timeout of a transaction that has used up its epochs', async () => {
+    const h = new TransactionHarness();
+    h.store('x', {
+      ...newTransactionMetadata(7, 15_000, 1),
+      producerEpoch: 32_766,
+      state: TransactionState.ONGOING,
+      partitions: new Map([['t', new Set([0])]]),
+      startTimestamp: h.clock.clock.wallMs(),
+    });
+    await h.elect();
+    await h.clock.pass(30_000);
+    expect(h.storedText()).toBe('CompleteAbort 1000/0');
+    expect(await h.end(producer(7, 32_766), 'commit')).toBe('PRODUCER_FENCED');
+    expect(await h.end(producer(7, 32_766), 'abort')).toBe('1000/0');
   });
 
   it('waits until what it has seen is committed, when it comes again', async () => {

@@ -110,6 +110,24 @@ describe('InitProducerId', () => {
     expect(await h.init({ producer: producer(1000, 0) })).toBe('1000/1');
   });
 
+  it.each([
+    [1, 5, '7/6'],
+    [2, 5, '7/6'],
+    [2, 32_766, '1000/0'],
+  ])(
+    'is recognized by the next coordinator when it is repeated, at level %i and epoch %i',
+    async (level, epoch, answer) => {
+      const h = await withEpoch(epoch, level);
+      expect(await h.init({ producer: producer(7, epoch) })).toBe(answer);
+      await h.failOver();
+      expect(await h.init({ producer: producer(7, epoch) })).toBe(answer);
+      // Another producer takes the id over.
+      await h.init();
+      await h.failOver();
+      expect(await h.init({ producer: producer(7, epoch) })).toBe('PRODUCER_FENCED');
+    },
+  );
+
   it('does not take an epoch that was used up from a producer that is fenced', async () => {
     const h = await withEpoch(32_766);
     expect(await h.init({ producer: producer(7, 32_764) })).toBe('PRODUCER_FENCED');
