@@ -5,6 +5,7 @@ import type { LogSegment } from './segment/log-segment.ts';
 import type { FetchDataInfo } from './read/fetch-data-info.ts';
 import type { LocalLog } from './local-log.ts';
 import {
+  isDeleted,
   legacyFetchOffsetsBefore,
   offsetByTimestamp,
   type TimestampAndOffset,
@@ -78,7 +79,7 @@ export class LogQueries {
       const { life } = local;
       try {
         const found = yield* offsetByTimestamp(local, target, local.upperBound(isolation));
-        if (local.life === life) return found;
+        if (local.life === life && !isDeleted(found, local)) return found;
       } catch (error) {
         // The error may come from a file that was truncated or removed since the last step. Then start again.
         if (local.life === life && !(error instanceof SegmentGoneError)) throw local.dir.storageError(error);

@@ -315,8 +315,8 @@ export class UnifiedLog {
   /**
    * Returns the first record whose timestamp is >= `target`, or the offset for a special target: -1 latest (limited by
    * `isolation`), -2 earliest, -3 the record with the highest timestamp, -4 earliest local, -5 latest tiered, -6
-   * earliest not yet in the tier. `undefined` if there is none. Returns a promise if much of the log has to be read, or
-   * the tier.
+   * earliest not yet in the tier. Only records from the log start offset on that `isolation` shows count. `undefined` if
+   * there is none. Returns a promise if much of the log has to be read, or the tier.
    */
   fetchOffsetByTimestamp(
     target: Timestamp,

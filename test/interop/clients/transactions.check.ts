@@ -210,10 +210,9 @@ describe.concurrent.each(versions)('transactions of the Java client %s', version
 
   test('are fenced by a second producer and ended at their timeout', () => {
     expect(linesOf('fenced')).toEqual([['ProducerFencedException']]);
-    // A client of the second transaction protocol may be one epoch behind: its commit is taken for that of a
-    // transaction which has been aborted since.
-    const secondProtocol = atLeast(version, '4.0') && targetName() !== 'apache-kafka-3.9.1';
-    const late = secondProtocol ? 'InvalidTxnStateException' : 'ProducerFencedException';
+    // With the second transaction protocol, Apache Kafka up to 4.4.0 takes the commit for a repeated request (KAFKA-20785).
+    const isFatal = atLeast(version, '4.0') && targetName().startsWith('apache-kafka-4');
+    const late = isFatal ? 'InvalidTxnStateException' : 'ProducerFencedException';
     expect(linesOf('timeout')).toEqual([[late]]);
   });
 });

@@ -159,6 +159,33 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
       'of an older client, and tells it the epoch that the older client has.',
   })),
   {
+    api: 'ListOffsets',
+    case: 'with open transactions',
+    step: 'open, level 1: of the largest timestamp',
+    field: '*',
+    reason:
+      'We name the latest of the records that the client can read. Apache Kafka takes the latest of all records, and ' +
+      'names none if the client cannot read that one yet.',
+  },
+  ...[
+    ...['commit of it', 'true after false'].map(step => ({
+      api: 'EndTxn',
+      case: 'in every state, by epochs',
+      step,
+    })),
+    ...['Produce', 'TxnOffsetCommit', 'EndTxn'].map(api => ({
+      api,
+      case: 'after a transaction that took too long',
+      step: 'late: commit',
+    })),
+  ].map(place => ({
+    ...place,
+    field: 'errorCode',
+    reason:
+      'With transaction version 2, a commit of an aborted transaction gets PRODUCER_FENCED, as from Apache Kafka after ' +
+      '4.4.0 (KAFKA-20785). 4.4.0 answers INVALID_TXN_STATE, from which Kafka Streams does not recover.',
+  })),
+  {
     api: 'Produce',
     case: 'of an epoch to come',
     step: 'the second',

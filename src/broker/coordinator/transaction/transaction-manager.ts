@@ -222,8 +222,8 @@ export class TransactionManager {
    * transaction, e + 1 is that client's epoch, and the request is fenced. Aborting an empty transaction raises the
    * epoch, so that records still in transit are refused.
    *
-   * A commit of an aborted transaction has come after its timeout or a fence. Clients recover from PRODUCER_FENCED, and
-   * not from INVALID_TXN_STATE (KAFKA-20785).
+   * A commit of an aborted transaction has come after its timeout or a fence. Kafka Streams recovers from
+   * PRODUCER_FENCED, and not from INVALID_TXN_STATE (KAFKA-20785).
    */
   private endAndBumpEpoch(
     metadata: TransactionMetadata,

@@ -1,15 +1,14 @@
 import { INT64_MAX, max64, min64, type Offset, sub64, type Timestamp } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import { unreadableBatchOf } from '../../../common/record/unreadable-batch.ts';
 import type { BatchRead } from '../segment/batch-reader.ts';
+import type { TimePlace } from '../segment/index-search.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import type { TimestampOffset } from '../segment/time-index.ts';
 import type { LogState } from '../state/log-state.ts';
 import type { TimestampAndOffset } from './timestamp-and-offset.ts';
-import type { UnreadableBatches } from '../state/unreadable-batches.ts';
+import { greatestRecord, type SegmentPeak, TimeSearch } from './time-search.ts';
 
 export type { TimestampAndOffset } from './timestamp-and-offset.ts';
 
@@ -50,11 +49,20 @@ export function* offsetByTimestamp(
     case ListOffsetsTimestamp.EARLIEST_PENDING_UPLOAD:
       return { timestamp: -1, offset: -1, leaderEpoch: -1 };
   }
-  const found =
-    target === ListOffsetsTimestamp.MAX_TIMESTAMP
-      ? yield* offsetOfMaxTimestamp(log, hidesRecords ? bound : undefined)
-      : yield* firstFrom(log, target);
+  if (target === ListOffsetsTimestamp.MAX_TIMESTAMP) {
+    refuseLossBefore(log, hidesRecords ? bound : log.logEndOffset);
+    return yield* offsetOfMaxTimestamp(log, bound);
+  }
+  const found = yield* firstFrom(log, target);
   return found !== undefined && found.offset < bound ? found : undefined;
+}
+
+/** Whether a look-up has found a record that was deleted between two of its steps. It must start again then. */
+export function isDeleted(
+  found: TimestampAndOffset | undefined,
+  log: Pick<LogState, 'logStartOffset'>,
+): boolean {
+  return found !== undefined && found.timestamp >= 0 && found.offset < log.logStartOffset;
 }
 
 /** Returns the first record at or above the log start offset whose timestamp is >= `target`. */
@@ -69,14 +77,14 @@ function* firstFrom(log: LogState, target: Timestamp): ReadSteps<TimestampAndOff
       doubted = indexes.loadedEnd === 'corrupt' || segment.corruption.length > 0 ? segment : undefined;
       continue;
     }
-    const found = yield* searchSegment(log, segment, target, log.logStartOffset);
+    const found = yield* searchOf(log, segment).first(target, log.logStartOffset);
     if (found === undefined) continue;
     if (doubted !== undefined && found.offset === segment.baseOffset)
-      yield* searchSegment(log, doubted, target, log.logStartOffset);
+      yield* searchOf(log, doubted).first(target, log.logStartOffset);
     refuseLossBefore(log, found.offset);
     return found;
   }
-  const found = doubted && (yield* searchSegment(log, doubted, target, log.logStartOffset));
+  const found = doubted && (yield* searchOf(log, doubted).first(target, log.logStartOffset));
   refuseLossBefore(log, found?.offset ?? log.logEndOffset);
   return found;
 }
@@ -95,34 +103,32 @@ export function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset>
   return segment.indexes.maxTimestampSoFar();
 }
 
-/** Throws CORRUPT_MESSAGE at corruption that may hold the record. */
-function* searchSegment(
-  log: LogState,
-  segment: LogSegment,
-  target: Timestamp,
-  startOffset: Offset,
-): ReadSteps<TimestampAndOffset | undefined> {
-  // All records before that batch have lower timestamps than `target`.
-  const indexed = yield* segment.indexes.timeUntil(target);
-  // A rebuilt index can have the corrupt offset of the segment's last batch.
-  const lastOffset = sub64(log.segments.endOf(segment, log.logEndOffset), 1);
-  const from = max64(min64(indexed.offset, lastOffset), startOffset);
-  const floor = from === indexed.offset ? indexed.position : yield* segment.indexes.floorSteps(from);
-  let found: TimestampAndOffset | undefined;
-  const { fault, position } = yield* segment.readSteps({
-    ...lookUpFrom(log, segment, floor),
-    take(batch) {
-      if (batch.maxTimestamp >= target && batch.lastOffset >= startOffset)
-        found = firstRecord(batch, target, startOffset, log.unreadable);
-      return found === undefined;
+/** The search throws CORRUPT_MESSAGE at corruption that may hold the record. */
+function searchOf(log: LogState, segment: LogSegment): TimeSearch {
+  let indexed: TimePlace | undefined;
+  return new TimeSearch({
+    identity: segment,
+    version: segment.truncations,
+    unreadable: log.unreadable,
+    *offsetBefore(target) {
+      indexed = yield* segment.indexes.timeUntil(target);
+      // A rebuilt index can have the corrupt offset of the segment's last batch.
+      return min64(indexed.offset, sub64(log.segments.endOf(segment, log.logEndOffset), 1));
     },
-    passes: ({ firstOffset, endOffset }) => endOffset <= max64(from, firstOffset),
+    *scan(from, take) {
+      const floor = from === indexed?.offset ? indexed.position : yield* segment.indexes.floorSteps(from);
+      const { fault, position } = yield* segment.readSteps({
+        ...lookUpFrom(log, segment, floor),
+        take: batch => batch.lastOffset < from || take(batch),
+        passes: ({ firstOffset, endOffset }) => endOffset <= max64(from, firstOffset),
+      });
+      if (fault === undefined) return;
+      log.corruption.suspect(segment, position, 'lookup');
+      if (segment.deleted) throw new SegmentGoneError();
+      const message = `${segment.log.path} is corrupt at position ${position}: ${fault.evidence}`;
+      throw new KafkaError(Errors.CORRUPT_MESSAGE, message);
+    },
   });
-  if (fault === undefined) return found;
-  log.corruption.suspect(segment, position, 'lookup');
-  if (segment.deleted) throw new SegmentGoneError();
-  const message = `${segment.log.path} is corrupt at position ${position}: ${fault.evidence}`;
-  throw new KafkaError(Errors.CORRUPT_MESSAGE, message);
 }
 
 /** The bounds of a read from an index entry on. Written batches may lie beyond the log end offset. */
@@ -135,46 +141,21 @@ export function lookUpFrom(
   return { from: { position, offset: segment.baseOffset }, endOffset, limit: INT64_MAX };
 }
 
-/**
- * The first record of `batch` at or above `startOffset` whose timestamp is >= `target`. The header must allow for such a
- * record. If the batch is unreadable, the result is its first offset, so that the caller skips no record unawares.
- */
-export function firstRecord(
-  batch: RecordBatch,
-  target: Timestamp,
-  startOffset: Offset,
-  unreadable: UnreadableBatches,
-): TimestampAndOffset | undefined {
-  const leaderEpoch = batch.partitionLeaderEpoch;
-  try {
-    for (const { offset, timestamp } of batch.records(unreadable.maxBytes))
-      if (timestamp >= target && offset >= startOffset) return { timestamp, offset, leaderEpoch };
-    return undefined;
-  } catch (error) {
-    unreadable.report(unreadableBatchOf(error));
-    return { timestamp: batch.maxTimestamp, offset: max64(batch.baseOffset, startOffset), leaderEpoch };
+/** Only the records from the log start offset up to `bound` count. */
+function* offsetOfMaxTimestamp(log: LogState, bound: Offset): ReadSteps<TimestampAndOffset | undefined> {
+  const { logStartOffset } = log;
+  if (bound <= logStartOffset) return undefined;
+  const peaks: (SegmentPeak & { readonly segment: LogSegment })[] = [];
+  for (const segment of [...log.segments.all]) {
+    if (segment.baseOffset >= bound) break;
+    const endOffset = (): Offset => log.segments.endOf(segment, log.stagedEndOffset);
+    if (segment.writtenBytes === 0 || (segment.baseOffset < logStartOffset && endOffset() <= logStartOffset))
+      continue;
+    let peak = yield* maxTimestampOf(segment);
+    if (peak.offset >= bound && endOffset() > bound) peak = yield* segment.indexes.maxTimestampBelow(bound);
+    peaks.push({ segment, startOffset: segment.baseOffset, maxTimestamp: peak.timestamp });
   }
-}
-
-/** With `below`, only the records below that offset count. */
-function* offsetOfMaxTimestamp(
-  log: LogState,
-  below: Offset | undefined,
-): ReadSteps<TimestampAndOffset | undefined> {
-  refuseLossBefore(log, below ?? log.logEndOffset);
-  let segment: LogSegment | undefined;
-  let highest: TimestampOffset = { timestamp: -1, offset: -1 };
-  for (const candidate of [...log.segments.all]) {
-    if (candidate.writtenBytes === 0) continue;
-    if (below !== undefined && candidate.baseOffset >= below) break;
-    let latest = yield* maxTimestampOf(candidate);
-    if (below !== undefined && latest.offset >= below)
-      latest = yield* candidate.indexes.maxTimestampBelow(below);
-    if (latest.timestamp <= highest.timestamp) continue;
-    segment = candidate;
-    highest = latest;
-  }
-  return segment && (yield* searchSegment(log, segment, highest.timestamp, 0));
+  return yield* greatestRecord(peaks, ({ segment }) => searchOf(log, segment), [logStartOffset, bound]);
 }
 
 /**

@@ -44,6 +44,15 @@ export function* checkedSteps<T>(steps: ReadSteps<T>, check: () => void): ReadSt
   }
 }
 
+/** Asynchronous work as a step. Only for {@link runInTurns}. */
+export function* awaited<T>(work: () => Promise<T>): ReadSteps<T> {
+  let result!: T;
+  yield async () => {
+    result = await work();
+  };
+  return result;
+}
+
 /** Runs all reads on the event loop. Only for steps that read a bounded amount. */
 export function runNow<T>(steps: ReadSteps<T>): T {
   let step = steps.next();

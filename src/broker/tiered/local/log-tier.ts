@@ -5,7 +5,11 @@ import { type EpochEntry, epochsBetween } from '../../log/state/leader-epoch-fil
 import type { ProducerStateManager } from '../../log/producers/producer-state-manager.ts';
 import { runInTurns } from '../../log/segment/read-steps.ts';
 import type { FetchDataInfo } from '../../log/read/fetch-data-info.ts';
-import { ListOffsetsTimestamp, type TimestampAndOffset } from '../../log/read/log-offset-lookup.ts';
+import {
+  isDeleted,
+  ListOffsetsTimestamp,
+  type TimestampAndOffset,
+} from '../../log/read/log-offset-lookup.ts';
 import type { RemoteLog, RemoteRecordSource } from './remote-log.ts';
 import type { SegmentCopy, ClosedSegment } from './segment-copy.ts';
 import { type FetchIsolation, isReadCommitted } from '../../log/state/read-limit.ts';
@@ -121,20 +125,28 @@ export class LogTier implements RemotePart {
       const committedEnd = isReadCommitted(isolation) ? log.lastStableOffset : log.highWatermark;
       return isolation === 'logEnd' || edge.offset < committedEnd ? edge : undefined;
     }
-    const bound = log.upperBound(isolation);
+    for (;;) {
+      const found = await this.findRecord(target, isolation);
+      if (!isDeleted(found, log)) return found;
+    }
+  }
+
+  private async findRecord(
+    target: Timestamp,
+    isolation: FetchIsolation,
+  ): Promise<TimestampAndOffset | undefined> {
+    const { log } = this;
     let found: TimestampAndOffset | undefined;
     let corruption: unknown;
     try {
-      found = await log.queries.fetchOffsetByTimestamp(
-        target,
-        log.readers.readLimit === undefined ? 'logEnd' : isolation,
-      );
+      found = await log.queries.fetchOffsetByTimestamp(target, isolation);
     } catch (error) {
       if (target < 0 || errorCodeOf(error) !== Errors.CORRUPT_MESSAGE) throw error;
       corruption = error;
     }
+    const bound = log.upperBound(isolation);
     if (log.logStartOffset < log.localLogStartOffset)
-      found = await bestOfBoth(this.readableRemote(), target, found);
+      found = await bestOfBoth(this.readableRemote(), target, found, bound);
     // A record in the tier precedes all local ones.
     if (found === undefined && corruption !== undefined) throw corruption;
     return found !== undefined && found.offset < bound ? found : undefined;

@@ -61,8 +61,8 @@ export interface RemoteLog {
   read(request: RemoteRead): Promise<FetchDataInfo | undefined>;
   /** The first record from the log start up to the local start whose timestamp is >= `target`. */
   offsetByTimestamp(target: Timestamp): Promise<TimestampAndOffset | undefined>;
-  /** The record with the highest timestamp below the local start, if that timestamp is >= `atLeast`. */
-  offsetOfMaxTimestamp(atLeast: Timestamp): Promise<TimestampAndOffset | undefined>;
+  /** The remote record with the highest timestamp from the log start up to `below`, if that timestamp is >= `atLeast`. */
+  offsetOfMaxTimestamp(atLeast: Timestamp, below: Offset): Promise<TimestampAndOffset | undefined>;
   /**
    * The state after the segment that has `offset` in `leaderEpoch`; of several, after the one that ends first. Does not
    * use the epochs of this replica.

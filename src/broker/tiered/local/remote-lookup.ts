@@ -1,4 +1,4 @@
-import { add64, max64, type Timestamp } from '../../../common/base/int64.ts';
+import { add64, max64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from '../../log/read/log-offset-lookup.ts';
 import type { RemoteLog, RemoteRecordSource } from './remote-log.ts';
@@ -33,15 +33,17 @@ export function earliestPendingUpload(log: UnifiedLog, remote: RemoteLog | undef
 /**
  * Returns the record of the tier that beats `local`, the result of the same look-up in the local segments; else `local`.
  * The local look-up must come first: a segment that leaves the disk in between is then searched twice, not never.
+ * Only records below `bound` count for the highest timestamp.
  */
 export async function bestOfBoth(
   remote: RemoteRecordSource,
   target: Timestamp,
   local: TimestampAndOffset | undefined,
+  bound: Offset,
 ): Promise<TimestampAndOffset | undefined> {
   const found =
     target === ListOffsetsTimestamp.MAX_TIMESTAMP
-      ? await remote.offsetOfMaxTimestamp(local?.timestamp ?? 0)
+      ? await remote.offsetOfMaxTimestamp(local?.timestamp ?? 0, bound)
       : await remote.offsetByTimestamp(target);
   return found ?? local;
 }

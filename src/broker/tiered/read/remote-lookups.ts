@@ -1,6 +1,8 @@
-import { add64, max64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
+import { add64, type Offset } from '../../../common/base/int64.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { AbortedTransaction } from '../../log/read/fetch-data-info.ts';
-import { firstRecord, type TimestampAndOffset } from '../../log/read/log-offset-lookup.ts';
+import { TimeSearch } from '../../log/read/time-search.ts';
+import { awaited } from '../../log/segment/read-steps.ts';
 import { CorruptSnapshotError, ProducerSnapshotFile } from '../../log/producers/producer-snapshot-file.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { RemoteSegment } from '../remote-segment.ts';
@@ -11,32 +13,40 @@ import type { RemoteReader } from './remote-reader.ts';
 import { SegmentCursor } from './segment-cursor.ts';
 import type { UnreadableBatches } from '../../log/state/unreadable-batches.ts';
 
-/** The first record of `segment` at or above `from` whose timestamp is >= `target`. */
-export async function firstInSegment(
+/** The search for records by their timestamps in `segment`. Its steps throw `StoreError`. */
+export function searchOf(
   reader: RemoteReader,
   segment: RemoteSegment,
-  target: Timestamp,
-  from: Offset,
   unreadable: UnreadableBatches,
-): Promise<TimestampAndOffset | undefined> {
-  const start = max64(from, await offsetBelowTimestamp(reader, segment, target));
-  const cursor = await SegmentCursor.before(reader, segment, start);
+): TimeSearch {
+  return new TimeSearch({
+    identity: segment,
+    version: 0,
+    unreadable,
+    offsetBefore: target => awaited(() => offsetBelowTimestamp(reader, segment, target)),
+    scan: (from, take) => awaited(() => scan(reader, segment, from, take)),
+  });
+}
+
+async function scan(
+  reader: RemoteReader,
+  segment: RemoteSegment,
+  from: Offset,
+  take: (batch: RecordBatch) => boolean,
+): Promise<void> {
+  const cursor = await SegmentCursor.before(reader, segment, from);
   for (
     let read = await cursor.next(CHUNK_BYTES / 16);
     read !== undefined;
     read = await cursor.next(CHUNK_BYTES)
   ) {
     try {
-      for (const batch of read.batches) {
-        if (batch.maxTimestamp < target || batch.lastOffset < from) continue;
-        const found = firstRecord(batch, target, from, unreadable);
-        if (found !== undefined) return found;
-      }
+      if (!read.batches.every(batch => batch.lastOffset < from || take(batch))) return;
     } finally {
       read.memory.release();
     }
+    await reader.pause();
   }
-  return undefined;
 }
 
 /**

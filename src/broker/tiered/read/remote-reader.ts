@@ -106,6 +106,11 @@ export class RemoteReader implements IndexPages {
     return this.records.hasRoomForRest;
   }
 
+  /** Lets other work run. A search calls it between two reads, because cached records come without a wait. */
+  pause(): Promise<void> {
+    return this.runtime.turns.answers.pause();
+  }
+
   /** Counts the records that a client has got, also for the quota. */
   countRead(bytes: number): void {
     this.counts.requests++;

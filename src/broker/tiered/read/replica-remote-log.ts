@@ -10,6 +10,8 @@ import { CorruptCheckpointError } from '../../log/disk/checkpoint-file.ts';
 import { type EpochEntry, parseEpochs } from '../../log/state/leader-epoch-file-cache.ts';
 import { type FetchDataInfo, LoadedSlice } from '../../log/read/fetch-data-info.ts';
 import type { TimestampAndOffset } from '../../log/read/log-offset-lookup.ts';
+import { greatestRecord } from '../../log/read/time-search.ts';
+import { runInTurns } from '../../log/segment/read-steps.ts';
 import type { KeptCopy, LastCopied, RemoteLog, RemoteRead } from '../local/remote-log.ts';
 import { withoutRecords } from '../local/remote-reads.ts';
 import type { RemoteState } from '../../log/remote-part.ts';
@@ -22,7 +24,7 @@ import { epochAt, Lineage, mergeEpochs, type ReplicaHistory } from '../lineage.t
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
 import { type EvidenceSource, SegmentEvidence } from '../segment-evidence.ts';
 import { StoreError } from '../store/object-store.ts';
-import { abortedTransactionsOf, firstInSegment } from './remote-lookups.ts';
+import { abortedTransactionsOf, searchOf } from './remote-lookups.ts';
 import { CHUNK_BYTES } from './range-cache.ts';
 import type { ReadHint } from './read-hints.ts';
 import type { RemoteReader } from './remote-reader.ts';
@@ -274,7 +276,7 @@ export class ReplicaRemoteLog implements RemoteLog {
         const found =
           segment.maxTimestamp < target
             ? undefined
-            : await firstInSegment(this.reader, segment, target, next, this.log.unreadable);
+            : await runInTurns(searchOf(this.reader, segment, log.unreadable).first(target, next));
         if (found !== undefined) return found;
         next = add64(segment.endOffset, 1);
       }
@@ -282,22 +284,17 @@ export class ReplicaRemoteLog implements RemoteLog {
     });
   }
 
-  offsetOfMaxTimestamp(atLeast: Timestamp): Promise<TimestampAndOffset | undefined> {
+  offsetOfMaxTimestamp(atLeast: Timestamp, below: Offset): Promise<TimestampAndOffset | undefined> {
     return this.run(undefined, async () => {
-      const { logStartOffset, localLogStartOffset } = this.log;
-      let highest: RemoteSegment | undefined;
-      for (const segment of this.loadedLineage().chain) {
-        if (segment.endOffset < logStartOffset || segment.startOffset >= localLogStartOffset) continue;
-        if (highest === undefined || segment.maxTimestamp > highest.maxTimestamp) highest = segment;
-      }
-      if (highest === undefined || highest.maxTimestamp < atLeast) return undefined;
-      return await firstInSegment(
-        this.reader,
-        highest,
-        highest.maxTimestamp,
-        highest.startOffset,
-        this.log.unreadable,
+      const { logStartOffset, localLogStartOffset, unreadable } = this.log;
+      const end = min64(below, localLogStartOffset);
+      const segments = this.loadedLineage().chain.filter(
+        each => each.endOffset >= logStartOffset && each.startOffset < end && each.maxTimestamp >= atLeast,
       );
+      const found = await runInTurns(
+        greatestRecord(segments, each => searchOf(this.reader, each, unreadable), [logStartOffset, below]),
+      );
+      return found !== undefined && found.timestamp >= atLeast ? found : undefined;
     });
   }
 

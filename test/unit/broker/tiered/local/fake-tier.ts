@@ -87,8 +87,10 @@ export class FakeTier {
         return this.read(partition, batches, read, log.localLogStartOffset);
       },
       offsetByTimestamp: async target => (await records()).find(({ timestamp }) => timestamp >= target),
-      async offsetOfMaxTimestamp(atLeast) {
-        const found = (await records()).filter(({ timestamp }) => timestamp >= atLeast);
+      async offsetOfMaxTimestamp(atLeast, below) {
+        const found = (await records()).filter(
+          ({ timestamp, offset }) => timestamp >= atLeast && offset < below,
+        );
         return found.find(({ timestamp }) => found.every(other => other.timestamp <= timestamp));
       },
       async stateAfter(offset, leaderEpoch) {

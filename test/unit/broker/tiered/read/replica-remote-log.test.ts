@@ -111,7 +111,7 @@ function setUp(configLines = '') {
       endOffset,
       state: SegmentState.COPY_FINISHED,
       sizeInBytes: bytes.length,
-      maxTimestamp: [...batchesOf(bytes)].at(-1)?.maxTimestamp ?? 0,
+      maxTimestamp: [...batchesOf(bytes)].reduce((max, each) => Math.max(max, Number(each.maxTimestamp)), 0),
       epochs: [{ epoch: 3, startOffset }],
       isTxnIndexEmpty: transactions === undefined,
     });
@@ -403,10 +403,38 @@ test('a look-up by time finds the first record from the log start on, and the la
     });
   }
   expect(await remote.offsetByTimestamp(191)).toBeUndefined();
-  expect([(await remote.offsetOfMaxTimestamp(190))?.offset, await remote.offsetOfMaxTimestamp(191)]).toEqual([
-    19,
-    undefined,
-  ]);
+  expect([
+    (await remote.offsetOfMaxTimestamp(190, 20))?.offset,
+    await remote.offsetOfMaxTimestamp(191, 20),
+  ]).toEqual([19, undefined]);
+});
+
+test('the greatest timestamp is that of a record from the log start up to the bound', async () => {
+  const { add, remote, log, runtime } = setUp();
+  const greatest = (atLeast: number, below: number) =>
+    finished(runtime, remote.offsetOfMaxTimestamp(atLeast, below));
+  const times = [900, 100, 800, 300, 200, 950, 400, 700, 700, 600, 100, 500];
+  for (const start of [0, 6]) {
+    const parts = [0, 2, 4].map(at => {
+      const builder = new RecordBatchBuilder({ baseOffset: start + at, partitionLeaderEpoch: 3 });
+      for (const timestamp of times.slice(start + at, start + at + 2))
+        builder.append({ timestamp, key: null, value: null });
+      return builder.build();
+    });
+    add(start, start + 5, parts).times = Buffer.alloc(0);
+  }
+  for (log.logStartOffset = 0; log.logStartOffset < times.length; log.logStartOffset++) {
+    for (const below of [4, 8, 12]) {
+      const visible = times.slice(log.logStartOffset, below);
+      const offset =
+        visible.length === 0 ? undefined : times.indexOf(Math.max(...visible), log.logStartOffset);
+      expect((await greatest(0, below))?.offset).toBe(offset);
+    }
+  }
+  log.logStartOffset = 6;
+  expect(await greatest(701, 12)).toBeUndefined();
+  log.logStartOffset = 9;
+  expect(await greatest(601, 12)).toBeUndefined();
 });
 
 test('a follower gets the state after the segment that ends first, and only of the epoch that it asks for', async () => {
