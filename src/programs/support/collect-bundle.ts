@@ -45,7 +45,7 @@ export async function collectBundle(
   const { redactor } = bundle;
   bundle.add('versions.json', { json: versions() });
   learnEnvironmentSecrets(context, redactor);
-  const path = sources.config ?? (hasService(context) ? CONFIGURATION_PATH : undefined);
+  const path = sources.config || (hasService(context) ? CONFIGURATION_PATH : undefined);
   if (path === undefined) bundle.lacks(SETTINGS_FILE, "on a node's machine, name its file with --config");
   const settings =
     path && (await bundle.attempt(SETTINGS_FILE, () => readNodeSettings(context, redactor, path)));

@@ -1,4 +1,4 @@
-import { HIDDEN, withoutSecrets } from '../../common/config/values/secret-text.ts';
+import { HIDDEN, SECRET_PATTERNS } from '../../common/config/values/secret-text.ts';
 import { REFUSED_RECORDS_CAUSE } from '../../common/schemas/check/causes.ts';
 
 /** A shorter secret is hidden only where it stands alone: the password `kafka` must not change the host `kafka-1`. */
@@ -15,17 +15,20 @@ const SECRET_NAME =
 /** The name of a field or of a variable that holds a secret. */
 export const SECRET_FIELD = new RegExp(`(?:${SECRET_NAME})$`, 'i');
 
-/** The usual forms of secrets that no setting of this machine has. Group 1 of each pattern stays. */
+/** A value in escaped quotes, as in a line of JSON, or in quotes, or without any. */
+const VALUE = /\\"[^"]*"|"(?:[^"\\]|\\.)*"|'[^']*'|[^\s&]+/.source;
+
+/** The usual forms of secrets that no setting of this machine has. Group 1 is the text before the secret. */
 const SECRET_FORMS: readonly RegExp[] = [
+  ...SECRET_PATTERNS,
+  // `password=...` and `"password": ...`.
+  new RegExp(`((?:${SECRET_NAME}|\\buser_\\w+)(?:\\\\?["']\\s*:|\\s*=)\\s*)(?:${VALUE})`, 'gi'),
   /\b((?:Bearer|Basic) )(?=[a-z]*[A-Z\d])[\w.~+/=-]{8,}/g,
-  new RegExp(
-    `((?:${SECRET_NAME})(?:\\\\?["']\\s*:|\\s*=)\\s*)(?:\\\\"[^"]*"|"(?:[^"\\\\]|\\\\.)*"|'[^']*'|[^\\s&]+)`,
-    'gi',
-  ),
+  /(?<![\w.])((?:password|passphrase|secret): )\S+/gi,
   // A JSON web token, the id of an access key of AWS, and a line of PEM.
-  /()\beyJ[\w-]+\.[\w-]+\.[\w-]*/g,
-  /()\bA[KS]IA[A-Z\d]{16}\b/g,
-  /()[A-Za-z\d+/]{64,}=*/g,
+  /\beyJ[\w-]+\.[\w-]+\.[\w-]*/g,
+  /\bA[KS]IA[A-Z\d]{16}\b/g,
+  /[A-Za-z\d+/]{64,}=*/g,
   // The credentials and the query of a URL.
   /(:\/\/)[^\s/"']+(?=@)/g,
   /(:\/\/[^\s?"']{1,2000}\?)[^\s"']+/g,
@@ -62,12 +65,20 @@ export class Redactor {
     }
   }
 
+  /** Every pattern looks at the original text, because hiding one match could cut off the start of another. */
   text(text: string): string {
     this.pattern ??= patternOf(this.secrets);
-    return SECRET_FORMS.reduce(
-      (rest, form) => rest.replace(form, `$1${HIDDEN}`),
-      withoutSecrets(text.replace(this.pattern, HIDDEN)),
-    );
+    const ranges = [this.pattern, ...SECRET_FORMS]
+      .flatMap(form => (text.search(form) < 0 ? [] : [...text.matchAll(form)]))
+      .map(({ 0: whole, 1: before = '', index }) => [index + before.length, index + whole.length] as const)
+      .sort(([a], [b]) => a - b);
+    let shown = '';
+    let position = 0;
+    for (const [start, end] of ranges) {
+      if (start > position || shown === '') shown += text.slice(position, start) + HIDDEN;
+      position = Math.max(position, end);
+    }
+    return shown + text.slice(position);
   }
 
   /** JSON of `value`. Its strings are redacted before they are escaped, so the result is always valid. */

@@ -9,6 +9,9 @@ const BASE64_KEY =
 const ASSIGNED_SECRET = /((?:password|passphrase|secret|secret\.key|\buser_\w+)=)(?:"[^"]*"|[^\s'&]+)/gi;
 const URL_PASSWORD = /(:\/\/[^\s/:@]*:)[^\s/]+(?=@)/g;
 
+/** The patterns of {@link withoutSecrets}. Group 1, if there is one, is the text before the secret. */
+export const SECRET_PATTERNS: readonly RegExp[] = [PEM_KEY, BASE64_KEY, ASSIGNED_SECRET, URL_PASSWORD];
+
 /** Whether `text` contains a private key or a key store, as PEM or in base64. */
 export function hasKeyMaterial(text: string): boolean {
   return text.search(PEM_KEY) >= 0 || text.search(BASE64_KEY) >= 0;

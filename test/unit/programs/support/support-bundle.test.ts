@@ -214,7 +214,13 @@ describe('without an answer of the cluster', () => {
 
   test('hides the usual forms of secrets and records in a log, and keeps only the lines of the logger', async () => {
     const texts = [
-      ...['password=PLANTED', 'user_bob="PLANTED b"', '{"client_secret": "PLANTED"}', 'access_token=PLANTED'],
+      ...[
+        'password=PLANTED',
+        'user_bob="PLANTED PLANTED"',
+        'Password: PLANTED',
+        '{"client_secret": "PLANTED"}',
+        'access_token=PLANTED',
+      ],
       ...['Authorization: Bearer PLANTED-token', 'eyJhbGciOiJub25lIn0.PLANTED.', 'AKIAPLANTED123456789'],
       ...[
         'https://PLANTED@host/',
@@ -223,6 +229,8 @@ describe('without an answer of the cluster', () => {
         privateKey,
       ],
       'it threw: Error: PLANTED is wrong',
+      `secret=${privateKey}`,
+      'authorization=Bearer PLANTED-token',
     ];
     const kept = [
       logLine('a fetch has failed', { topic: 'orders', tokenId: 'abc' }),

@@ -16,6 +16,7 @@ export const supportBundleCommand = command({
     'bootstrap-server': {
       alias: 'b',
       type: 'string',
+      requiresArg: true,
       describe: READ_OPTIONS['bootstrap-server'].describe,
       defaultDescription: "this machine's broker, or localhost:9092",
     },
@@ -23,17 +24,20 @@ export const supportBundleCommand = command({
     config: {
       alias: 'c',
       type: 'string',
+      requiresArg: true,
       describe: "The configuration file of this machine's node",
       defaultDescription: 'that of the service',
     },
     log: {
       type: 'string',
+      requiresArg: true,
       describe: "The file with the output of this machine's node",
       defaultDescription: 'the journal of the service, or the server.out of kafka-server-start.sh -daemon',
     },
     output: {
       alias: 'o',
       type: 'string',
+      requiresArg: true,
       describe: 'The archive, which must not exist',
       defaultDescription: 'odradek-support-TIME.tar.gz',
     },
