@@ -91,6 +91,7 @@ const GATE_BACKUP_SEEDS = 4;
 const FULL_BACKUP_SEEDS = 60;
 const GATE_MIRROR_SEEDS = 2;
 const FULL_MIRROR_SEEDS = 100;
+const SOAK_MINUTES = 5;
 
 /** @type {readonly Omit<Step, 'isGate'>[]} */
 const GATE = [
@@ -248,6 +249,14 @@ const FULL = [
     needsRoot: MOUNTS,
     concerns: [...BROKER, ...tests('faults/overload')],
     ...checks({ paths: ['test/faults/overload/'] }),
+  },
+  {
+    name: 'soak',
+    summary: `${SOAK_MINUTES} minutes of clients that come and go, in which a broker's memory and open files must not grow`,
+    limitMinutes: 20,
+    needsRoot: INSTALLS,
+    concerns: [...BROKER, ...tests('faults/slow-leaks'), 'src/native/'],
+    run: run => run('npm', ['run', 'soak', '--', '--minutes', `${SOAK_MINUTES}`]),
   },
   {
     name: 'failover',

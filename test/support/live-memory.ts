@@ -2,8 +2,9 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BrokerLaunch } from './broker-process.ts';
+import type { UsedMemory } from './used-memory.ts';
 
-const PATIENCE_MS = 10_000;
+const PATIENCE_MS = 60_000;
 const LOOK_EVERY_MS = 10;
 
 /** Asks brokers of this project how much of their memory is in use once all garbage is collected. */
@@ -11,13 +12,13 @@ export class LiveMemory {
   private readonly file: string;
 
   constructor(workDirectory: string) {
-    this.file = join(workDirectory, 'live-bytes');
+    this.file = join(workDirectory, 'used-memory.json');
   }
 
   /** `launch` with the probe in the broker. The caller is compiled: a broker of Node 20 loads no TypeScript. */
   watched(launch: BrokerLaunch): BrokerLaunch {
     const probe = new URL('./memory-probe.js', import.meta.url).href;
-    const env = { ...process.env, NODE_OPTIONS: `--import=${probe}`, LIVE_BYTES_FILE: this.file };
+    const env = { ...process.env, NODE_OPTIONS: `--import=${probe}`, USED_MEMORY_FILE: this.file };
     return {
       ...launch,
       format: (...args) => launch.format(...args),
@@ -25,13 +26,13 @@ export class LiveMemory {
     };
   }
 
-  /** Of the process: objects, buffers and what else hangs on them, in bytes. */
-  async bytesOf(pid: number): Promise<number> {
+  /** The memory of a process that was started by {@link watched}. */
+  async of(pid: number): Promise<UsedMemory> {
     rmSync(this.file, { force: true });
     process.kill(pid, 'SIGUSR2');
     for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += LOOK_EVERY_MS) {
       await sleep(LOOK_EVERY_MS);
-      if (existsSync(this.file)) return Number(readFileSync(this.file, 'utf8'));
+      if (existsSync(this.file)) return JSON.parse(readFileSync(this.file, 'utf8'));
     }
     throw new Error(`process ${pid} did not tell its memory`);
   }

@@ -1,19 +1,16 @@
 import { renameSync, writeFileSync } from 'node:fs';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { isMainThread } from 'node:worker_threads';
 
 /*
  * Loaded into a broker beside its own program (`--import`). At SIGUSR2 it collects all garbage and writes how much is
- * left to the file that LIVE_BYTES_FILE names: what only grows there is a leak, which resident memory does not tell from
+ * left to the file that USED_MEMORY_FILE names: what only grows there is a leak, which resident memory does not tell from
  * garbage that nobody has collected yet.
  */
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
-const file = process.env['LIVE_BYTES_FILE'] ?? '';
-
-process.on('SIGUSR2', () => {
-  collectGarbage();
-  const { heapUsed, external } = process.memoryUsage();
-  writeFileSync(`${file}.new`, String(heapUsed + external));
-  renameSync(`${file}.new`, file);
-});
+if (isMainThread) {
+  const { usedMemory } = await import('./used-memory.ts');
+  const file = process.env['USED_MEMORY_FILE'] ?? '';
+  process.on('SIGUSR2', async () => {
+    writeFileSync(`${file}.new`, JSON.stringify(await usedMemory()));
+    renameSync(`${file}.new`, file);
+  });
+}

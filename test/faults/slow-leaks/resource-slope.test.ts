@@ -7,16 +7,19 @@ const MINUTES = 20;
 function samples(change: (seconds: number) => Partial<ResourceSample> = () => ({})): ResourceSample[] {
   return Array.from({ length: MINUTES * 60 }, (_, seconds) => ({
     seconds,
+    connections: 10 * seconds,
     residentBytes: 150e6 - 60e6 * Math.exp(-seconds / 30) + 15e6 * Math.sin(seconds / 7),
     openFiles: 80 + Math.round(10 * Math.sin(seconds / 11)),
     delayMs: seconds % 60 === 3 ? 200 : 4 + (seconds % 5),
-    ...(seconds % 5 === 0 ? { liveBytes: 40e6 + 1e6 * Math.sin(seconds) } : {}),
+    ...(seconds % 5 === 0
+      ? { liveBytes: 40e6 + 1e6 * Math.sin(seconds), nativeBytes: 20e6 + 1e6 * Math.cos(seconds) }
+      : {}),
     ...change(seconds),
   }));
 }
 
 function growing(list: readonly ResourceSample[]): string[] {
-  return trendsOf(list).flatMap(({ resource, isSteady }) => (isSteady ? [] : [resource]));
+  return trendsOf(list).flatMap(({ resource, isSteady }) => (isSteady === false ? [resource] : []));
 }
 
 describe('the trend of resources', () => {
@@ -43,6 +46,23 @@ describe('the trend of resources', () => {
     expect(growing(samples(garbage))).toEqual([]);
   });
 
+  test('finds 4 KB of native memory for each connection within four minutes, and reports both slopes', () => {
+    const leaking = samples(seconds => ({ nativeBytes: 20e6 + 10 * seconds * 4e3 })).slice(0, 240);
+    expect(growing(leaking)).toEqual(['nativeBytes']);
+    expect(trendsOf(leaking).find(({ resource }) => resource === 'nativeBytes')).toMatchObject({
+      perConnection: expect.closeTo(4e3),
+      perHour: expect.closeTo(144e6),
+    });
+  });
+
+  test('finds that leak also if a busy machine holds the clients up for most of the time', () => {
+    const stalled = samples(seconds => {
+      const connections = 10 * Math.max(0, seconds - 1_000);
+      return { connections, nativeBytes: 20e6 + connections * 4e3 };
+    });
+    expect(growing(stalled)).toContain('nativeBytes');
+  });
+
   test('finds two open files more each minute', () => {
     expect(growing(samples(seconds => ({ openFiles: 80 + Math.floor(seconds / 30) })))).toEqual([
       'openFiles',
@@ -51,6 +71,11 @@ describe('the trend of resources', () => {
 
   test('finds delays that get longer', () => {
     expect(growing(samples(seconds => ({ delayMs: 5 + seconds / 40 })))).toEqual(['delayMs']);
+  });
+
+  test('does not judge the delays of a few minutes', () => {
+    const short = samples(seconds => ({ delayMs: 5 + seconds })).slice(0, 240);
+    expect(trendsOf(short).find(({ resource }) => resource === 'delayMs')?.isSteady).toBeUndefined();
   });
 
   test('finds a leak in a process that lives for three minutes', () => {

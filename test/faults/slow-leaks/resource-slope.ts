@@ -2,24 +2,29 @@
 export interface ResourceSample {
   /** Since the process began to serve. */
   readonly seconds: number;
+  /** The TLS connections that clients have made to the process so far: the measure of its work. */
+  readonly connections: number;
   readonly residentBytes: number;
-  /** In use once all garbage was collected; looked at once a minute. */
+  /** The heap and the buffers that are left once all garbage is collected. Only some samples have it. */
   readonly liveBytes?: number;
+  /** Malloc's bytes at the same moment, without the buffers. OpenSSL and the addons keep their memory there. */
+  readonly nativeBytes?: number;
   readonly openFiles: number;
   /** The longest that a request had to wait which costs nothing itself, since the sample before. */
   readonly delayMs: number;
 }
 
-type Resource = Exclude<keyof ResourceSample, 'seconds'>;
+type Resource = Exclude<keyof ResourceSample, 'seconds' | 'connections'>;
 
 /**
  * How much more of a resource, at the end of what is looked at, is still no slope: what comes and goes with the load.
  * Resident memory goes up and down over some six minutes, with the garbage that is not collected yet, and malloc keeps
- * what it once had: only live memory says whether something leaks.
+ * what it once had: only live and native memory say whether something leaks.
  */
 const LIMITS: Readonly<Record<Resource, { share: number; amount: number }>> = {
   residentBytes: { share: 0.35, amount: 24e6 },
   liveBytes: { share: 0.1, amount: 4e6 },
+  nativeBytes: { share: 0.1, amount: 3e6 },
   openFiles: { share: 0.2, amount: 10 },
   delayMs: { share: 0.5, amount: 10 },
 };
@@ -27,6 +32,8 @@ const LIMITS: Readonly<Record<Resource, { share: number; amount: number }>> = {
 /** Caches fill, code is compiled, retention comes to delete for the first time. */
 const WARM_UP_SECONDS = 120;
 const WARM_UP_SHARE_MAX = 0.4;
+/** In a shorter life, the other work of the machine decides how the delay changes. */
+const DELAY_JUDGED_FROM_SECONDS = 600;
 /** Medians of this many parts are compared: a single sample says little. */
 const PARTS = 12;
 
@@ -36,33 +43,53 @@ export interface Trend {
   readonly usual: number;
   /** What the slope adds from the first part to the last. */
   readonly growth: number;
-  readonly isSteady: boolean;
+  readonly perHour: number;
+  readonly perConnection: number;
+  /** `undefined` if the life was too short to judge this resource. */
+  readonly isSteady: boolean | undefined;
+}
+
+/** The samples after the warm-up. */
+export function afterWarmUp(samples: readonly ResourceSample[]): ResourceSample[] {
+  const from = Math.min(WARM_UP_SECONDS, (samples.at(-1)?.seconds ?? 0) * WARM_UP_SHARE_MAX);
+  return samples.filter(({ seconds }) => seconds >= from);
 }
 
 /** Where each resource goes in one life of a process, warm-up left out. */
 export function trendsOf(samples: readonly ResourceSample[]): Trend[] {
-  const end = samples.at(-1)?.seconds ?? 0;
-  const from = Math.min(WARM_UP_SECONDS, end * WARM_UP_SHARE_MAX);
-  const looked = samples.filter(({ seconds }) => seconds >= from);
+  const looked = afterWarmUp(samples);
   return (Object.keys(LIMITS) as Resource[]).map(resource => {
-    const values = looked.flatMap(sample => sample[resource] ?? []);
-    const parts = Array.from({ length: PARTS }, (_, part) => {
-      const size = values.length / PARTS;
-      return median(values.slice(Math.floor(part * size), Math.floor((part + 1) * size)));
-    });
-    if (parts.some(Number.isNaN)) throw new Error(`${values.length} samples are too few to tell a slope`);
-    const usual = median(parts);
-    const growth = slopeOf(parts) * (PARTS - 1);
+    const known = looked.filter(sample => sample[resource] !== undefined);
+    if (known.length < PARTS) throw new Error(`${known.length} samples are too few to tell a slope`);
+    const values = partsOf(known, resource);
+    const connections = partsOf(known, 'connections');
+    const usual = median(values);
+    const perConnection = slopeOf(connections, values);
+    // The slope is over the work, which a busy machine spreads unevenly over the time.
+    const growth = perConnection * (connections.at(-1)! - connections[0]!);
+    const perHour = 3600 * slopeOf(partsOf(known, 'seconds'), values);
     const { share, amount } = LIMITS[resource];
-    return { resource, usual, growth, isSteady: growth <= Math.max(amount, share * usual) };
+    const isJudged = resource !== 'delayMs' || known.at(-1)!.seconds >= DELAY_JUDGED_FROM_SECONDS;
+    const isSteady = isJudged ? growth <= Math.max(amount, share * usual) : undefined;
+    return { resource, usual, growth, perHour, perConnection, isSteady };
   });
 }
 
-/** The median of the slopes between all pairs (Theil and Sen): a few outliers do not move it. Per part. */
-function slopeOf(values: readonly number[]): number {
+/** The median of a field in each of {@link PARTS} consecutive parts of the samples. */
+function partsOf(samples: readonly ResourceSample[], field: keyof ResourceSample): number[] {
+  const values = samples.map(sample => sample[field]!);
+  const startOf = (part: number): number => Math.floor((part * values.length) / PARTS);
+  return Array.from({ length: PARTS }, (_, part) => median(values.slice(startOf(part), startOf(part + 1))));
+}
+
+/** The median of the slopes between all pairs (Theil and Sen): a few outliers do not move it. */
+function slopeOf(xs: readonly number[], ys: readonly number[]): number {
   const slopes: number[] = [];
-  for (let right = 1; right < values.length; right++) {
-    for (let left = 0; left < right; left++) slopes.push((values[right]! - values[left]!) / (right - left));
+  for (let right = 1; right < xs.length; right++) {
+    for (let left = 0; left < right; left++) {
+      const run = xs[right]! - xs[left]!;
+      if (run > 0) slopes.push((ys[right]! - ys[left]!) / run);
+    }
   }
   return median(slopes);
 }

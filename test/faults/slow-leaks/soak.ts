@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import {
@@ -14,21 +15,32 @@ import { temporaryFolder } from '../../support/broker-target.ts';
 import { type ClusterNode, ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
 import { createTopic, electPreferredLeaders, leadersOf } from '../../support/cluster-process-admin.ts';
 import { deleteRecords } from '../../support/delete-records.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { readTopic } from '../../support/kcat-records.ts';
 import { LiveMemory } from '../../support/live-memory.ts';
 import { odradek } from '../../support/odradek-process.ts';
+import { projectRoot } from '../../support/project.ts';
+import { KNOWS_MALLOC } from '../../support/used-memory.ts';
+import { Churn } from './churn.ts';
+import { ChurnConnections } from './churn-connections.ts';
 import { numberIn, PartitionHistory, type SoakRecord, type TopicPolicy } from './partition-history.ts';
 import { replicaProblems } from './replica-problems.ts';
-import { type ResourceSample, trendsOf } from './resource-slope.ts';
+import { afterWarmUp, type ResourceSample, type Trend, trendsOf } from './resource-slope.ts';
+import { SoakSecurity } from './soak-security.ts';
 import { SoakTraffic, type TrafficShape } from './soak-traffic.ts';
+import { SHORT_MEMORY, VISITED } from './visits.ts';
 
 /**
  * Three brokers with regular, compacted, and compacted and deleted-from topics of small segments, for a long time:
  * retention and the cleaner run, records are deleted, and every minute one of two brokers is killed (kill -9) and
- * started again. The third one lives through it all, so that a slope of its memory, its open files or the delay of its
+ * started again. Meanwhile clients with certificates come and go, and so do their producers, groups and topics
+ * (visits.ts). The third broker lives through it all, so that a slope of its memory, its open files or the delay of its
  * event loop can be seen. At the end, what clients were told is held against what is there, on every replica.
  */
-const USAGE = 'npm run soak -- [--minutes N] (default 20, at least 2)\n';
+const USAGE = `npm run soak -- [--minutes N] [--build FOLDER]
+  --minutes  default 20, at least 2. A slow machine takes longer, until the clients have made enough connections.
+  --build    another built checkout, whose brokers run in place of this one's
+`;
 
 const PARTITIONS = 2;
 /** The node that is never killed. */
@@ -39,8 +51,14 @@ const DELETE_EVERY_MS = 20_000;
 const OFFSETS_EVERY_MS = 3_000;
 const PING_EVERY_MS = 100;
 const PINGS_PER_SAMPLE = 10;
-/** Of a sample a second: every minute of the longest soaks, and often enough in the shortest. */
-const SAMPLES_PER_LOOK_AT_MEMORY = 5;
+/** A look at the memory collects all garbage, so a long soak takes no more looks than this. */
+const LOOKS_AT_MEMORY_MAX = 240;
+const LOOK_EVERY_SECONDS_MIN = 4;
+/** The connections after the warm-up. With so many, a leak of 2 KB for each is above the limit of native memory. */
+const CONNECTIONS_MIN = 1_800;
+const LONGER_BY_MS_MAX = 480_000;
+const PROGRESS_EVERY_MS = 60_000;
+const PING_PATIENCE_MS = 30_000;
 const HEALTHY_WITHIN_MS = 60_000;
 const SILENCE_MAX_MS = 45_000;
 const EARLIEST = -2;
@@ -84,6 +102,7 @@ const TOPIC_CONFIGS = {
 };
 
 const PROPERTIES = {
+  ...SHORT_MEMORY,
   'log.cleaner.backoff.ms': '500',
   'log.cleaner.dedupe.buffer.size': '4194304',
   'log.retention.check.interval.ms': '2000',
@@ -94,6 +113,13 @@ function say(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
+/** The means by which the survivor is watched. */
+interface Watch {
+  readonly liveMemory: LiveMemory;
+  readonly lookEverySeconds: number;
+  readonly connections: ChurnConnections;
+}
+
 /** The part of the soak that runs: everything that is done again and again until it ends. */
 class Soak {
   readonly problems: string[] = [];
@@ -102,14 +128,24 @@ class Soak {
   deletions = 0;
   private readonly cluster: ClusterProcess;
   private readonly traffics: readonly SoakTraffic[];
-  private readonly liveMemory: LiveMemory;
+  private readonly watch: Watch;
   private ending = false;
   private work: Promise<void>[] = [];
 
-  constructor(cluster: ClusterProcess, traffics: readonly SoakTraffic[], liveMemory: LiveMemory) {
+  constructor(cluster: ClusterProcess, traffics: readonly SoakTraffic[], watch: Watch) {
     this.cluster = cluster;
     this.traffics = traffics;
-    this.liveMemory = liveMemory;
+    this.watch = watch;
+  }
+
+  get samplesOfSurvivor(): readonly ResourceSample[] {
+    return this.lives.find(({ node }) => node === SURVIVOR)?.samples ?? [];
+  }
+
+  /** Whether the survivor has done enough work since its warm-up for a leak to show. */
+  get hasSeenEnough(): boolean {
+    const looked = afterWarmUp(this.samplesOfSurvivor);
+    return looked.length > 0 && looked.at(-1)!.connections - looked[0]!.connections >= CONNECTIONS_MIN;
   }
 
   start(): void {
@@ -118,6 +154,7 @@ class Soak {
     this.work.push(this.repeat(OFFSETS_EVERY_MS, () => this.lookAtOffsets()));
     this.work.push(this.repeat(DELETE_EVERY_MS, turn => this.deleteRecords(turn)));
     this.work.push(this.repeat(OFFSETS_EVERY_MS, async () => this.listen()));
+    this.work.push(this.repeat(PROGRESS_EVERY_MS, async () => this.sayProgress()));
   }
 
   async stop(): Promise<void> {
@@ -138,6 +175,16 @@ class Soak {
         this.problems.push(error instanceof Error ? error.message : String(error));
       }
     }
+  }
+
+  private sayProgress(): void {
+    const last = this.samplesOfSurvivor.findLast(({ liveBytes }) => liveBytes !== undefined);
+    if (last === undefined) return;
+    const [live, native, resident] = [last.liveBytes!, last.nativeBytes!, last.residentBytes].map(bytes =>
+      (bytes / 1e6).toFixed(1),
+    );
+    const used = `${live} MB live, ${native} MB native, ${resident} MB resident, ${last.openFiles} files`;
+    say(`node ${SURVIVOR} after ${last.seconds.toFixed(0)} s and ${last.connections} connections: ${used}`);
   }
 
   private async killOne(turn: number): Promise<void> {
@@ -161,7 +208,9 @@ class Soak {
     const { pid } = node.process;
     const startedAt = performance.now();
     const run = async () => {
-      const client = await WireClient.open(node.process.port, 10_000);
+      const client = await WireClient.open(node.process.port, PING_PATIENCE_MS);
+      const { liveMemory, lookEverySeconds, connections } = this.watch;
+      let nextLookSeconds = 0;
       try {
         while (!this.ending && node.process.running && node.process.pid === pid) {
           let delayMs = 0;
@@ -173,9 +222,24 @@ class Soak {
           }
           const seconds = (performance.now() - startedAt) / 1000;
           const openFiles = readdirSync(`/proc/${pid}/fd`).length;
-          const sample = { seconds, residentBytes: node.process.residentBytes(), openFiles, delayMs };
-          const isLook = node.id === SURVIVOR && life.samples.length % SAMPLES_PER_LOOK_AT_MEMORY === 0;
-          life.samples.push(isLook ? { ...sample, liveBytes: await this.liveMemory.bytesOf(pid) } : sample);
+          const residentBytes = node.process.residentBytes();
+          let sample: ResourceSample = {
+            seconds,
+            connections: connections.count,
+            residentBytes,
+            openFiles,
+            delayMs,
+          };
+          if (node.id === SURVIVOR && seconds >= nextLookSeconds) {
+            nextLookSeconds = seconds + lookEverySeconds;
+            const { heapBytes, externalBytes, mallocBytes } = await liveMemory.of(pid);
+            sample = {
+              ...sample,
+              liveBytes: heapBytes + externalBytes,
+              nativeBytes: mallocBytes - externalBytes,
+            };
+          }
+          life.samples.push(sample);
         }
       } finally {
         client.close();
@@ -277,42 +341,95 @@ async function contentProblems(cluster: ClusterProcess, traffics: readonly SoakT
   return problems;
 }
 
-function resourceProblems(lives: Soak['lives']): string[] {
-  const problems: string[] = [];
-  for (const { node, samples } of lives) {
+function resourceProblems(soak: Soak): string[] {
+  for (const { node, samples } of soak.lives) {
     const worst = Math.max(...samples.map(({ delayMs }) => delayMs));
     const last = samples.at(-1);
     if (last === undefined) continue;
     const used = `${(last.residentBytes / 1e6).toFixed(0)} MB, ${last.openFiles} files at its end`;
     say(`node ${node}, ${last.seconds.toFixed(0)} s: ${used}, longest delay ${worst.toFixed(0)} ms`);
   }
-  const longest = lives.find(({ node }) => node === SURVIVOR);
-  for (const { resource, usual, growth, isSteady } of trendsOf(longest?.samples ?? [])) {
-    const unit = resource.endsWith('Bytes') ? 1e6 : 1;
-    const figures = `${(usual / unit).toFixed(1)}, ${(growth / unit).toFixed(1)} more at the end`;
-    say(`node ${SURVIVOR}, ${resource}: usually ${figures}${isSteady ? '' : ': NOT STEADY'}`);
-    if (!isSteady) problems.push(`${resource} of node ${SURVIVOR} grows: usually ${figures}`);
+  const problems = soak.hasSeenEnough
+    ? []
+    : [
+        `node ${SURVIVOR} had fewer than ${CONNECTIONS_MIN} connections after its warm-up, too few to show a leak`,
+      ];
+  for (const trend of trendsOf(soak.samplesOfSurvivor)) {
+    const verdict = trend.isSteady === undefined ? 'not judged' : trend.isSteady ? 'steady' : 'NOT STEADY';
+    say(`slope of ${trend.resource}: ${figuresOf(trend)}: ${verdict}`);
+    if (trend.isSteady === false)
+      problems.push(`${trend.resource} of node ${SURVIVOR} grows: ${figuresOf(trend)}`);
   }
   return problems;
 }
 
+function figuresOf({ resource, usual, growth, perHour, perConnection }: Trend): string {
+  const isBytes = resource.endsWith('Bytes');
+  const text = (value: number): string => (isBytes ? `${(value / 1e6).toFixed(1)} MB` : value.toFixed(1));
+  const each = isBytes ? `, ${perConnection.toFixed(0)} bytes a connection` : '';
+  return `usually ${text(usual)}, ${text(growth)} more at the end, ${text(perHour)} an hour${each}`;
+}
+
+/** Makes the three nodes, of which only the survivor has the probe and a listener for metrics. */
+async function createCluster(folder: string, build: string, liveMemory: LiveMemory) {
+  const security = new SoakSecurity();
+  const [tls, metrics] = [await freePort(), await freePort()];
+  const survivor = {
+    launch: liveMemory.watched(odradek(build)),
+    tlsPort: tls,
+    properties: { 'metrics.listener': `127.0.0.1:${metrics}` },
+  };
+  const nodes = combinedNodes(odradek(build)).map(async node =>
+    node.id === SURVIVOR ? { ...node, ...survivor } : { ...node, tlsPort: await freePort() },
+  );
+  const cluster = await ClusterProcess.create({
+    workDirectory: folder,
+    nodes: await Promise.all(nodes),
+    properties: { ...PROPERTIES, ...security.properties(folder) },
+  });
+  const controller = cluster.node(SURVIVOR).process.controllerPort;
+  return { cluster, connections: new ChurnConnections(security, { tls, controller, metrics }) };
+}
+
+/** Lets the soak and the churn run, and returns the problems of both. */
+async function run(soak: Soak, connections: ChurnConnections, minutes: number): Promise<string[]> {
+  const churn = new Churn(connections);
+  soak.start();
+  await sleep(minutes * 60_000);
+  if (!soak.hasSeenEnough)
+    say(`the soak goes on until it has seen ${CONNECTIONS_MIN} connections after the warm-up`);
+  for (const end = performance.now() + LONGER_BY_MS_MAX; !soak.hasSeenEnough && performance.now() < end; )
+    await sleep(1_000);
+  await Promise.all([soak.stop(), churn.stop()]);
+  for (const [name, { done, failed, lastError }] of churn.tallies)
+    say(`${name}: ${done} visits${failed === 0 ? '' : `, and ${failed} that failed (${lastError})`}`);
+  return [...soak.problems, ...churn.problems()];
+}
+
 async function main(): Promise<number> {
-  const { values } = parseArgs({ options: { minutes: { type: 'string', default: '20' } } });
+  const { values } = parseArgs({
+    options: { minutes: { type: 'string', default: '20' }, build: { type: 'string', default: projectRoot } },
+  });
   const minutes = Number(values.minutes);
-  if (!(minutes >= 2)) {
-    process.stderr.write(USAGE);
+  if (!(minutes >= 2) || !KNOWS_MALLOC) {
+    process.stderr.write(
+      KNOWS_MALLOC ? USAGE : 'The soak needs Linux with glibc 2.33 or later, and the package koffi.\n',
+    );
     return 2;
   }
   const folder = temporaryFolder('soak');
   const liveMemory = new LiveMemory(folder.path);
-  const cluster = await ClusterProcess.create({
-    workDirectory: folder.path,
-    nodes: combinedNodes(liveMemory.watched(odradek())),
-    properties: PROPERTIES,
-  });
+  const { cluster, connections } = await createCluster(folder.path, resolve(values.build), liveMemory);
   const traffics: SoakTraffic[] = [];
   try {
     await cluster.start();
+    const visited = { ...TOPIC_CONFIGS, 'retention.ms': '30000' };
+    await createTopic(cluster, {
+      name: VISITED,
+      partitions: 1,
+      assignments: [[SURVIVOR, 1, 2]],
+      configs: visited,
+    });
     for (const { name, configs } of TOPICS)
       await createTopic(cluster, { name, partitions: PARTITIONS, configs: { ...TOPIC_CONFIGS, ...configs } });
     await cluster.waitUntilHealthy(TOPICS.map(({ name }) => name));
@@ -325,20 +442,19 @@ async function main(): Promise<number> {
       traffics.push(traffic);
       await traffic.start();
     }
-    const soak = new Soak(cluster, traffics, liveMemory);
-    soak.start();
-    await sleep(minutes * 60_000);
-    await soak.stop();
+    const lookEverySeconds = Math.max(LOOK_EVERY_SECONDS_MIN, (minutes * 60) / LOOKS_AT_MEMORY_MAX);
+    const soak = new Soak(cluster, traffics, { liveMemory, lookEverySeconds, connections });
+    const whileRunning = await run(soak, connections, minutes);
     await Promise.all(traffics.map(traffic => traffic.drain()));
     await cluster.waitUntilHealthy(TOPICS.map(({ name }) => name));
     const problems = [
-      ...soak.problems,
+      ...whileRunning,
+      ...resourceProblems(soak),
       ...(await contentProblems(cluster, traffics)),
       ...(await replicaProblems(
         cluster.brokers,
         traffics.flatMap(({ histories }) => histories),
       )),
-      ...resourceProblems(soak.lives),
     ];
     say(
       `${minutes} minutes, ${soak.kills} kills, ${soak.deletions} DeleteRecords: ${problems.length} problems`,

@@ -45,12 +45,14 @@ const SILENCE_MS = 4_000;
 export class WireClient {
   private readonly socket: Socket;
   private readonly patienceMs: number;
+  private readonly clientId: string;
   private received: Buffer = Buffer.alloc(0);
   private closed = false;
   private wake: () => void = () => {};
   private correlationId = 0;
 
-  private constructor(socket: Socket, patienceMs: number) {
+  private constructor(socket: Socket, patienceMs: number, clientId: string) {
+    this.clientId = clientId;
     this.socket = socket;
     this.patienceMs = patienceMs;
     socket.setNoDelay(true);
@@ -71,7 +73,7 @@ export class WireClient {
    * comes from, one of the loopback device.
    */
   static open(port: number, patienceMs = SILENCE_MS, localAddress = '127.0.0.1'): Promise<WireClient> {
-    return WireClient.connected(connect({ port, host: '127.0.0.1', localAddress }), patienceMs);
+    return WireClient.over(connect({ port, host: '127.0.0.1', localAddress }), patienceMs);
   }
 
   /** As {@link open}, for a node that may have another address than 127.0.0.1. */
@@ -79,15 +81,16 @@ export class WireClient {
     { host, port }: { host: string; port: number },
     patienceMs = SILENCE_MS,
   ): Promise<WireClient> {
-    return WireClient.connected(connect({ port, host }), patienceMs);
+    return WireClient.over(connect({ port, host }), patienceMs);
   }
 
-  private static async connected(socket: Socket, patienceMs: number): Promise<WireClient> {
+  /** A client on a socket that is still connecting, with or without TLS. */
+  static async over(socket: Socket, patienceMs: number, clientId = 'wire'): Promise<WireClient> {
     await new Promise((resolve, reject) => {
       socket.once('connect', resolve);
       socket.once('error', reject);
     });
-    return new WireClient(socket, patienceMs);
+    return new WireClient(socket, patienceMs, clientId);
   }
 
   close(): void {
@@ -108,7 +111,7 @@ export class WireClient {
     response: R,
     version: number,
     body: Input<Q>,
-    clientId = 'wire',
+    clientId = this.clientId,
   ): Promise<Infer<R>> {
     this.write(request, version, body, clientId);
     const answer = await this.frame();
@@ -117,7 +120,7 @@ export class WireClient {
   }
 
   /** Sends a request that has no answer (acks=0). */
-  write<Q extends Message>(request: Q, version: number, body: Input<Q>, clientId = 'wire'): void {
+  write<Q extends Message>(request: Q, version: number, body: Input<Q>, clientId = this.clientId): void {
     const codec = codecOf(request, version);
     const writer = new ByteWriter();
     writer.int16(request.apiKey ?? -1);
