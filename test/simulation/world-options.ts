@@ -179,7 +179,7 @@ export function drawOptions(random: SimRandom): WorldOptions {
       durability,
       uncleanElection,
     }),
-    tailCacheBytes: random.chance(1 / 3) ? random.pick([0, 2_000]) : undefined,
+    tailCacheBytes: random.chance(1 / 3) ? random.pick([0, 6_000]) : undefined,
   };
   const favourites = drawFavourites(random, drawn);
   const properties = new Map(drawn.properties);

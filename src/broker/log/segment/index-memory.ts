@@ -1,5 +1,7 @@
+import { ALLOCATION_BYTES, VIEW_BYTES } from '../../../common/base/bytes/buffer-overhead.ts';
+
 /** The objects around the bytes of one page. */
-const PAGE_OVERHEAD_BYTES = 400;
+const PAGE_OVERHEAD_BYTES = ALLOCATION_BYTES + VIEW_BYTES + 250;
 
 /** A page of an index file, which can be read again. */
 export interface CachedPage {

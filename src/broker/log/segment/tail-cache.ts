@@ -1,3 +1,4 @@
+import { ALLOCATION_BYTES, VIEW_BYTES } from '../../../common/base/bytes/buffer-overhead.ts';
 import { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import type { LogSegment } from './log-segment.ts';
@@ -9,6 +10,9 @@ const COPY_IF_PINNED_TIMES = 8;
 
 /** A log is not cached after more appends than this without a read, if some of them have left the cache unread. */
 const UNREAD_APPENDS_MAX = 64;
+
+/** The memory of a {@link TailEntry} with its view and its reference. */
+export const TAIL_ENTRY_BYTES = VIEW_BYTES + 150;
 
 /** Consecutive batches that were appended together. */
 export interface TailEntry {
@@ -29,7 +33,7 @@ export interface TailEntry {
 /**
  * Keeps the most recently appended records of all logs in memory, so that consumers that keep up are served without
  * reading files. Entries are usually views of received frames; only small ones are copied. The limit applies to the
- * memory that the entries keep alive, not to their own size, since several entries can share one frame.
+ * memory that the entries keep alive, their objects included. A frame that several entries share counts once.
  *
  * All entries are in one list, ordered by age. They can be removed from anywhere in it, because each log also has a
  * limit of its own.
@@ -70,7 +74,7 @@ export class TailCache {
   admit(entry: TailEntry): void {
     const memory = entry.records.buffer;
     const uses = this.pinned.get(memory) ?? 0;
-    if (uses === 0) this.pinnedBytes += memory.byteLength;
+    this.pinnedBytes += TAIL_ENTRY_BYTES + (uses === 0 ? ALLOCATION_BYTES + memory.byteLength : 0);
     this.pinned.set(memory, uses + 1);
     const { newest } = this;
     entry.older = newest;
@@ -84,9 +88,10 @@ export class TailCache {
   release(entry: TailEntry): void {
     const memory = entry.records.buffer;
     const uses = this.pinned.get(memory)!;
+    this.pinnedBytes -= TAIL_ENTRY_BYTES;
     if (uses === 1) {
       this.pinned.delete(memory);
-      this.pinnedBytes -= memory.byteLength;
+      this.pinnedBytes -= ALLOCATION_BYTES + memory.byteLength;
     } else {
       this.pinned.set(memory, uses - 1);
     }
@@ -147,7 +152,7 @@ export class TailCacheOfLog {
       newer: undefined,
     };
     this.entries.push(entry);
-    this.bytes += records.length;
+    this.bytes += TAIL_ENTRY_BYTES + records.length;
     this.cache.admit(entry);
     while (this.bytes > this.maxBytes && this.head < this.entries.length) this.dropOldest();
   }
@@ -177,7 +182,7 @@ export class TailCacheOfLog {
     const entry = this.entries[this.head]!;
     this.entries[this.head] = undefined;
     this.head++;
-    this.bytes -= entry.records.length;
+    this.bytes -= TAIL_ENTRY_BYTES + entry.records.length;
     this.cache.release(entry);
     if (this.head === this.entries.length) {
       this.entries = [];

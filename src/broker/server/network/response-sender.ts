@@ -1,9 +1,12 @@
+import { ALLOCATION_BYTES, VIEW_BYTES } from '../../../common/base/bytes/buffer-overhead.ts';
 import { type ResponseBudget, SMALL_RESPONSE_BYTES } from '../../../common/runtime/response-budget.ts';
 import type { FileRange, Socket } from '../../../common/runtime/runtime.ts';
 import { withOwnMemory } from './request-codec.ts';
 
 /** The most bytes in one write to a client. */
 const PIECE_BYTES_MAX = 2 * 1024 * 1024;
+/** The memory of an unsent chunk beside its contents: its view, and its place in a queue. */
+const CHUNK_BYTES = VIEW_BYTES + 70;
 
 type Chunk = Buffer | FileRange;
 
@@ -141,10 +144,11 @@ function takePiece(chunks: Chunk[], maxBytes: number): Chunk[] {
 /** The memory that `chunks` keep alive. Records keep the whole buffer that they were read into. */
 function memoryOf(chunks: readonly Chunk[]): number {
   const first = chunks[0];
-  if (chunks.length === 1 && Buffer.isBuffer(first)) return first.buffer.byteLength;
-  let bytes = 0;
+  if (chunks.length === 1 && Buffer.isBuffer(first))
+    return CHUNK_BYTES + ALLOCATION_BYTES + first.buffer.byteLength;
+  let bytes = chunks.length * CHUNK_BYTES;
   const buffers = new Set<ArrayBufferLike>();
   for (const chunk of chunks) if (Buffer.isBuffer(chunk)) buffers.add(chunk.buffer);
-  for (const buffer of buffers) bytes += buffer.byteLength;
+  for (const buffer of buffers) bytes += ALLOCATION_BYTES + buffer.byteLength;
   return bytes;
 }

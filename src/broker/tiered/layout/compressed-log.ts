@@ -1,3 +1,4 @@
+import { ALLOCATION_BYTES, VIEW_BYTES } from '../../../common/base/bytes/buffer-overhead.ts';
 import { decompress } from '../../../common/compression/codecs.ts';
 import { CompressionType } from '../../../common/compression/compression-type.ts';
 import type { ObjectStore } from '../store/object-store.ts';
@@ -5,6 +6,8 @@ import type { CompressedChunks } from './aiven-manifest.ts';
 import { corruptObject, parseObject } from './segment-objects.ts';
 
 const CACHE_BYTES = 32 * 1024 * 1024;
+/** The memory of a cached chunk beside its content. The rest is its entry, and the name and positions of its log. */
+const ENTRY_BYTES = ALLOCATION_BYTES + VIEW_BYTES + 650;
 
 /** A `.log` object that Aiven's plug-in has compressed. */
 export interface CompressedLog extends CompressedChunks {
@@ -15,16 +18,17 @@ export interface CompressedLog extends CompressedChunks {
 
 interface CachedChunk {
   readonly log: CompressedLog;
-  readonly size: number;
+  readonly memoryBytes: number;
   readonly bytes: Promise<Buffer>;
 }
 
 /** Reads compressed logs. A chunk is larger than a read, so the newest chunks of all logs stay in memory. */
 export class CompressedLogReader {
+  /** The memory of the cached chunks. */
+  cachedBytes = 0;
   private readonly objects: ObjectStore;
   /** The chunks by key and number, from the least recently used one on. */
   private readonly cache = new Map<string, CachedChunk>();
-  private cachedBytes = 0;
 
   constructor(objects: ObjectStore) {
     this.objects = objects;
@@ -44,20 +48,21 @@ export class CompressedLogReader {
     const known = this.cache.get(name);
     this.forget(name);
     const size = Math.min(log.chunkBytes, log.sizeInBytes - chunk * log.chunkBytes);
+    const memoryBytes = ENTRY_BYTES + size;
     // A segment is opened again after corruption was found in it, and then must be downloaded again.
-    const entry = known?.log === log ? known : { log, size, bytes: this.download(log, chunk, size) };
+    const entry = known?.log === log ? known : { log, memoryBytes, bytes: this.download(log, chunk, size) };
     if (entry !== known) entry.bytes.catch(() => this.cache.get(name) === entry && this.forget(name));
     for (const oldest of this.cache.keys()) {
-      if (this.cachedBytes + size <= CACHE_BYTES) break;
+      if (this.cachedBytes + memoryBytes <= CACHE_BYTES) break;
       this.forget(oldest);
     }
     this.cache.set(name, entry);
-    this.cachedBytes += size;
+    this.cachedBytes += memoryBytes;
     return entry.bytes;
   }
 
   private forget(name: string): void {
-    this.cachedBytes -= this.cache.get(name)?.size ?? 0;
+    this.cachedBytes -= this.cache.get(name)?.memoryBytes ?? 0;
     this.cache.delete(name);
   }
 

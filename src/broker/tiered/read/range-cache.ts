@@ -1,3 +1,4 @@
+import { ALLOCATION_BYTES, VIEW_BYTES } from '../../../common/base/bytes/buffer-overhead.ts';
 import { MemoryReference, memoryPool } from '../../../common/base/bytes/counted-memory.ts';
 import { countWhile } from '../../../common/base/collections/count-while.ts';
 import { HEADER_SIZE_UP_TO_MAGIC } from '../../../common/record/record-batch.ts';
@@ -8,7 +9,7 @@ const MIB = 1024 * 1024;
 /** Larger reads are divided into requests of this size: the default of `max.partition.fetch.bytes`. */
 export const CHUNK_BYTES = MIB;
 /** The memory that an entry of a cache takes beside its content. */
-export const ENTRY_BYTES = 512;
+export const ENTRY_BYTES = ALLOCATION_BYTES + VIEW_BYTES + 500;
 /** The parts of the budget that may be kept for each purpose, for all readers together. */
 const KEPT_SHARES = { ahead: 2 / 3, rest: 1 / 3 } as const;
 const UNUSED_MS = 30_000;

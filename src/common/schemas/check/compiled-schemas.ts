@@ -18,6 +18,8 @@ const CHARACTERS_MIN = 1024;
 /** The code for a JSON Schema takes more memory than the types of the other formats. */
 const JSON_WEIGHT = 4;
 const BYTES_PER_CHARACTER = 16;
+/** The memory of the validator of the shortest JSON Schema. */
+const JSON_VALIDATOR_BYTES = 32 * 1024;
 
 /** All that is needed to compile a schema, as plain data for a worker. */
 export interface SchemaTexts {
@@ -105,7 +107,8 @@ function compile(texts: SchemaTexts): CompiledSchema {
   }
   if (schemaType !== 'JSON') throw new MalformedError(`its format is ${schemaType}`);
   const schema = new JsonSchema(sources);
-  const weight = texts.characters * JSON_WEIGHT + schema.patternBytes / BYTES_PER_CHARACTER;
+  const weight =
+    texts.characters * JSON_WEIGHT + (JSON_VALIDATOR_BYTES + schema.patternBytes) / BYTES_PER_CHARACTER;
   return { ...titleOf(texts), check: jsonCheck(schema), uncheckable: schema.uncheckable, weight };
 }
 

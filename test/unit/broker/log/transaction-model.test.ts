@@ -408,7 +408,7 @@ describe('transactions in a log', () => {
     });
     const script = fc.array(step, { minLength: 5, maxLength: 45 });
     await fc.assert(
-      fc.asyncProperty(script, fc.constantFrom(0, 400, 1_000_000), async (steps, tailCacheBytes) => {
+      fc.asyncProperty(script, fc.constantFrom(0, 3_000, 1_000_000), async (steps, tailCacheBytes) => {
         const run = new Run(
           await openLog(CONFIG, new ManualRuntime(), { ...OPTIONS, tailCacheBytes }),
           tailCacheBytes,

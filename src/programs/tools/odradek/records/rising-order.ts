@@ -1,10 +1,11 @@
+import { VIEW_BYTES } from '../../../../common/base/bytes/buffer-overhead.ts';
 import type { Timers } from '../../../../common/runtime/runtime.ts';
 import { within } from '../../../../common/runtime/waits.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 
 /** Lines whose order is still unknown are passed on after a pause of the input of this length. */
 const PAUSE_MS = 1_000;
-/** The most bytes of lines that wait, and of keys that are remembered. */
+/** The most memory of lines that wait, and of keys that are remembered. */
 const HELD_BYTES_MAX = 64 * 1024 * 1024;
 /** The memory of a remembered key besides its text. */
 const KEY_BYTES = 50;
@@ -47,7 +48,7 @@ export async function* inRisingOrder(
       for (const line of lines) {
         lineNumber++;
         held.push(line);
-        heldBytes += line.length;
+        heldBytes += VIEW_BYTES + line.length;
         const place = placeOf(line);
         if (place === undefined) continue;
         const last = lastOffsets.get(place.source);

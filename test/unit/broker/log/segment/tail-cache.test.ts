@@ -1,13 +1,19 @@
 import { describe, expect, it } from 'vitest';
 import type { LogSegment } from '../../../../../src/broker/log/segment/log-segment.ts';
-import { TailCache } from '../../../../../src/broker/log/segment/tail-cache.ts';
+import { TAIL_ENTRY_BYTES, TailCache } from '../../../../../src/broker/log/segment/tail-cache.ts';
+import { ALLOCATION_BYTES } from '../../../../../src/common/base/bytes/buffer-overhead.ts';
 
 const segment = {} as LogSegment;
-const BUDGET_BYTES = 4_000;
+/** The memory of an entry that has a buffer of its own, beside its records. */
+const OWN = TAIL_ENTRY_BYTES + ALLOCATION_BYTES;
+const BUDGET_BYTES = 4_500;
 
 /** Offsets that are left in a cache when all of `buffers` were added to it, one offset each. */
-function left(buffers: readonly Buffer[]): { readonly first: number; readonly bytes: number } {
-  const cache = new TailCache(BUDGET_BYTES, BUDGET_BYTES);
+function left(
+  buffers: readonly Buffer[],
+  budgetBytes = BUDGET_BYTES,
+): { readonly first: number; readonly bytes: number } {
+  const cache = new TailCache(budgetBytes, budgetBytes);
   const log = cache.forLog();
   for (const [offset, records] of buffers.entries()) log.add(offset, offset + 1, segment, 0, records);
   return { first: buffers.findIndex((_, offset) => log.find(offset) !== -1), bytes: cache.bytes };
@@ -27,7 +33,7 @@ function keptBy(root: object, wanted: ReadonlySet<object>): object[] {
 describe('TailCache', () => {
   it('keeps what it was given last, as much as its budget allows', () => {
     const own = Array.from({ length: 5 }, () => Buffer.allocUnsafeSlow(1_500));
-    expect(left(own)).toEqual({ first: 3, bytes: 3_000 });
+    expect(left(own)).toEqual({ first: 3, bytes: 3_000 + 2 * OWN });
   });
 
   it('keeps as much whether or not small buffers happen to share the memory that Node pools', () => {
@@ -41,7 +47,7 @@ describe('TailCache', () => {
       return records;
     });
     expect(new Set(apart.map(({ buffer }) => buffer)).size).toBe(5);
-    expect(left(together)).toEqual({ first: 3, bytes: 3_000 });
+    expect(left(together)).toEqual({ first: 3, bytes: 3_000 + 2 * OWN });
     expect(left(apart)).toEqual(left(together));
   });
 
@@ -49,12 +55,12 @@ describe('TailCache', () => {
     const frame = Buffer.allocUnsafeSlow(3_000);
     expect(left([frame.subarray(0, 1_400), frame.subarray(1_400, 2_900)])).toEqual({
       first: 0,
-      bytes: 3_000,
+      bytes: 3_000 + OWN + TAIL_ENTRY_BYTES,
     });
     const large = Buffer.allocUnsafeSlow(100_000);
     expect(left([large.subarray(0, 1_400), large.subarray(1_400, 2_900)])).toEqual({
       first: 0,
-      bytes: 2_900,
+      bytes: 2_900 + 2 * OWN,
     });
   });
 
@@ -88,7 +94,7 @@ describe('TailCache', () => {
 
   it('keeps many unread appends as long as all of them fit', () => {
     const small = Array.from({ length: 200 }, () => Buffer.allocUnsafeSlow(10));
-    expect(left(small)).toEqual({ first: 0, bytes: 2_000 });
+    expect(left(small, 1_000_000)).toEqual({ first: 0, bytes: 2_000 + 200 * OWN });
   });
 
   it('keeps nothing of what a busy log has dropped while a log with older records is idle', () => {
@@ -103,12 +109,12 @@ describe('TailCache', () => {
       busy.find(offset);
       return each;
     });
-    expect(cache.bytes).toBe(3_100);
+    expect(cache.bytes).toBe(3_100 + 3 * OWN);
     expect(keptBy(cache, new Set([first, ...segments]))).toEqual([first, ...segments.slice(-2)]);
     busy.clear();
-    expect([cache.bytes, idle.find(7), busy.find(99)]).toEqual([100, 0, -1]);
+    expect([cache.bytes, idle.find(7), busy.find(99)]).toEqual([100 + OWN, 0, -1]);
     busy.add(100, 101, first, 0, Buffer.allocUnsafeSlow(200));
     idle.clear();
-    expect([cache.bytes, idle.find(7), busy.find(100)]).toEqual([200, -1, 0]);
+    expect([cache.bytes, idle.find(7), busy.find(100)]).toEqual([200 + OWN, -1, 0]);
   });
 });

@@ -158,3 +158,8 @@ test.each([
 ])('the record names of %s %s', (type, text, names) => {
   expect(new CompiledSchemas().namesOf(schemaTexts(type, [{ name: 'schema', text }])).names).toEqual(names);
 });
+
+test('the shortest JSON Schema weighs as much as the 32 KB of its validator, at 16 bytes a character', () => {
+  const { weight } = new CompiledSchemas().get(schemaTexts('JSON', [{ name: 'schema', text: '{}' }]));
+  expect(weight).toBeGreaterThanOrEqual(2_000);
+});

@@ -28,3 +28,9 @@ test('falling lines pass while each has a key of its own', async () => {
 test('a single line is passed on at the end of the input', async () => {
   expect((await inRisingOrder(timers, [[line(0, 5)]]).next()).value).toEqual([line(0, 5)]);
 });
+
+test('empty lines count against the memory of the lines that wait', async () => {
+  const empty = new Array<Buffer>(700_000).fill(Buffer.alloc(0));
+  const { value } = await inRisingOrder(timers, [[line(0, 5)], empty, [line(1, 0)]]).next();
+  expect(value?.length).toBe(1 + empty.length);
+});
