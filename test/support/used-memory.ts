@@ -1,11 +1,11 @@
-import { setFlagsFromString } from 'node:v8';
+import { getHeapCodeStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { setImmediate } from 'node:timers/promises';
 import { loadKoffi } from '../../src/common/runtime/node/koffi.ts';
 
 /** The memory that a process has in use, in bytes. */
 export interface UsedMemory {
-  /** JavaScript's objects. */
+  /** JavaScript's objects, without the compiled code, which grows for many minutes as a process warms up. */
   readonly heapBytes: number;
   /** The contents of buffers, and other memory that V8 knows to belong to objects. */
   readonly externalBytes: number;
@@ -47,5 +47,7 @@ export async function usedMemory(): Promise<UsedMemory> {
   collectGarbage();
   const { heapUsed, external } = process.memoryUsage();
   const { hblkhd = Number.NaN, uordblks = Number.NaN } = mallinfo?.() ?? {};
-  return { heapBytes: heapUsed, externalBytes: external, mallocBytes: hblkhd + uordblks };
+  const code = getHeapCodeStatistics();
+  const heapBytes = heapUsed - code.code_and_metadata_size - code.bytecode_and_metadata_size;
+  return { heapBytes, externalBytes: external, mallocBytes: hblkhd + uordblks };
 }

@@ -63,6 +63,11 @@ describe('the trend of resources', () => {
     expect(growing(stalled)).toContain('nativeBytes');
   });
 
+  test('is steady if the garbage of a worker is seen more and more often above the same floor', () => {
+    const hasGarbage = (seconds: number) => seconds % 10 < seconds / 140;
+    expect(growing(samples(seconds => ({ nativeBytes: hasGarbage(seconds) ? 22e6 : 12e6 })))).toEqual([]);
+  });
+
   test('finds two open files more each minute', () => {
     expect(growing(samples(seconds => ({ openFiles: 80 + Math.floor(seconds / 30) })))).toEqual([
       'openFiles',

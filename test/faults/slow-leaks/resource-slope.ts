@@ -29,12 +29,18 @@ const LIMITS: Readonly<Record<Resource, { share: number; amount: number }>> = {
   delayMs: { share: 0.5, amount: 10 },
 };
 
+/**
+ * Requests under way and the garbage of worker threads add up to 10 MB to a look at these. A leak raises their floor, so
+ * the lowest value of a part counts.
+ */
+const IN_USE: ReadonlySet<Resource> = new Set(['liveBytes', 'nativeBytes']);
+
 /** Caches fill, code is compiled, retention comes to delete for the first time. */
 const WARM_UP_SECONDS = 120;
 const WARM_UP_SHARE_MAX = 0.4;
 /** In a shorter life, the other work of the machine decides how the delay changes. */
 const DELAY_JUDGED_FROM_SECONDS = 600;
-/** Medians of this many parts are compared: a single sample says little. */
+/** This many parts are compared: a single sample says little. */
 const PARTS = 12;
 
 export interface Trend {
@@ -61,7 +67,7 @@ export function trendsOf(samples: readonly ResourceSample[]): Trend[] {
   return (Object.keys(LIMITS) as Resource[]).map(resource => {
     const known = looked.filter(sample => sample[resource] !== undefined);
     if (known.length < PARTS) throw new Error(`${known.length} samples are too few to tell a slope`);
-    const values = partsOf(known, resource);
+    const values = partsOf(known, resource, IN_USE.has(resource) ? lowest : median);
     const connections = partsOf(known, 'connections');
     const usual = median(values);
     const perConnection = slopeOf(connections, values);
@@ -75,11 +81,11 @@ export function trendsOf(samples: readonly ResourceSample[]): Trend[] {
   });
 }
 
-/** The median of a field in each of {@link PARTS} consecutive parts of the samples. */
-function partsOf(samples: readonly ResourceSample[], field: keyof ResourceSample): number[] {
+/** One value of a field for each of {@link PARTS} consecutive parts of the samples. */
+function partsOf(samples: readonly ResourceSample[], field: keyof ResourceSample, pick = median): number[] {
   const values = samples.map(sample => sample[field]!);
   const startOf = (part: number): number => Math.floor((part * values.length) / PARTS);
-  return Array.from({ length: PARTS }, (_, part) => median(values.slice(startOf(part), startOf(part + 1))));
+  return Array.from({ length: PARTS }, (_, part) => pick(values.slice(startOf(part), startOf(part + 1))));
 }
 
 /** The median of the slopes between all pairs (Theil and Sen): a few outliers do not move it. */
@@ -92,6 +98,10 @@ function slopeOf(xs: readonly number[], ys: readonly number[]): number {
     }
   }
   return median(slopes);
+}
+
+function lowest(values: readonly number[]): number {
+  return Math.min(...values);
 }
 
 function median(values: readonly number[]): number {

@@ -7,8 +7,8 @@ import { numberIn, type PartitionHistory, type SoakRecord, textOf } from './part
 
 const KEYS = 200;
 const TOMBSTONES = 0.1;
-const RECORDS = 20;
-const SEND_EVERY_MS = 400;
+const RECORDS = 50;
+const SEND_EVERY_MS = 1_000;
 /** With keys that move on, a key has so many records in all. */
 const RECORDS_OF_KEY = 4;
 /** Each of these many batches is compressed. */

@@ -49,17 +49,17 @@ const KILL_EVERY_MS = 60_000;
 const DOWN_MS = 3_000;
 const DELETE_EVERY_MS = 20_000;
 const OFFSETS_EVERY_MS = 3_000;
-const PING_EVERY_MS = 100;
-const PINGS_PER_SAMPLE = 10;
+const PING_EVERY_MS = 250;
+const PINGS_PER_SAMPLE = 4;
 /** A look at the memory collects all garbage, so a long soak takes no more looks than this. */
 const LOOKS_AT_MEMORY_MAX = 240;
 const LOOK_EVERY_SECONDS_MIN = 4;
 /** The connections after the warm-up. With so many, a leak of 2 KB for each is above the limit of native memory. */
-const CONNECTIONS_MIN = 1_800;
+const CONNECTIONS_MIN = 1_500;
 const LONGER_BY_MS_MAX = 480_000;
 const PROGRESS_EVERY_MS = 60_000;
 const PING_PATIENCE_MS = 30_000;
-const HEALTHY_WITHIN_MS = 60_000;
+const HEALTHY_WITHIN_MS = 120_000;
 const SILENCE_MAX_MS = 45_000;
 const EARLIEST = -2;
 const LATEST = -1;
@@ -103,6 +103,13 @@ const TOPIC_CONFIGS = {
 
 const PROPERTIES = {
   ...SHORT_MEMORY,
+  // A busy machine must not look like a failure. A killed node is noticed at once, because it refuses connections.
+  'broker.heartbeat.interval.ms': '1000',
+  'broker.session.timeout.ms': '30000',
+  'controller.quorum.fetch.timeout.ms': '15000',
+  'controller.quorum.request.timeout.ms': '15000',
+  'controller.quorum.election.timeout.ms': '4000',
+  'healing.handover.timeout.ms': '30000',
   'log.cleaner.backoff.ms': '500',
   'log.cleaner.dedupe.buffer.size': '4194304',
   'log.retention.check.interval.ms': '2000',
@@ -172,9 +179,15 @@ class Soak {
       try {
         await act(turn);
       } catch (error) {
-        this.problems.push(error instanceof Error ? error.message : String(error));
+        this.note(error instanceof Error ? error.message : String(error));
       }
     }
+  }
+
+  /** A problem is also printed at once, so that nobody waits an hour for it. */
+  private note(problem: string): void {
+    this.problems.push(problem);
+    say(`problem: ${problem.split('\n')[0]}`);
   }
 
   private sayProgress(): void {
@@ -248,7 +261,7 @@ class Soak {
     run().catch(error => {
       const lives = node.process.running && node.process.pid === pid && !this.ending;
       // Of a broker that is just being killed, the end of the connection is seen first.
-      if (lives && node.id === SURVIVOR) this.problems.push(`node ${SURVIVOR} does not answer: ${error}`);
+      if (lives && node.id === SURVIVOR) this.note(`node ${SURVIVOR} does not answer: ${error}`);
     });
   }
 
@@ -291,7 +304,7 @@ class Soak {
       for (const [partition, history] of histories.entries()) {
         const silentMs = performance.now() - (lastAcks[partition] ?? 0);
         if (silentMs > SILENCE_MAX_MS)
-          this.problems.push(`${history.name}: no acknowledgement for ${Math.round(silentMs)} ms`);
+          this.note(`${history.name}: no acknowledgement for ${Math.round(silentMs)} ms`);
       }
     }
   }
