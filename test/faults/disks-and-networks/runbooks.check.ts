@@ -141,6 +141,36 @@ test('the runbook for static voters replaces a voter that was made dynamic, but 
   await expectQuorumWithoutNode1();
 });
 
+test('static voters are made dynamic, and the verdict leads to a vote for one with a new disk and address', async () => {
+  await startCluster('static');
+  await fill('orders', [4, 3, 2]);
+  const edit = ({ process }: ClusterNode, change: (text: string) => string) =>
+    writeFileSync(process.configFile, change(readFileSync(process.configFile, 'utf8')));
+  const isHealthy = () => expect.poll(() => tool('cluster status --check')).toMatchObject({ exitCode: 0 });
+  await expect.poll(() => tool('feature set kraft.version=1')).toMatchObject({ exitCode: 0 });
+  for (const node of cluster.nodes) {
+    await node.process.stop();
+    edit(node, text =>
+      text.replace(
+        /^controller.quorum.voters(=.*)$/m,
+        (_, list: string) => `controller.quorum.bootstrap.servers${list.replaceAll(/\d+@/g, '')}`,
+      ),
+    );
+    await node.process.start();
+    await isHealthy();
+  }
+
+  await lose(3);
+  const port = await freePort();
+  edit(cluster.node(3), text => text.replaceAll(/(CONTROLLER:\/\/[^:]*):\d+/g, `$1:${port}`));
+  await run(snippetWith('# Replace a dynamic voter\n').replaceAll(/^.*quorum (add|remove).*\n/gm, ''), 3);
+  const advice = async () => /on its machine: (.*)/.exec((await tool('cluster status')).stdout)?.[1];
+  await expect.poll(advice).toBeDefined();
+  await run(`# The advice\n${await advice()}`, 3);
+  await isHealthy();
+  await expectQuorumWithoutNode1();
+});
+
 test('an unclean election prefers a surviving replica to the empty successor of the last leader', async () => {
   await startCluster('static');
   await fill('orders', [4, 3]);

@@ -14,6 +14,8 @@ export interface VoterHealth {
   readonly silentMs: number;
   /** The time since the voter last had all records of the leader; -1 if unknown. */
   readonly behindMs: number;
+  /** The addresses that the voter set has for its id. */
+  readonly addresses: readonly HostAndPort[];
 }
 
 export interface QuorumHealth {
@@ -49,6 +51,7 @@ export function healthOf({
   leaderId,
   voters,
   observers,
+  listeners,
 }: QuorumState): Pick<QuorumHealth, 'voters' | 'observers'> {
   const leader = voters.find(({ replicaId }) => replicaId === leaderId);
   const compared = (replicas: readonly QuorumReplica[]): VoterHealth[] =>
@@ -56,6 +59,7 @@ export function healthOf({
       .map(each => ({
         id: each.replicaId,
         directoryId: each.replicaDirectoryId,
+        addresses: listeners.get(each.replicaId) ?? [],
         lag: Number(leader?.logEndOffset ?? each.logEndOffset) - Number(each.logEndOffset),
         silentMs: silenceOf(each.lastFetchTimestamp, leader?.lastFetchTimestamp),
         behindMs: silenceOf(each.lastCaughtUpTimestamp, leader?.lastFetchTimestamp),

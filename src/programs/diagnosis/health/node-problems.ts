@@ -123,7 +123,7 @@ export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Prob
         ? `${name} does not vote: it runs on a new disk, and the voter set still names the old one`
         : `${name} is missing from the quorum`;
       const next = isReplaced
-        ? newDiskAdvice(id, probe !== undefined && isAbsent(probe), suggest)
+        ? newDiskAdvice(voter, probe !== undefined && isAbsent(probe) ? null : probe, suggest)
         : missingVoterAdvice(probe);
       yield keepsMajority(count, missing.length + 1)
         ? problem(

@@ -4,6 +4,7 @@ import {
   type QuorumHealth,
   type VoterHealth,
 } from '../../../common/client/admin/quorum-health.ts';
+import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
 import type { Suggest } from '../suggest.ts';
 import { type Problem, problem } from './problem.ts';
 import type { Survey } from './survey.ts';
@@ -15,9 +16,16 @@ export function hasNewDisk({ observers }: QuorumHealth, voter: VoterHealth): boo
   return !isFollowing(voter) && observers.some(each => each.id === voter.id && isFollowing(each));
 }
 
-/** `isElsewhere`: nothing answers at the address in the voter set, so only the node itself knows its address. */
-export function newDiskAdvice(id: number, isElsewhere: boolean, suggest: Suggest): string {
-  if (!isElsewhere) return `Make it a voter again: ${suggest('odradek quorum add', [id])}`;
+/** `answer` is the voter's answer to the brokers: `null` if it gave none, `undefined` if they did not ask. */
+export function newDiskAdvice(
+  { id, addresses }: VoterHealth,
+  answer: HostAndPort | null | undefined,
+  suggest: Suggest,
+): string {
+  // A node that is a broker too asks itself at its new address. `quorum add ID` would use the old one.
+  const hasOldAddress =
+    answer === undefined || addresses.some(({ host, port }) => host === answer?.host && port === answer.port);
+  if (hasOldAddress) return `Make it a voter again: ${suggest('odradek quorum add', [id])}`;
   const command = suggest('odradek quorum add', [], { config: '/etc/odradek/server.properties' });
   return `It does not answer at its old address. Make it a voter again, on its machine: sudo ${command}`;
 }

@@ -11,7 +11,7 @@ import { suggestFor } from '../../../../../src/programs/diagnosis/suggest.ts';
 const UNSUPPORTED = new KafkaError(Errors.UNSUPPORTED_VERSION);
 const suggest = suggestFor({ bootstrapServer: 'localhost:9092', commandConfig: undefined });
 const brokers = [1, 2, 3].map(id => ({ id, host: `kafka-${id}`, port: 9092, rack: null, fenced: false }));
-const voter = (id: number) => ({ id, directoryId: '', lag: 0, silentMs: 0, behindMs: 0 });
+const voter = (id: number) => ({ id, directoryId: '', lag: 0, silentMs: 0, behindMs: 0, addresses: [] });
 const quorumOf = (voters: ReturnType<typeof voter>[]) => ({
   leaderId: 1,
   leaderEpoch: 1,
