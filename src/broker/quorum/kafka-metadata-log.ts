@@ -112,7 +112,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
       verifiesTransactions: () => false,
       producerIdExpirationMs: () => Number.MAX_SAFE_INTEGER,
     };
-    this.snapshots = new SnapshotFiles(runtime.disk, directory);
+    this.snapshots = new SnapshotFiles(runtime.disk, logger, directory);
     const { latest } = this.snapshots;
     const isLatestValid = latest !== undefined && this.snapshots.problemOf(latest) === undefined;
     const loaded = loadLog(environment, {
@@ -330,6 +330,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
 
   async close(): Promise<void> {
     const hadFailed = this.dirFailure !== undefined;
+    await this.snapshots.settled();
     await this.log.close().finally(() => this.disk.close());
     // Closing a file may have reported a lost write.
     if (!hadFailed) this.throwIfFailed();

@@ -1,4 +1,5 @@
 import { compare64, max64, type Offset, parseInt64 } from '../../common/base/int64.ts';
+import type { Logger } from '../../common/base/logger.ts';
 import { DELETED_SUFFIX } from '../log/format/log-file-names.ts';
 import { readUpTo } from '../log/segment/disk-bytes.ts';
 import type { OffsetAndEpoch } from '../raft/raft-client.ts';
@@ -40,11 +41,15 @@ export class SnapshotFiles {
   private snapshots: OffsetAndEpoch[];
   /** The start of the log. Snapshots below it are deleted. */
   private floor: Offset = 0;
+  private removal = Promise.resolve();
+  private readonly onRemovalFailed: (error: unknown) => void;
 
   /** Lists the snapshots, and removes incomplete ones. */
-  constructor(disk: Disk, directory: string) {
+  constructor(disk: Disk, logger: Logger, directory: string) {
     this.disk = disk;
     this.directory = directory;
+    this.onRemovalFailed = error =>
+      logger.warn('an old metadata snapshot cannot be removed', { error: String(error) });
     this.snapshots = [];
     for (const { name } of disk.readDirectorySync(directory)) {
       if (
@@ -112,15 +117,25 @@ export class SnapshotFiles {
     this.snapshots = this.snapshots.filter(known => known !== id);
   }
 
-  /** Deletes the snapshots whose end offset is below `offset`. Returns whether there were any. */
+  /**
+   * Deletes the snapshots whose end offset is below `offset`. Returns whether there were any. Their files are removed
+   * off the event loop, because a week has 168. A file that outlasts a crash or an error is an old snapshot at the next
+   * start.
+   */
   deleteBelow(offset: Offset): boolean {
     this.floor = max64(this.floor, offset);
     const old = this.snapshots.filter(id => id.offset < offset);
     if (old.length === 0) return false;
     this.snapshots = this.snapshots.filter(id => id.offset >= offset);
-    for (const id of old) this.disk.removeFileSync(this.pathOf(id));
-    this.disk.syncDirectorySync(this.directory);
+    this.removal = this.removal.then(async () => {
+      for (const id of old) await this.disk.removeTree(this.pathOf(id)).catch(this.onRemovalFailed);
+    });
     return true;
+  }
+
+  /** Resolves when the files of all deleted snapshots are removed. */
+  settled(): Promise<void> {
+    return this.removal;
   }
 
   pathOf(id: OffsetAndEpoch): string {

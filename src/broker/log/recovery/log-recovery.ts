@@ -1,4 +1,5 @@
 import { invariant } from '../../../common/base/assert.ts';
+import { countWhile } from '../../../common/base/collections/count-while.ts';
 import type { LoadOptions } from './load-options.ts';
 import type { HealingLevel } from '../../../common/base/healing.ts';
 import { INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
@@ -436,7 +437,7 @@ export class LogRecovery {
   epochLearner(epochs: LeaderEpochFileCache, stored: readonly EpochEntry[]): EpochLearner {
     const recorded = (offset: Offset) =>
       offset < this.options.recoveryPoint && this.hasCopies
-        ? stored.findLast(each => each.startOffset <= offset)?.epoch
+        ? stored[countWhile(stored.length, slot => stored[slot]!.startOffset <= offset) - 1]?.epoch
         : undefined;
     return new EpochLearner(epochs, recorded, range => {
       const segment = this.segments.floor(range.firstOffset);

@@ -127,6 +127,9 @@ describe('a log that was cut behind a snapshot inside its first segment', () => 
     killed.updateHighWatermark(5);
     expect(killed.deleteBeforeSnapshot({ offset: 4, epoch: 2 })).toBe(true);
     expect(readFileSync(join(partition, 'leader-epoch-checkpoint'), 'utf8')).toContain('2 2');
+    await expect
+      .poll(() => existsSync(join(partition, snapshotFileName({ offset: 2, epoch: 1 }))))
+      .toBe(false);
     const again = open();
     expect(again.snapshotIds()).toEqual([{ offset: 4, epoch: 2 }]);
     expect([again.startOffset, again.endOffset]).toEqual([4, 5]);
@@ -210,7 +213,12 @@ describe('a long log with a snapshot near its end', () => {
   });
 
   it('learns an epoch whose first batch was written, but not its entry in the checkpoint', async () => {
-    append(await written(), 3, 'unflushed');
+    const first = await written();
+    const path = join(partition, 'leader-epoch-checkpoint');
+    const epochs = readFileSync(path);
+    append(first, 3, 'unflushed');
+    await first.close();
+    writeFileSync(path, epochs);
     const log = open();
     expect(log.epochStarts().at(-1)).toEqual({ epoch: 3, startOffset: COUNT });
     await log.close();
@@ -239,17 +247,33 @@ describe('a long log with a snapshot near its end', () => {
     await again.close();
   });
 
-  it('deletes all snapshots that are past retention with one fsync of the directory', async () => {
+  it('deletes all snapshots that are past retention at once, and removes their files off the event loop', async () => {
     const first = await written();
     for (let offset = 100; offset <= 1_800; offset += 100) snapshot(first, { offset, epoch: 2 });
     await first.close();
     const log = open({ retentionBytes: 100_000 });
-    const spy = vi.spyOn(runtime.disk, 'syncDirectorySync');
+    const files = (): string[] => readdirSync(partition).filter(name => name.endsWith('.checkpoint'));
     expect(log.maybeClean()).toBe(true);
-    expect(spy).toHaveBeenCalledTimes(1);
-    spy.mockRestore();
     expect([log.startOffset, log.snapshotIds()]).toEqual([SNAPSHOT.offset, [SNAPSHOT]]);
+    expect(files()).toHaveLength(19);
     await log.close();
+    expect(files()).toEqual([snapshotFileName(SNAPSHOT)]);
+  });
+
+  it('starts at its snapshot if a crash has left older ones, from before the log was replaced', async () => {
+    const log = await written();
+    const older = readFileSync(join(partition, snapshotFileName(SNAPSHOT)));
+    const ahead = { offset: 2 * COUNT, epoch: 5 };
+    snapshot(log, ahead);
+    log.truncateToLatestSnapshot();
+    append(log, 5, 'next');
+    await log.close();
+    writeFileSync(join(partition, snapshotFileName(SNAPSHOT)), older);
+    const again = open({ retentionMs: 1_000 });
+    expect([again.startOffset, await values(again)]).toEqual([ahead.offset, ['next']]);
+    again.maybeClean();
+    expect([again.startOffset, again.snapshotIds()]).toEqual([ahead.offset, [ahead]]);
+    await again.close();
   });
 });
 
@@ -451,10 +475,10 @@ describe('KafkaMetadataLog', () => {
     expect(log.truncateToLatestSnapshot()).toBe(true);
     await late.freeze();
     expect(log.snapshotIds()).toEqual([{ offset: 100, epoch: 7 }]);
+    await log.close();
     expect(readdirSync(partition).filter(name => name.includes('.checkpoint'))).toEqual([
       snapshotFileName({ offset: 100, epoch: 7 }),
     ]);
-    await log.close();
   });
 
   it('is cut behind the next snapshot when log and snapshots are too large', async () => {
