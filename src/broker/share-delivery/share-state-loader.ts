@@ -112,8 +112,8 @@ async function readAsFormerLeader(source: ShareStateSource): Promise<FormerState
   const summary = succeeded(await ask(source, source.leaderEpoch, request => persister.readSummary(request)));
   if (summary.startOffset < 0) return undefined;
   // A reset may set the summary's leader epoch to 0, but the coordinator still fences older leaders than the last one.
-  // A read with a higher epoch than the last reader's would be stored, so the epochs are tried one by one.
-  for (let epoch = Math.max(0, summary.leaderEpoch); ; epoch++) {
+  // A read with a higher epoch than the last reader's is stored, so the epochs are tried in ascending order.
+  for (let epoch = Math.max(0, summary.leaderEpoch); ; epoch = lastEpochLike(epoch + 1, log)) {
     const next = log.epochs.find(entry => entry.epoch > epoch);
     if (next === undefined) return undefined;
     const result = await readState(source, () => epoch);
@@ -124,6 +124,15 @@ async function readAsFormerLeader(source: ShareStateSource): Promise<FormerState
         lossOffset: lossOffsetAfter(epoch, log),
       };
   }
+}
+
+/**
+ * The highest epoch that the same epochs of the log and the same losses follow as `epoch`. An old partition has had
+ * thousands of epochs whose records are deleted, and one read can stand for all of them.
+ */
+function lastEpochLike(epoch: number, { lossEpochs, epochs }: ShareLog): number {
+  const next = epochs.find(entry => entry.epoch > epoch)?.epoch ?? epoch + 1;
+  return Math.min(next, lossEpochs.find(each => each > epoch) ?? next) - 1;
 }
 
 function lossOffsetAfter(formerEpoch: number, { lossEpochs, epochs }: ShareLog): Offset | undefined {

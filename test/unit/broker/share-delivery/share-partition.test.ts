@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
@@ -153,6 +153,18 @@ describe('a stored state that covers lost records', () => {
       await reset(6, 1);
       electTwice();
       expect(await ann.fetch()).toEqual(['2:x', '3:y']);
+    });
+
+    it('does not try each of the thousands of epochs that an old partition has had before that reset', async () => {
+      world.log.leaderEpoch = 3_000;
+      world.log.elect();
+      await ann.fetch();
+      await unload(ann);
+      await reset(6, 1);
+      electTwice();
+      const read = vi.spyOn(world.persister, 'read');
+      expect(await ann.fetch()).toEqual(['2:x', '3:y']);
+      expect(read.mock.calls.length).toBeLessThan(10);
     });
   });
 
