@@ -99,6 +99,7 @@ export function writeInt64(buffer: Buffer, position: number, value: Int64): void
 
 /** Parses a decimal 64-bit integer; `undefined` if `text` is not one. */
 export function parseInt64(text: string): Int64 | undefined {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
   if (!/^[+-]?\d{1,20}$/.test(text)) return undefined;
   const value = BigInt(text.startsWith('+') ? text.slice(1) : text);
   return value > INT64_MAX || value < INT64_MIN ? undefined : toInt64(value);

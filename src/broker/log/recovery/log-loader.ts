@@ -166,10 +166,6 @@ class LogLoader {
     invariant(producers.mapEndOffset >= nextOffset, 'S7', 'the producer state ends before the loaded log');
     invariant(epochs.isOrdered, 'S11', 'the leader epochs of a loaded log are out of order');
     const topicId = options.topicId ?? this.readTopicId();
-    const stored = new Set(this.storedEpochs.map(each => each.startOffset));
-    const learnedUpTo = this.epochsAreSuspect
-      ? nextOffset
-      : epochs.entries.findLast(each => !stored.has(each.startOffset))?.startOffset;
     const isUnsynced = !options.hadCleanShutdown && options.recoveryPoint === 0 && nextOffset > 0;
     return {
       topicPartition: options.topicPartition,
@@ -196,13 +192,20 @@ class LogLoader {
         ),
         learnedUpTo:
           recovery.suspects.size > 0 || this.segments.all.some(each => each.corruption.length > 0)
-            ? max64(learnedUpTo ?? 0, recovery.facts?.learnedUpTo ?? 0)
+            ? max64(this.learnedUpTo(nextOffset), recovery.facts?.learnedUpTo ?? 0)
             : undefined,
         stored: manifest && crc32c(manifest),
         isOwed: isProtected || (recovery.facts === undefined && this.segments.size > 1),
       },
       suspects: recovery.suspects,
     };
+  }
+
+  /** The highest start of a leader epoch that this startup has read from the batches; 0 if there is none. */
+  private learnedUpTo(nextOffset: Offset): Offset {
+    if (this.epochsAreSuspect) return nextOffset;
+    const stored = new Set(this.storedEpochs.map(each => each.startOffset));
+    return this.epochs.entries.findLast(each => !stored.has(each.startOffset))?.startOffset ?? 0;
   }
 
   /** The start of a log with at least one segment. Where it is in doubt, it is too low: nothing is deleted for that. */

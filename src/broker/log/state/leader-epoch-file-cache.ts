@@ -8,6 +8,7 @@ import { type NextContent, ReplacedFile } from '../disk/replaced-file.ts';
 
 /** Shows that a file had a checksum, even if that is corrupt. See {@link withChecksum}. */
 const CHECKSUM_TRACE = /[ \t]{2}/;
+const ENTRY = /^\s*(\d{1,10})\s+(\S+)\s*$/;
 
 export interface EpochEntry {
   readonly epoch: LeaderEpoch;
@@ -59,7 +60,11 @@ export class LeaderEpochFileCache {
     if (this.disk.statSync(this.path) === undefined) return;
     const content = this.disk.readFileSync(this.path);
     const entries = parseEpochs(content, this.path);
-    if (CHECKSUM_TRACE.test(content.toString('latin1')) && !content.equals(withChecksum(entries)))
+    const text = content.toString('latin1');
+    if (
+      CHECKSUM_TRACE.test(text) &&
+      !content.equals(addChecksum(Buffer.from(`${text.trimEnd()}\n`, 'latin1')))
+    )
       throw new CorruptCheckpointError(this.path, 'its checksum is wrong');
     this.epochs = entries;
   }
@@ -199,8 +204,8 @@ export class LeaderEpochFileCache {
   }
 
   /**
-   * Lets the file have `entries` for as long as the cache is empty, until {@link clear}. A log that is about to continue
-   * after a remote segment needs its epochs on disk first.
+   * Lets the file have `entries` for as long as the cache is empty, until {@link clear}. A log that is about to
+   * continue after a remote segment needs its epochs on disk first.
    */
   announce(entries: readonly EpochEntry[]): void {
     this.announced = entries;
@@ -281,30 +286,26 @@ export function formatEpochs(entries: readonly EpochEntry[]): Buffer {
  * for each 1. Apache Kafka and earlier releases ignore white space there, and would refuse or misread anything else.
  */
 export function withChecksum(entries: readonly EpochEntry[]): Buffer {
-  const content = formatEpochs(entries);
-  if (entries.length === 0) return content;
+  return entries.length === 0 ? formatEpochs(entries) : addChecksum(formatEpochs(entries));
+}
+
+function addChecksum(content: Buffer): Buffer {
   const bits = crc32c(content).toString(2).padStart(32, '0');
-  return Buffer.from(`${content.subarray(0, -1)}${bits.replaceAll('0', ' ').replaceAll('1', '\t')}\n`);
+  const blanks = Buffer.from(`${bits.replaceAll('0', ' ').replaceAll('1', '\t')}\n`);
+  return Buffer.concat([content.subarray(0, -1), blanks]);
 }
 
 /** Reads the content of a `leader-epoch-checkpoint`. Throws {@link CorruptCheckpointError}, which names it `name`. */
 export function parseEpochs(content: Buffer, name: string): EpochEntry[] {
   const read: EpochEntry[] = [];
   for (const line of CheckpointFile.parse(content, name)) {
-    const [epochText, offsetText, ...rest] = line.trim().split(/\s+/);
-    const startOffset = offsetText === undefined ? undefined : parseInt64(offsetText);
-    const last = read.at(-1);
-    const ordered = last === undefined || (Number(epochText) > last.epoch && startOffset! > last.startOffset);
-    if (
-      !/^\d{1,10}$/.test(epochText ?? '') ||
-      startOffset === undefined ||
-      startOffset < 0 ||
-      rest.length > 0 ||
-      !ordered
-    ) {
+    const fields = ENTRY.exec(line);
+    const epoch = Number(fields?.[1]);
+    const startOffset = (fields && parseInt64(fields[2]!)) ?? -1;
+    const last = read[read.length - 1];
+    if (startOffset < 0 || (last !== undefined && (epoch <= last.epoch || startOffset <= last.startOffset)))
       throw new CorruptCheckpointError(name, `'${line}' is not an entry in order`);
-    }
-    read.push({ epoch: Number(epochText), startOffset });
+    read.push({ epoch, startOffset });
   }
   return read;
 }
