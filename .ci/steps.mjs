@@ -259,6 +259,14 @@ const FULL = [
     run: run => run('npm', ['run', 'soak', '--', '--minutes', `${SOAK_MINUTES}`]),
   },
   {
+    name: 'old-clusters',
+    summary: 'routine events cost at most twice as much in a cluster that is weeks old as in a new one',
+    limitMinutes: 15,
+    needsRoot: INSTALLS,
+    concerns: [...CORE, ...tests('faults/old-clusters', 'support/old-cluster')],
+    ...checks({ paths: ['test/faults/old-clusters/'] }),
+  },
+  {
     name: 'failover',
     summary: 'each kind of failure once, under traffic of every client',
     limitMinutes: 15,

@@ -162,13 +162,13 @@ export async function activeController(cluster: ClusterProcess, timeoutMs = PATI
  */
 export async function replaceVoter(cluster: ClusterProcess, node: ClusterNode): Promise<void> {
   const isOfNode = ({ replicaId }: { replicaId: number }) => replicaId === node.id;
-  const { currentVoters, observers } = await describeQuorum(
+  const { currentVoters } = await describeQuorum(
     cluster,
     `node ${node.id} as an observer of the quorum`,
     quorum => quorum.observers.some(isOfNode),
   );
-  const [oldVoter, newVoter] = [currentVoters.find(isOfNode), observers.find(isOfNode)];
-  if (oldVoter === undefined || newVoter === undefined) throw new Error(`node ${node.id} is no voter`);
+  const oldVoter = currentVoters.find(isOfNode);
+  if (oldVoter === undefined) throw new Error(`node ${node.id} is no voter`);
   await cluster.eventually(`removal of voter ${node.id}`, PATIENCE_MS, async client => {
     const answer = await client.send(RemoveRaftVoterRequest, RemoveRaftVoterResponse, RAFT_VOTER_VERSION, {
       clusterId: null,
@@ -178,6 +178,18 @@ export async function replaceVoter(cluster: ClusterProcess, node: ClusterNode): 
     if (answer.errorCode === 0 || answer.errorCode === VOTER_NOT_FOUND) return true;
     throw new Error(`error ${answer.errorCode}: ${answer.errorMessage}`);
   });
+  await addVoter(cluster, node);
+}
+
+/** Makes a running controller a voter, when it has shown itself as an observer. Returns when it is one. */
+export async function addVoter(cluster: ClusterProcess, node: ClusterNode): Promise<void> {
+  const isOfNode = ({ replicaId }: { replicaId: number }) => replicaId === node.id;
+  const { observers } = await describeQuorum(
+    cluster,
+    `node ${node.id} as an observer of the quorum`,
+    quorum => quorum.observers.some(isOfNode),
+  );
+  const newVoter = observers.find(isOfNode)!;
   await cluster.eventually(`addition of voter ${node.id}`, PATIENCE_MS, async client => {
     const answer = await client.send(AddRaftVoterRequest, AddRaftVoterResponse, RAFT_VOTER_VERSION, {
       clusterId: null,

@@ -88,44 +88,56 @@ const PATIENCE_MS = 3_000;
 
 /** A cluster of processes on this machine, of one kind of broker or of several. */
 export class ClusterProcess {
-  readonly nodes: readonly ClusterNode[];
+  nodes: readonly ClusterNode[] = [];
+  private readonly options: ClusterOptions;
+  private readonly quorum: Quorum;
 
-  private constructor(nodes: readonly ClusterNode[]) {
-    this.nodes = nodes;
+  private constructor(options: ClusterOptions, quorum: Quorum) {
+    this.options = options;
+    this.quorum = quorum;
   }
 
   /** Writes the config files and formats the directories; starts nothing. */
   static async create(options: ClusterOptions): Promise<ClusterProcess> {
-    const placed: { node: NodeOptions; port: number; controllerPort: number }[] = [];
-    for (const node of options.nodes) {
-      placed.push({ node, port: await freePort(), controllerPort: await freePort() });
-    }
+    const placed: PlacedNode[] = [];
+    for (const node of options.nodes) placed.push(await place(node));
     const controllers = placed.filter(({ node }) => node.roles.includes('controller'));
     const quorum = (options.quorum === 'dynamic' ? dynamicQuorum : staticQuorum)(controllers);
-    const nodes = placed.map(async ({ node, port, controllerPort }): Promise<ClusterNode> => {
-      const host = hostOf(node);
-      const process = await BrokerProcess.create(node.launch, {
-        workDirectory: join(options.workDirectory, `node-${node.id}`),
-        ...(node.dataDirectory === undefined ? {} : { dataDirectory: node.dataDirectory }),
-        host,
-        port,
-        controllerPort,
-        properties: {
-          ...nodeProperties(node, port, controllerPort),
-          ...quorum.properties,
-          ...(options.hasDefaults ? NO_USUAL_PROPERTIES : USUAL_PROPERTIES),
-          ...options.properties,
-          ...node.properties,
-        },
-        formatArguments: quorum.formatArguments(node),
-        ready: () =>
-          node.roles.includes('broker')
-            ? listsBroker(host, port, node.id)
-            : acceptsConnections(host, controllerPort),
-      });
-      return { id: node.id, roles: node.roles, process };
+    const cluster = new ClusterProcess(options, quorum);
+    cluster.nodes = await Promise.all(placed.map(each => cluster.createNode(each)));
+    return cluster;
+  }
+
+  /** Formats one more node, which is no voter; does not start it. */
+  async add(node: NodeOptions): Promise<ClusterNode> {
+    const added = await this.createNode(await place(node));
+    this.nodes = [...this.nodes, added];
+    return added;
+  }
+
+  private async createNode({ node, port, controllerPort }: PlacedNode): Promise<ClusterNode> {
+    const { options, quorum } = this;
+    const host = hostOf(node);
+    const process = await BrokerProcess.create(node.launch, {
+      workDirectory: join(options.workDirectory, `node-${node.id}`),
+      ...(node.dataDirectory === undefined ? {} : { dataDirectory: node.dataDirectory }),
+      host,
+      port,
+      controllerPort,
+      properties: {
+        ...nodeProperties(node, port, controllerPort),
+        ...quorum.properties,
+        ...(options.hasDefaults ? NO_USUAL_PROPERTIES : USUAL_PROPERTIES),
+        ...options.properties,
+        ...node.properties,
+      },
+      formatArguments: quorum.formatArguments(node),
+      ready: () =>
+        node.roles.includes('broker')
+          ? listsBroker(host, port, node.id)
+          : acceptsConnections(host, controllerPort),
     });
-    return new ClusterProcess(await Promise.all(nodes));
+    return { id: node.id, roles: node.roles, process };
   }
 
   get brokers(): readonly ClusterNode[] {
@@ -267,7 +279,12 @@ export function askMetadata(
 
 interface PlacedNode {
   readonly node: NodeOptions;
+  readonly port: number;
   readonly controllerPort: number;
+}
+
+async function place(node: NodeOptions): Promise<PlacedNode> {
+  return { node, port: await freePort(), controllerPort: await freePort() };
 }
 
 interface Quorum {
@@ -294,8 +311,10 @@ function dynamicQuorum(controllers: readonly PlacedNode[]): Quorum {
       'controller.quorum.voters': null,
       'controller.quorum.bootstrap.servers': servers.join(','),
     },
-    formatArguments: ({ roles }) =>
-      roles.includes('controller') ? ['--initial-controllers', voters.join(',')] : [NO_INITIAL_CONTROLLERS],
+    formatArguments: node =>
+      controllers.some(each => each.node === node)
+        ? ['--initial-controllers', voters.join(',')]
+        : [NO_INITIAL_CONTROLLERS],
   };
 }
 

@@ -32,6 +32,7 @@ export const RELEASES = [
   { commit: 'f9a3af87', format: 9 },
   { commit: 'f678fee8', format: 10 },
   { commit: '2f8e3df4', format: 11 },
+  { commit: '834a8d88', format: 11 },
 ] as const;
 
 /** The releases without tiered storage. test/interop/tiered-storage/ checks the later ones. */
