@@ -16,6 +16,9 @@ import { TlsContext } from './tls-context.ts';
 import { tryHandshake } from './tls-trial.ts';
 import { monotonicMs, setImmediate, setTimeout } from '../real-time.ts';
 
+/** The longest pause between two handshakes. A longer turn is not the handshake's work: the process has stood still. */
+const PAUSE_MS_MAX = 50;
+
 /** TLS over `node:tls`. */
 export class NodeTls {
   /** Handshakes that clients have begun, in the order of their first messages. */
@@ -80,7 +83,7 @@ export class NodeTls {
     if (answer === undefined) return;
     const startedAt = monotonicMs();
     answer();
-    setImmediate(() => setTimeout(() => this.next(), monotonicMs() - startedAt));
+    setImmediate(() => setTimeout(() => this.next(), Math.min(monotonicMs() - startedAt, PAUSE_MS_MAX)));
   }
 }
 

@@ -227,6 +227,29 @@ describe('a listener with TLS', () => {
     await expect.poll(isKept, { timeout: 10_000 }).toBe(false);
   });
 
+  test('does not hold up the next handshake for as long as the process has stood still', async () => {
+    const STALL_MS = 400;
+    const events: string[] = [];
+    const stallOnce = (): TlsSettings => {
+      if (events.push('handshake') > 1) return settings();
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, STALL_MS);
+      // Timers fire in the order of their times, however busy the machine is.
+      setImmediate(() => setTimeout(() => events.push('half of the stall'), STALL_MS / 2));
+      return settings();
+    };
+    const accepted: Socket[] = [];
+    const at = { host: '127.0.0.1', port: 0, backlog: 5, tls: stallOnce };
+    const server = await network.listen(at, socket => accepted.push(socket));
+    servers.push(server);
+    const clients = [1, 2].map(() => net.connect(server.port, '127.0.0.1').on('error', () => {}));
+    await Promise.all(clients.map(each => new Promise(resolve => each.write(Buffer.of(22), resolve))));
+    await expect.poll(() => accepted.length).toBe(2);
+    opened.push(...clients, ...accepted);
+    for (const socket of accepted) socket.handshake!().catch(() => {});
+    await expect.poll(() => events.length).toBe(3);
+    expect(events).toEqual(['handshake', 'handshake', 'half of the stall']);
+  });
+
   test('tells the certificate that a client shows', async () => {
     const { port, next } = await listen(() => settings({ clientAuthentication: 'required' }));
     const [{ peer }] = await Promise.all([next(), connect(port, settings(asClient))]);
