@@ -50,12 +50,14 @@ describe.runIf(KNOWS_MALLOC)('a budget counts the memory that its smallest entri
     await expectCounted(add, () => cache.bytes);
   });
 
-  test('the pages of indexes', async () => {
+  test('the only pages of small indexes', async () => {
     const memory = new IndexMemory(UNLIMITED);
-    const pages = new Map<number, object>();
-    const add = (index: number): void => {
-      const page = { bytes: Buffer.allocUnsafeSlow(8), usedLately: false, evict: () => pages.delete(index) };
-      pages.set(index, page);
+    const add = (): void => {
+      // An index makes its map for its first page.
+      const pages = new Map<number, object>();
+      const bytes = Buffer.allocUnsafeSlow(8);
+      const page = { first: 0, end: 1, bytes, usedLately: false, evict: () => pages.delete(0) };
+      pages.set(0, page);
       memory.add(page);
     };
     await expectCounted(add, () => memory.bytes);
@@ -64,7 +66,10 @@ describe.runIf(KNOWS_MALLOC)('a budget counts the memory that its smallest entri
   test('the downloaded records of the tier', async () => {
     const cache = new RangeCache(new ManualRuntime(), async () => {});
     const add = async (index: number): Promise<void> => {
-      const segment = { id: `${index}`, sizeInBytes: BATCH_BYTES } as RemoteSegment;
+      const segment = {
+        id: Buffer.from(`${index}`.padStart(16)).toString('base64url'),
+        sizeInBytes: BATCH_BYTES,
+      } as RemoteSegment;
       (await cache.read(segment, 0, BATCH_BYTES)).release();
     };
     await expectCounted(add, () => cache.bytes);
