@@ -1,7 +1,6 @@
-import { getHeapCodeStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
-import { setImmediate } from 'node:timers/promises';
+import { getHeapCodeStatistics } from 'node:v8';
 import { loadKoffi } from '../../src/common/runtime/node/koffi.ts';
+import { collectGarbage } from './collect-garbage.ts';
 
 /** The memory that a process has in use, in bytes. */
 export interface UsedMemory {
@@ -36,15 +35,9 @@ function loadMallinfo(): Mallinfo | undefined {
 const mallinfo = loadMallinfo();
 export const KNOWS_MALLOC = mallinfo !== undefined;
 
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
-
 /** The memory of this process that is left once all garbage is collected. */
 export async function usedMemory(): Promise<UsedMemory> {
-  collectGarbage();
-  // Node frees the native parts of collected objects in a later turn, and V8 those of buffers until the next collection.
-  await setImmediate();
-  collectGarbage();
+  await collectGarbage();
   const { heapUsed, external } = process.memoryUsage();
   const { hblkhd = Number.NaN, uordblks = Number.NaN } = mallinfo?.() ?? {};
   const code = getHeapCodeStatistics();

@@ -23,7 +23,8 @@ type Resource = Exclude<keyof ResourceSample, 'seconds' | 'connections'>;
  */
 const LIMITS: Readonly<Record<Resource, { share: number; amount: number }>> = {
   residentBytes: { share: 0.35, amount: 24e6 },
-  liveBytes: { share: 0.1, amount: 4e6 },
+  // The tail caches of the partitions and of the metadata log take 6 MB, and fill long after the warm-up.
+  liveBytes: { share: 0.1, amount: 6e6 },
   nativeBytes: { share: 0.1, amount: 3e6 },
   openFiles: { share: 0.2, amount: 10 },
   delayMs: { share: 0.5, amount: 10 },
