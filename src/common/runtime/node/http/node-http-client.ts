@@ -1,6 +1,6 @@
 import * as http from 'node:http';
 import * as https from 'node:https';
-import { checkServerIdentity, TLSSocket } from 'node:tls';
+import { type ConnectionOptions, checkServerIdentity, TLSSocket } from 'node:tls';
 import type { HttpAnswer, HttpClient, HttpRequest, TlsSettings } from '../../runtime.ts';
 import { freeBuffer } from './free-buffer.ts';
 import { sharedLookup } from '../network/shared-lookup.ts';
@@ -201,10 +201,13 @@ class BodyReceiver {
   }
 }
 
-function tlsOptions(tls: TlsSettings | undefined): https.RequestOptions {
+function tlsOptions(tls: TlsSettings | undefined): https.RequestOptions & ConnectionOptions {
   if (tls === undefined) return {};
   return {
+    // An agent tells its pools apart by these options.
     ...contextOptions(tls),
+    // Node would make a context for each connection, and leaks about 500 bytes with each.
+    secureContext: TlsContext.of(tls).secureContext,
     checkServerIdentity: tls.checksServerName ? checkServerIdentity : () => undefined,
   };
 }

@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import * as https from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -122,4 +123,20 @@ describe.runIf(KNOWS_MALLOC)('no certificate stays in memory', () => {
     const [client, settings] = [new NodeHttpClient(), trusting(root, 'TLSv1.3')];
     await expectNoLeak(() => client.ask({ ...request, method: 'GET', tls: settings }));
   });
+});
+
+test('connections of HTTPS with the same settings share one context of OpenSSL', async () => {
+  const contexts: unknown[] = [];
+  const onResponse = (message: unknown): void => {
+    const { request } = message as { request: { socket: { _tlsOptions: tls.ConnectionOptions } } };
+    contexts.push(request.socket._tlsOptions.secureContext);
+  };
+  subscribe('http.client.response.finish', onResponse);
+  onTestFinished(() => void unsubscribe('http.client.response.finish', onResponse));
+  const { host, port, timeoutMs } = await serve();
+  const request = { url: `https://${host}:${port}/`, headers: {}, timeoutMs, maxBytes: 0 };
+  const [client, settings] = [new NodeHttpClient(), trusting(root, 'TLSv1.3')];
+  for (const method of ['GET', 'HEAD'] as const) await client.ask({ ...request, method, tls: settings });
+  expect(contexts[0]).toBeDefined();
+  expect(contexts[1]).toBe(contexts[0]);
 });
