@@ -40,7 +40,7 @@ const IN_USE: ReadonlySet<Resource> = new Set(['liveBytes', 'nativeBytes']);
 const WARM_UP_SECONDS = 120;
 const WARM_UP_SHARE_MAX = 0.4;
 /** In a shorter life, the other work of the machine decides how the delay changes. */
-const DELAY_JUDGED_FROM_SECONDS = 600;
+const DELAY_JUDGED_FROM_SECONDS = 900;
 /** This many parts are compared: a single sample says little. */
 const PARTS = 12;
 
