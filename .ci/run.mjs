@@ -20,6 +20,7 @@ function usage() {
     '.ci/run               the gate',
     '.ci/run all           the gate and the full checks, with a fresh seed; resumes an earlier run on this commit',
     '.ci/run changed REV   the steps that concern the files changed since a revision',
+    '.ci/run ... --list    only prints the steps that the other arguments select',
     '.ci/run STEP...       the named steps; a name without its number, such as oracle, selects all parts',
     'SEED=N before any of them draws the cases of that seed.',
     '\nThe gate:',
@@ -88,7 +89,12 @@ async function main(args) {
     process.stdout.write(usage());
     return 0;
   }
-  const selected = select(STEPS, args, { seed: process.env.SEED, changedSince });
+  const selecting = args.filter(arg => arg !== '--list');
+  const selected = select(STEPS, selecting, { seed: process.env.SEED, changedSince });
+  if (selecting.length < args.length) {
+    process.stdout.write(selected.steps.map(({ name }) => `${name}\n`).join(''));
+    return 0;
+  }
   const wanted = { seed: selected.seed, isChosen: process.env.SEED !== undefined };
   const progress =
     args[0] === 'all'

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -15,6 +16,14 @@ function selected(args: string[], changed: string[] = [], seed?: string) {
 test('the gate always has the same steps and the same seed', () => {
   const names = ['install', 'test', 'lint', 'slow-tests', 'simulation', 'released', 'first-clients'];
   expect(selected([])).toEqual({ names, seed: 7 });
+});
+
+test('--list prints the selected steps, and runs none', () => {
+  const listed = execFileSync(join(projectRoot, '.ci/run'), ['stress', '--list'], {
+    encoding: 'utf8',
+    timeout: 60_000,
+  });
+  expect(listed).toBe('install\nstress\n');
 });
 
 test('the full checks have every step and a fresh seed, unless one is given', () => {
