@@ -160,11 +160,10 @@ export class FetcherPartition {
       this.followLogStart(leaderStart);
       log.disk.checkSpace();
     }
-    logger.warn('a replica starts again: the leader has deleted all that it had, and more', {
-      partition: this.partition.name,
-      logEndOffset: log.logEndOffset,
-      leaderStart,
-    });
+    const fields = { partition: this.partition.name, logEndOffset: log.logEndOffset, leaderStart };
+    // Every new replica of a partition whose oldest records have expired begins this way.
+    if (log.logEndOffset === 0) logger.debug('a new replica begins at the log start of its leader', fields);
+    else logger.warn('a replica starts again: the leader has deleted all that it had, and more', fields);
     log.truncateFullyAndStartAt(leaderStart);
   }
 
