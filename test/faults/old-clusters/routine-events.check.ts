@@ -72,6 +72,7 @@ function twins(firstLaunch: () => Promise<BrokerLaunch>): Twin[] {
 async function costOf(event: RoutineEvent, twin: Twin) {
   const { cluster } = twin.old;
   const [node, afterStart] = await event(twin);
+  await twin.old.untilQuiet();
   const others = cluster.nodes.filter(each => each !== node);
   const cpuOfOthers = () => others.reduce((sum, { process }) => sum + process.cpuSeconds(), 0);
   const [before, startMs] = [cpuOfOthers(), performance.now()];
@@ -108,17 +109,17 @@ async function compare(name: string, event: RoutineEvent, [young, old]: readonly
 /** Reads the topic from its preferred leaders, after one more record in each partition, and looks at the nodes' logs. */
 async function expectWhole({ cluster, records }: OldCluster, firstOffset: number): Promise<void> {
   await electPreferredLeaders(cluster, OLD_TOPIC);
-  const keys = Array.from({ length: records + 1 }, (_, key) => `${key}`);
   for (let partition = 0; partition < OLD_PARTITIONS; partition++)
     await writeTopic(cluster.bootstrap, OLD_TOPIC, [{ key: `${records}`, value: 'last' }], { partition });
   const read = await readTopic(cluster.bootstrap, OLD_TOPIC);
   for (let partition = 0; partition < OLD_PARTITIONS; partition++) {
     const own = read.filter(record => record.partition === partition);
-    expect(own.map(({ key }) => key).join() === keys.join(), `the keys of partition ${partition}`).toBe(true);
+    const wrong = own.findIndex(({ key }, slot) => key !== `${slot}`);
+    expect({ partition, count: own.length, wrong: own[wrong] }).toEqual({ partition, count: records + 1 });
     expect(own.at(-1)!.offset).toBeGreaterThanOrEqual(firstOffset + records);
   }
   const lines = cluster.nodes.flatMap(({ process }) => readFileSync(process.logFile, 'utf8').split('\n'));
-  expect(lines.filter(line => /"level":"(error|fatal)"|^\S+ \S* ?(ERROR|FATAL)/.test(line))).toEqual([]);
+  expect(lines.filter(line => /"level":"(error|fatal)"|a replica starts again/.test(line))).toEqual([]);
 }
 
 const EVENTS: Record<string, RoutineEvent> = {

@@ -38,6 +38,11 @@ const NO_OP = encodeMetadataRecord(metadataRecord('NoOpRecord', {}));
 
 const runtime = new NodeRuntime();
 
+/** The first id that no producer has got yet. */
+export function firstProducerIdOf({ producerIds }: MetadataImage): number {
+  return Math.max(0, Number(producerIds.nextProducerId));
+}
+
 /** A segment with its indexes, to which batches of one size and one time are added together. */
 class Segment {
   private readonly prefix: string;
@@ -118,7 +123,8 @@ export class MetadataHistory {
     const epochs: EpochEntry[] = parseEpochs(readFileSync(path), path).filter(
       ({ startOffset }) => startOffset < this.offset,
     );
-    const { topics, producerIds } = this.image;
+    const { topics } = this.image;
+    const firstProducerId = firstProducerIdOf(this.image);
     const changeAll = (change: (replicas: number[]) => object): MetadataRecord[] =>
       [...topics.topics()].flatMap(({ id, partitions }) =>
         partitions.map(({ replicas }, index) => {
@@ -145,7 +151,7 @@ export class MetadataHistory {
       const change = { type: 'leaderChange', leaderId, voters: voterIds, grantingVoters: voters } as const;
       this.add(encodeControlBatch([change], this.position), 1);
       this.commit(changeAll(isr => ({ leader: isr[term % isr.length], isr, eligibleLeaderReplicas: [] })));
-      const nextProducerId = Number(producerIds.nextProducerId) + (term + 1) * PRODUCER_ID_BLOCK;
+      const nextProducerId = firstProducerId + (term + 1) * PRODUCER_ID_BLOCK;
       this.commit([
         metadataRecord('ProducerIdsRecord', { brokerId: present[0]!, brokerEpoch: 0, nextProducerId }),
       ]);

@@ -22,7 +22,7 @@ import { type ClusterNode, type ClusterOptions, ClusterProcess } from '../cluste
 import { createTopic } from '../cluster-process-admin.ts';
 import { checkpointEntries } from '../log-directory-files.ts';
 import type { History } from './history.ts';
-import { MetadataHistory } from './metadata-history.ts';
+import { firstProducerIdOf, MetadataHistory } from './metadata-history.ts';
 import { PartitionHistory, RECORDS_PER_BATCH } from './partition-history.ts';
 
 /*
@@ -117,7 +117,19 @@ export class OldCluster {
     for (const other of folders) if (other !== folder) copyMetadataLog(folder, other);
     this.records += history.batches * RECORDS_PER_BATCH;
     await Promise.all(present.map(({ process }) => process.start()));
-    await untilQuiet(present);
+    await this.untilQuiet();
+  }
+
+  /** Waits until the running nodes are idle: they have done the work that a real cluster does during its history. */
+  async untilQuiet(): Promise<void> {
+    const running = this.cluster.nodes.filter(({ process }) => process.running);
+    const used = () => running.map(({ process }) => process.cpuSeconds());
+    for (let seconds = 0; seconds < QUIET_WITHIN_SECONDS; seconds++) {
+      const before = used();
+      await sleep(1_000);
+      if (used().every((each, slot) => each - before[slot]! < IDLE_CPU_SECONDS)) return;
+    }
+    throw new Error(`the nodes are still busy after ${QUIET_WITHIN_SECONDS} s`);
   }
 
   private agePartitions(
@@ -141,7 +153,7 @@ export class OldCluster {
           partitionCount: partitions.length,
           offset: end || history.firstOffset,
           leaderEpoch,
-          producerId: Number(image.producerIds.nextProducerId),
+          producerId: firstProducerIdOf(image),
           firstKey: this.records,
         };
         const added = new PartitionHistory(start, history, endMs);
@@ -159,17 +171,6 @@ export class OldCluster {
       rmSync(join(process.dataDirectory, 'clean-stop-checkpoint'), { force: true });
     }
   }
-}
-
-/** Waits until the nodes have done the work that a real cluster would have done during its history. */
-async function untilQuiet(nodes: readonly ClusterNode[]): Promise<void> {
-  const used = () => nodes.map(({ process }) => process.cpuSeconds());
-  for (let seconds = 0; seconds < QUIET_WITHIN_SECONDS; seconds++) {
-    const before = used();
-    await sleep(1_000);
-    if (used().every((each, slot) => each - before[slot]! < IDLE_CPU_SECONDS)) return;
-  }
-  throw new Error(`the nodes are still busy ${QUIET_WITHIN_SECONDS} s after their start`);
 }
 
 /** The end of each log of a broker that has stopped cleanly, by `topic partition`. */
