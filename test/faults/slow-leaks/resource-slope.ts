@@ -23,8 +23,7 @@ type Resource = Exclude<keyof ResourceSample, 'seconds' | 'connections'>;
  */
 const LIMITS: Readonly<Record<Resource, { share: number; amount: number }>> = {
   residentBytes: { share: 0.35, amount: 24e6 },
-  // The tail caches of the partitions and of the metadata log take 6 MB, and fill long after the warm-up.
-  liveBytes: { share: 0.1, amount: 6e6 },
+  liveBytes: { share: 0.1, amount: 5e6 },
   nativeBytes: { share: 0.1, amount: 3e6 },
   openFiles: { share: 0.2, amount: 10 },
   delayMs: { share: 0.5, amount: 10 },
@@ -36,9 +35,11 @@ const LIMITS: Readonly<Record<Resource, { share: number; amount: number }>> = {
  */
 const IN_USE: ReadonlySet<Resource> = new Set(['liveBytes', 'nativeBytes']);
 
-/** Caches fill, code is compiled, retention comes to delete for the first time. */
-const WARM_UP_SECONDS = 120;
-const WARM_UP_SHARE_MAX = 0.4;
+/**
+ * The first part of a run is not judged: code is compiled, and retention comes to delete for the first time. The tail
+ * caches and the journal of causes need half an hour to fill their 9 MB, but less than half of that falls into the rest.
+ */
+const WARM_UP_SHARE = 0.4;
 /** In a shorter life, the other work of the machine decides how the delay changes. */
 const DELAY_JUDGED_FROM_SECONDS = 900;
 /** This many parts are compared: a single sample says little. */
@@ -58,7 +59,7 @@ export interface Trend {
 
 /** The samples after the warm-up. */
 export function afterWarmUp(samples: readonly ResourceSample[]): ResourceSample[] {
-  const from = Math.min(WARM_UP_SECONDS, (samples.at(-1)?.seconds ?? 0) * WARM_UP_SHARE_MAX);
+  const from = (samples.at(-1)?.seconds ?? 0) * WARM_UP_SHARE;
   return samples.filter(({ seconds }) => seconds >= from);
 }
 
