@@ -35,11 +35,11 @@ const LIMITS: Readonly<Record<Resource, { share: number; amount: number }>> = {
  */
 const IN_USE: ReadonlySet<Resource> = new Set(['liveBytes', 'nativeBytes']);
 
-/**
- * The first part of a run is not judged: code is compiled, and retention comes to delete for the first time. The tail
- * caches and the journal of causes need half an hour to fill their 9 MB, but less than half of that falls into the rest.
- */
-const WARM_UP_SHARE = 0.4;
+/** Code is compiled, and retention comes to delete for the first time. */
+const WARM_UP_SECONDS = 120;
+/** The tail caches and the journal of causes need this long to fill their 9 MB of live memory. */
+const CACHES_FULL_SECONDS = 1_800;
+const WARM_UP_SHARE_MAX = 0.4;
 /** In a shorter life, the other work of the machine decides how the delay changes. */
 const DELAY_JUDGED_FROM_SECONDS = 900;
 /** This many parts are compared: a single sample says little. */
@@ -58,15 +58,15 @@ export interface Trend {
 }
 
 /** The samples after the warm-up. */
-export function afterWarmUp(samples: readonly ResourceSample[]): ResourceSample[] {
-  const from = (samples.at(-1)?.seconds ?? 0) * WARM_UP_SHARE;
-  return samples.filter(({ seconds }) => seconds >= from);
+export function afterWarmUp(samples: readonly ResourceSample[], seconds = WARM_UP_SECONDS): ResourceSample[] {
+  const from = Math.min(seconds, (samples.at(-1)?.seconds ?? 0) * WARM_UP_SHARE_MAX);
+  return samples.filter(sample => sample.seconds >= from);
 }
 
 /** Where each resource goes in one life of a process, warm-up left out. */
 export function trendsOf(samples: readonly ResourceSample[]): Trend[] {
-  const looked = afterWarmUp(samples);
   return (Object.keys(LIMITS) as Resource[]).map(resource => {
+    const looked = afterWarmUp(samples, resource === 'liveBytes' ? CACHES_FULL_SECONDS : WARM_UP_SECONDS);
     const known = looked.filter(sample => sample[resource] !== undefined);
     if (known.length < PARTS) throw new Error(`${known.length} samples are too few to tell a slope`);
     const values = partsOf(known, resource, IN_USE.has(resource) ? lowest : median);
