@@ -231,7 +231,27 @@ export class KafkaMetadataLog implements ReplicatedLog {
     const parts = slices.map(slice => slice.load());
     if (parts.every(part => Buffer.isBuffer(part)))
       return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
-    return Promise.all(parts).then(loaded => Buffer.concat(loaded));
+    return Promise.all(parts).then(loaded => this.beforeWrongEpoch(Buffer.concat(loaded)));
+  }
+
+  /**
+   * No checksum covers the leader epoch of a batch, and the start has not checked those below the latest snapshot.
+   * Returns the batches before the first wrong one among them. Throws CORRUPT_MESSAGE if there are none.
+   */
+  private beforeWrongEpoch(records: Buffer): Buffer {
+    const uncheckedEnd = this.snapshots.latest?.offset ?? 0;
+    for (const { baseOffset, partitionLeaderEpoch, position } of batchesOf(records)) {
+      if (baseOffset >= uncheckedEnd) break;
+      // The log start may have passed the batch during the read.
+      if (partitionLeaderEpoch === (this.log.epochs.epochForOffset(baseOffset) ?? partitionLeaderEpoch))
+        continue;
+      if (position > 0) return records.subarray(0, position);
+      throw new KafkaError(
+        Errors.CORRUPT_MESSAGE,
+        `the batch at offset ${baseOffset} has a wrong leader epoch`,
+      );
+    }
+    return records;
   }
 
   truncateToEndOffset(offset: Offset): void {

@@ -28,7 +28,7 @@ export interface ReplicatedLog {
   flush(): Promise<void>;
   /**
    * Reads complete batches, beginning with the one that has `startOffset`: about `maxBytes`, and at least one batch.
-   * The buffer is empty at the end of the log.
+   * The buffer is empty at the end of the log. It ends before a corrupt batch; the read of that one is CORRUPT_MESSAGE.
    */
   read(startOffset: Offset, maxBytes: number): Buffer | Promise<Buffer>;
   /** Removes the records from `offset` on. `offset` is never below the high watermark. */
@@ -54,8 +54,8 @@ export interface ReplicatedLog {
    */
   maybeClean(): boolean;
   /**
-   * Whether `error` says only that the disk is full. The log is then intact, and ends after the last batch that it could
-   * write.
+   * Whether `error` says only that the disk is full. The log is then intact, and ends after the last batch that it
+   * could write.
    */
   isOutOfRoom(error: unknown): boolean;
   /** Asks a disk that was full whether it has room again. Appends are refused until this has returned true. */

@@ -224,28 +224,36 @@ describe('a long log with a snapshot near its end', () => {
     await log.close();
   });
 
-  it('keeps its newest records if an old one is corrupt, and begins at the snapshot once a peer asks for that one', async () => {
-    await (await written()).close();
-    change(1_000);
-    const log = open();
-    expect(log.endOffset).toBe(COUNT);
-    const events: unknown[] = [];
-    const snapshots = new LocalSnapshots(runtime, silentLogger, log, {
-      isRunning: () => true,
-      highWatermark: () => COUNT,
-      votersBelow: () => expect.unreachable(),
-      dispatch: event => events.push(event),
-      fail: error => events.push(error),
-    });
-    expect(await snapshots.readForPeer(990, 1_000_000)).toHaveLength(10 * BATCH_BYTES);
-    expect(events).toEqual([]);
-    expect(await snapshots.readForPeer(1_000, 1_000_000)).toHaveLength(0);
-    expect(events).toEqual([{ type: 'logStartAdvanced', startOffset: SNAPSHOT.offset }]);
-    await log.close();
-    const again = open();
-    expect([again.startOffset, again.endOffset]).toEqual([SNAPSHOT.offset, COUNT]);
-    await again.close();
-  });
+  it.each([
+    ['value', BATCH_BYTES - 2],
+    ['base offset', 6],
+    ['length', 10],
+    ['leader epoch', 14],
+  ])(
+    'keeps its newest records if an old %s is corrupt, and begins at the snapshot once a peer asks for it',
+    async (_, byte) => {
+      await (await written()).close();
+      change(1_000, byte);
+      const log = open();
+      expect(log.endOffset).toBe(COUNT);
+      const events: unknown[] = [];
+      const snapshots = new LocalSnapshots(runtime, silentLogger, log, {
+        isRunning: () => true,
+        highWatermark: () => COUNT,
+        votersBelow: () => expect.unreachable(),
+        dispatch: event => events.push(event),
+        fail: error => events.push(error),
+      });
+      expect(await snapshots.readForPeer(990, 1_000_000)).toHaveLength(10 * BATCH_BYTES);
+      expect(events).toEqual([]);
+      expect(await snapshots.readForPeer(1_000, 1_000_000)).toHaveLength(0);
+      expect(events).toEqual([{ type: 'logStartAdvanced', startOffset: SNAPSHOT.offset }]);
+      await log.close();
+      const again = open();
+      expect([again.startOffset, again.endOffset]).toEqual([SNAPSHOT.offset, COUNT]);
+      await again.close();
+    },
+  );
 
   it('deletes all snapshots that are past retention at once, and removes their files off the event loop', async () => {
     const first = await written();
