@@ -231,25 +231,28 @@ export class KafkaMetadataLog implements ReplicatedLog {
     const parts = slices.map(slice => slice.load());
     if (parts.every(part => Buffer.isBuffer(part)))
       return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
-    return Promise.all(parts).then(loaded => this.beforeWrongEpoch(Buffer.concat(loaded)));
+    return Promise.all(parts).then(loaded => this.soundPart(Buffer.concat(loaded), startOffset));
   }
 
   /**
-   * No checksum covers the leader epoch of a batch, and the start has not checked those below the latest snapshot.
-   * Returns the batches before the first wrong one among them. Throws CORRUPT_MESSAGE if there are none.
+   * The start has not checked the batches below the latest snapshot, and no checksum shows a missing batch or a wrong
+   * leader epoch. Returns the batches before the first such fault. Throws CORRUPT_MESSAGE if there are none.
    */
-  private beforeWrongEpoch(records: Buffer): Buffer {
+  private soundPart(records: Buffer, startOffset: Offset): Buffer {
     const uncheckedEnd = this.snapshots.latest?.offset ?? 0;
-    for (const { baseOffset, partitionLeaderEpoch, position } of batchesOf(records)) {
-      if (baseOffset >= uncheckedEnd) break;
+    let expected = startOffset;
+    for (const { baseOffset, nextOffset, partitionLeaderEpoch, position } of batchesOf(records)) {
+      if (expected >= uncheckedEnd) break;
       // The log start may have passed the batch during the read.
-      if (partitionLeaderEpoch === (this.log.epochs.epochForOffset(baseOffset) ?? partitionLeaderEpoch))
-        continue;
-      if (position > 0) return records.subarray(0, position);
-      throw new KafkaError(
-        Errors.CORRUPT_MESSAGE,
-        `the batch at offset ${baseOffset} has a wrong leader epoch`,
-      );
+      const epoch = this.log.epochs.epochForOffset(baseOffset) ?? partitionLeaderEpoch;
+      if (baseOffset > expected || partitionLeaderEpoch !== epoch) {
+        if (position > 0) return records.subarray(0, position);
+        throw new KafkaError(
+          Errors.CORRUPT_MESSAGE,
+          `the batch at offset ${expected} is missing, or has a wrong epoch`,
+        );
+      }
+      expected = nextOffset;
     }
     return records;
   }

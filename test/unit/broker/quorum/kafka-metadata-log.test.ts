@@ -28,6 +28,7 @@ import { noTransport } from '../../../../src/broker/raft/driver/raft-transport.t
 import { DEFAULT_TIMEOUTS } from '../../../../src/broker/raft/core/ready.ts';
 import { encodeSnapshot } from '../../../../src/broker/raft/storage/snapshot-file.ts';
 import { VoterSet } from '../../../../src/broker/raft/voter-set.ts';
+import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import {
@@ -254,6 +255,19 @@ describe('a long log with a snapshot near its end', () => {
       await again.close();
     },
   );
+
+  it('reports the records of a missing old segment as corrupt, and does not pass over them', async () => {
+    const first = open({ segmentBytes: 500 * BATCH_BYTES });
+    first.appendAsFollower(Buffer.concat(Array.from({ length: COUNT }, (_, offset) => batchAt(offset))));
+    first.updateHighWatermark(COUNT);
+    snapshot(first, SNAPSHOT);
+    await first.close();
+    rmSync(join(partition, '00000000000000000500.log'));
+    const log = open();
+    expect(log.endOffset).toBe(COUNT);
+    await expect(log.read(500, 1_000_000)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+    await log.close();
+  });
 
   it('deletes all snapshots that are past retention at once, and removes their files off the event loop', async () => {
     const first = await written();
