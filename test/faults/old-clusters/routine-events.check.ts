@@ -33,7 +33,7 @@ import { residentBytesOf } from '../../support/server-process.ts';
 const COST_RATIO_MAX = 2;
 const TEST_MS = 600_000;
 /** Less than the default retention of the metadata log, so that a leader still has all records of that time. */
-const ABSENCE: History = { days: 6, terms: 1_300, batches: 1_300, firstOffset: 0 };
+const ABSENCE: History = { days: 6, terms: 1_300, batches: 2_600, firstOffset: 0 };
 
 /** One of the two clusters. */
 interface Twin {
@@ -52,7 +52,9 @@ let clusters = 0;
 afterAll(() => folder.remove());
 
 function optionsOf(nodes: ClusterOptions['nodes']): ClusterOptions {
-  return { workDirectory: `${folder.path}/${clusters++}`, nodes, quorum: 'dynamic' };
+  // The scrubber begins a minute after a start, so its work would count for the event that happens to be measured then.
+  const properties = { 'healing.scrub.enable': 'false' };
+  return { workDirectory: `${folder.path}/${clusters++}`, nodes, quorum: 'dynamic', properties };
 }
 
 /** Starts the two clusters before the tests of the current suite. */
@@ -75,9 +77,11 @@ async function costOf(event: RoutineEvent, twin: Twin) {
   await twin.old.untilQuiet();
   const others = cluster.nodes.filter(each => each !== node);
   const cpuOfOthers = () => others.reduce((sum, { process }) => sum + process.cpuSeconds(), 0);
-  const [before, startMs] = [cpuOfOthers(), performance.now()];
+  const before = cpuOfOthers();
   await node.process.start();
   await afterStart?.();
+  // This wait sends no request. Asking the brokers again and again would add to their CPU time.
+  await twin.old.untilQuiet();
   await cluster.waitUntilHealthy(ALL_TOPICS);
   await describeQuorum(cluster, `node ${node.id} at the end of the metadata log`, quorum =>
     [...quorum.currentVoters, ...quorum.observers].some(
@@ -89,7 +93,6 @@ async function costOf(event: RoutineEvent, twin: Twin) {
     nodeCpuSeconds,
     clusterCpuSeconds: nodeCpuSeconds + cpuOfOthers() - before,
     nodePeakMB: residentBytesOf(node.process.pid, 'VmHWM') / 1e6,
-    seconds: (performance.now() - startMs) / 1000,
   };
 }
 
@@ -98,10 +101,8 @@ async function compare(name: string, event: RoutineEvent, [young, old]: readonly
   const figures = Object.keys(inNew) as (keyof typeof inNew)[];
   const lines = figures.map(key => `${key} ${inNew[key].toFixed(2)} new, ${inOld[key].toFixed(2)} old`);
   console.log(`${name}: ${lines.join('; ')}`);
-  // The time that passes depends on the machine's load, and on which timeouts an event meets.
-  const judged = figures.filter(key => key !== 'seconds');
   expect(
-    judged.filter(key => !(inOld[key] <= COST_RATIO_MAX * inNew[key])),
+    figures.filter(key => !(inOld[key] <= COST_RATIO_MAX * inNew[key])),
     lines.join('\n'),
   ).toEqual([]);
 }

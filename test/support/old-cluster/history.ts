@@ -15,7 +15,7 @@ export interface History {
 export const DAY_MS = 86_400_000;
 
 /** Two weeks. The metadata log has two segments of a week each, the most that its active segment can hold. */
-export const OLD: History = { days: 13.9, terms: 3_000, batches: 3_000, firstOffset: 2 ** 32 - 100 };
+export const OLD: History = { days: 13.9, terms: 3_000, batches: 6_000, firstOffset: 2 ** 32 - 100 };
 
 /** The records of `history`, in a cluster that has no past. */
 export function withoutAge({ batches }: History): History {

@@ -95,11 +95,8 @@ export class OldCluster {
   async age(history: History): Promise<void> {
     const { nodes } = this.cluster;
     const present = nodes.filter(({ process }) => process.running);
-    // The brokers need the quorum to stop in good order.
-    for (const role of ['broker', 'controller'] as const)
-      await Promise.all(
-        present.filter(({ roles }) => roles.includes(role)).map(({ process }) => process.stop()),
-      );
+    // A broker of Apache Kafka does not stop without the quorum, so it must be among the last nodes of the cluster.
+    for (const { process } of present.toReversed()) await process.stop();
     const endMs = Date.now();
     const folders = present.map(({ process }) => join(process.dataDirectory, METADATA_DIRECTORY));
     const logs = folders.map(folder => ({ folder, log: new MetadataHistory(folder) }));
