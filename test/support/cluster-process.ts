@@ -225,14 +225,14 @@ export class ClusterProcess {
    * Waits until every living broker sees every broker in the cluster, a leader of every partition of the topics, and
    * every replica in sync.
    */
-  async waitUntilHealthy(names: readonly string[], timeoutMs = 120_000): Promise<void> {
+  async waitUntilHealthy(names: readonly string[], timeoutMs = 120_000, everyMs = 50): Promise<void> {
     const deadline = performance.now() + timeoutMs;
     let last = '';
     while (performance.now() < deadline) {
       const problems = await Promise.all(this.brokers.map(node => this.problemSeenBy(node, names)));
       last = problems.find(problem => problem !== undefined) ?? '';
       if (last === '') return;
-      await new Promise(resolve => setTimeout(resolve, 50));
+      await new Promise(resolve => setTimeout(resolve, everyMs));
     }
     throw new Error(`the cluster is not healthy after ${timeoutMs} ms: ${last}\n${this.logTails()}`);
   }

@@ -27,11 +27,13 @@ import { residentBytesOf } from '../../support/server-process.ts';
 /*
  * Each routine event happens to an old cluster, and to a new one with the same records. In the old one it may cost twice
  * as much: in CPU time of the node concerned, in CPU time of all nodes, and in that node's peak of memory.
- * `RELEASE=834a8d88` runs the events with that release.
+ * The event ends when all replicas are in sync. `RELEASE=834a8d88` runs the events with that release.
  */
 
 const COST_RATIO_MAX = 2;
 const TEST_MS = 600_000;
+/** Frequent questions would add to the CPU time of the brokers. */
+const ASK_EVERY_MS = 300;
 /** Less than the default retention of the metadata log, so that a leader still has all records of that time. */
 const ABSENCE: History = { days: 6, terms: 1_300, batches: 2_600, firstOffset: 0 };
 
@@ -52,8 +54,12 @@ let clusters = 0;
 afterAll(() => folder.remove());
 
 function optionsOf(nodes: ClusterOptions['nodes']): ClusterOptions {
-  // The scrubber begins a minute after a start, so its work would count for the event that happens to be measured then.
-  const properties = { 'healing.scrub.enable': 'false' };
+  // Periodic work would count for the event that happens to be measured when it is due.
+  const properties = {
+    'healing.scrub.enable': 'false',
+    'log.cleaner.backoff.ms': `${TEST_MS}`,
+    'log.initial.task.delay.ms': `${TEST_MS}`,
+  };
   return { workDirectory: `${folder.path}/${clusters++}`, nodes, quorum: 'dynamic', properties };
 }
 
@@ -80,9 +86,7 @@ async function costOf(event: RoutineEvent, twin: Twin) {
   const before = cpuOfOthers();
   await node.process.start();
   await afterStart?.();
-  // This wait sends no request. Asking the brokers again and again would add to their CPU time.
-  await twin.old.untilQuiet();
-  await cluster.waitUntilHealthy(ALL_TOPICS);
+  await cluster.waitUntilHealthy(ALL_TOPICS, TEST_MS, ASK_EVERY_MS);
   await describeQuorum(cluster, `node ${node.id} at the end of the metadata log`, quorum =>
     [...quorum.currentVoters, ...quorum.observers].some(
       ({ replicaId, logEndOffset }) => replicaId === node.id && logEndOffset >= quorum.highWatermark,

@@ -46,7 +46,7 @@ const PROPERTIES = {
 };
 
 /** An idle node needs less CPU time than this in a second. */
-const IDLE_CPU_SECONDS = 0.035;
+const IDLE_CPU_SECONDS = 0.055;
 const QUIET_WITHIN_SECONDS = 120;
 
 export class OldCluster {
