@@ -23,6 +23,8 @@ import { type History, startOfTerm } from './history.ts';
 export const RECORDS_PER_BATCH = 10;
 /** One producer in so many writes a transaction that it aborts, and one that it commits. */
 const TRANSACTIONAL_EVERY = 10;
+/** Compaction has removed the records and the tombstones of all but one in so many groups and transactional ids. */
+const UNCOMPACTED_EVERY = 3;
 const PADDING = '.'.repeat(80);
 
 /** A partition before its history. */
@@ -58,7 +60,8 @@ export class PartitionHistory {
       this.timestamp = startOfTerm(history, term, endMs);
       const [from, to] = [term, term + 1].map(each => Math.floor((each * batches) / terms));
       if (!start.topic.startsWith('__')) this.produce(from!, to!, term, terms > 1);
-      else if (terms > 1) this.comeAndGo(`gone-${start.producerId + term}`, term);
+      else if (terms > 1 && term % UNCOMPACTED_EVERY === 0)
+        this.comeAndGo(`gone-${start.producerId + term}`, term);
     }
   }
 
