@@ -14,7 +14,7 @@ is_new_sample() {
   [ "$(grep '^[^#]' "$1" | cksum)" = '256023751 401' ] || return 1
   # The sample of `npm run cluster` shows that the disk is there.
   [ -d data/cluster ] && first=data/node-1 || first=data
-  [ ! -e $first ] && [ ! -L $first ]
+  [ ! -e "$first" ] && [ ! -L "$first" ]
 }
 if is_new_sample "$@"; then set -- "$1" --format-if-new; fi
 # The thread pool serves DNS and file operations, with a share for each log directory. Four threads are too few when
