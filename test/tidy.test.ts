@@ -72,14 +72,14 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['admin', 'producer', 'consumer'],
     ['reassignment', 'perf', 'schemas'],
   ],
-  'src/programs/diagnosis': [[OWN_FILES], ['migration', 'why'], ['health'], ['doctor']],
+  'src/programs/diagnosis': [[OWN_FILES], ['why'], ['health'], ['doctor', 'migration']],
   'src/programs/nodes': [
     [OWN_FILES],
     ['host'],
     ['format'],
     ['security', 'recovery', 'container'],
     ['install'],
-    ['service'],
+    ['maintenance', 'service'],
   ],
   'src/programs/tools': [['frame'], ['odradek', 'kafka', 'docs'], [OWN_FILES]],
   'src/programs/tools/kafka': [

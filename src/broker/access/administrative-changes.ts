@@ -33,6 +33,10 @@ import type {
   UpdateFeaturesResponse,
 } from '../../common/protocol/messages/57-update-features.ts';
 import { AlterMirrorRequest } from '../../common/protocol/messages/30007-alter-mirror.ts';
+import {
+  DrainNodesRequest,
+  type DrainNodesResponse,
+} from '../../common/protocol/messages/30012-drain-nodes.ts';
 
 /** A change that a client's request has made. It never holds a secret. */
 export interface AdministrativeChange {
@@ -210,6 +214,12 @@ function alteredMirror({ name, action, topics }: AlterMirrorRequest): Changes {
   return [{ type: 'mirror', name, message: 'the mirror was changed', fields }];
 }
 
+function drainedNodes({ nodeIds, isDrained }: DrainNodesRequest, { outcome }: DrainNodesResponse): Changes {
+  if (outcome !== 'done') return [];
+  const message = isDrained ? 'the node was drained' : 'the node is no longer drained';
+  return nodeIds.map(id => ({ type: 'broker', name: String(id), message }));
+}
+
 /** The change made by a request that names a single resource, in `field`. */
 function ofOne(type: AdministrativeChange['type'], field: string, message: string) {
   return (request: Readonly<Record<string, unknown>>): Changes => [
@@ -232,6 +242,7 @@ const CHANGES = new Map<number, (request: never, answer: never) => Changes>([
   [ApiKeys.ELECT_LEADERS, electedLeaders],
   [ApiKeys.DELETE_GROUPS, deletedGroups],
   [AlterMirrorRequest.apiKey!, alteredMirror],
+  [DrainNodesRequest.apiKey!, drainedNodes],
   [ApiKeys.UNREGISTER_BROKER, ofOne('broker', 'brokerId', 'the broker was unregistered')],
   [ApiKeys.UNREGISTER_CONTROLLER, ofOne('controller', 'controllerId', 'the controller was unregistered')],
   [ApiKeys.ADD_RAFT_VOTER, ofOne('controller', 'voterId', 'the voter was added')],

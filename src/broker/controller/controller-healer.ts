@@ -1,5 +1,5 @@
 import type { HealingRecorder } from '../../common/base/healing.ts';
-import type { BrokerEpoch } from '../../common/base/int64.ts';
+import type { BrokerEpoch, LeaderEpoch } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import type { HealthAdvice, HealthReport } from '../../common/protocol/broker-health.ts';
@@ -11,6 +11,9 @@ import type { ConfigurationControlManager } from './configs/configuration-contro
 import type { TopicElectionConfigs } from './partitions/partition-changes.ts';
 import type { PartitionIndex } from './partitions/partition-index.ts';
 import type { ControllerLogWriter } from './writer/controller-log-writer.ts';
+import type { DrainNodesRequest, DrainOutcome } from '../../common/protocol/messages/30012-drain-nodes.ts';
+import type { StopFinding } from '../metadata/stop-rule.ts';
+import type { QuorumStatus } from '../raft/core/ready.ts';
 
 /** The part of self-healing that runs in the active controller. `healing/` implements it. */
 export interface ControllerHealer {
@@ -24,12 +27,34 @@ export interface ControllerHealer {
   onReassignment(image: MetadataImage, records: readonly MetadataRecord[]): MetadataRecord[];
   /** Runs one round of automatic replacement. Called once in each heartbeat interval. */
   replaceReplicas(): void;
+  /** Drains nodes if the cluster can spare them, or ends their drain. */
+  drainNodes(request: DrainNodesRequest): Promise<DrainAnswer>;
+  /** Gives up the quorum's leadership if this node is drained. Called once in each heartbeat interval. */
+  handOverQuorum(): void;
   /** Forgets all observations. Called when this controller stops being active. */
   reset(): void;
 }
 
+/** The fields of `DrainNodesResponse`. */
+export interface DrainAnswer {
+  readonly outcome: DrainOutcome;
+  readonly revision: string;
+  readonly drainedNodes: number[];
+  readonly findings: StopFinding[];
+}
+
+/** The part of the Raft driver that drains need. */
+export interface QuorumLeadership {
+  status(): QuorumStatus;
+  /** `lastChoices` are the voters that should succeed only if no other can. */
+  resign(epoch: LeaderEpoch, lastChoices: readonly number[]): void;
+}
+
 /** The parts of a controller that its {@link ControllerHealer} works with. */
 export interface HealerParts {
+  readonly nodeId: number;
+  /** Without it, no node can be shown to be running. */
+  readonly quorum: QuorumLeadership | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The configuration in force, with the cluster's dynamic values. */

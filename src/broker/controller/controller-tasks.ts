@@ -89,7 +89,10 @@ export class ControllerTasks {
     this.every(config.long('unclean.leader.election.interval.ms'), () => this.electLeaderless());
     this.electLeaderless();
     this.every(LAST_RESORT_CHECK_MS, () => this.endWaitsForLogs());
-    this.every(config.int('broker.heartbeat.interval.ms'), () => this.healer.replaceReplicas());
+    this.every(config.int('broker.heartbeat.interval.ms'), () => {
+      this.healer.replaceReplicas();
+      this.healer.handOverQuorum();
+    });
     if (this.tokens.isEnabled) {
       this.every(config.long('delegation.token.expiry.check.interval.ms'), () => this.removeExpiredTokens());
     }

@@ -64,7 +64,7 @@ import {
   type ControllerLog,
   ControllerLogWriter,
 } from './writer/controller-log-writer.ts';
-import type { ControllerHealer, HealerParts } from './controller-healer.ts';
+import type { ControllerHealer, HealerParts, QuorumLeadership } from './controller-healer.ts';
 import type { ControllerDecision, ControllerResult } from './controller-result.ts';
 import { ControllerTasks } from './controller-tasks.ts';
 import {
@@ -104,6 +104,7 @@ export interface QuorumControllerOptions {
   readonly voterIds?: () => readonly number[];
   /** The nodes that currently replicate the metadata log. Any other registered controller counts as removed. */
   readonly replicaIds?: () => readonly number[];
+  readonly quorum?: QuorumLeadership;
   /** Whether a file system of this node ignores the case of names, as those of macOS and Windows do. */
   readonly diskIgnoresCase?: boolean | undefined;
   /** The user's policies for this node. */
@@ -210,6 +211,8 @@ export class QuorumController implements MetadataPublisher {
     const parts = { healing, writer, index, heartbeats, configs, electionConfigs };
     this.healer = options.createHealer({
       ...parts,
+      nodeId: log.nodeId,
+      quorum: options.quorum,
       clock: runtime.clock,
       logger: ownLogger,
       config: currentConfig,

@@ -92,3 +92,6 @@ export const ApiKeys = {
   STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE: 93,
   UNREGISTER_CONTROLLER: 94,
 } as const;
+
+/** The lowest key of the APIs that only Odradek has. */
+export const OWN_APIS_FROM = 30_000;

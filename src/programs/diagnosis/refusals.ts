@@ -1,4 +1,19 @@
-import { KafkaError } from '../../common/protocol/errors.ts';
+import { hasCode } from '../../common/client/cluster/cluster-client.ts';
+import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+
+const REFUSALS: ReadonlySet<number> = new Set([
+  Errors.CLUSTER_AUTHORIZATION_FAILED,
+  Errors.TOPIC_AUTHORIZATION_FAILED,
+]);
+
+/** Whether waiting cannot help, because a certificate, the login or a right is refused. */
+export function isRefusal(error: unknown): boolean {
+  // A connection reports a failed handshake or login as a network error.
+  return (
+    hasCode(error, REFUSALS) ||
+    (error instanceof KafkaError && /certificate|refuses the login/.test(error.message))
+  );
+}
 
 /** Resolves to the `KafkaError` in place of rejecting with it. */
 export async function orRefusal<T>(work: Promise<T>): Promise<T | KafkaError> {

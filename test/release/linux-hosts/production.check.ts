@@ -41,12 +41,12 @@ const check = () => operate(CHECK, { allowedExitCodes: [1, 2, 3] });
 const starts = () => onNodes('systemctl show odradek --value --property InvocationID');
 
 /** Runs a block of the page as the operator. VERBOSE=1 prints its output. */
-async function follow(title: string): Promise<void> {
+async function follow(title: string, edit = (text: string) => text): Promise<void> {
   const block = BLOCKS.get(title);
   if (block === undefined) throw new Error(`the page has no block '${title}'`);
   followed.add(title);
   // A loop of the page ends with `break` after a failure, and its exit code would be 0.
-  const { stdout, stderr } = await operate(`break() { exit 1; }\n${block}`);
+  const { stdout, stderr } = await operate(`break() { exit 1; }\n${edit(block)}`);
   if (process.env['VERBOSE'] !== undefined) console.log(`# ${title}\n${stdout}${stderr}`);
 }
 
@@ -176,6 +176,56 @@ test('the cluster comes back by itself after a reboot of all machines', async ()
   await Promise.all(nodes().map(node => node.reboot()));
   await expectServing();
 });
+
+test('a drained machine leads nothing, also after its reboot, until it is undrained', async () => {
+  const leaders = async () => (await brokers()).find(({ address }) => address === 'kafka-2:9092')!.leaders;
+  await follow('Drain a machine');
+  expect(await leaders()).toBe(0);
+  await machines.get('kafka-2').reboot();
+  expect((await check()).stdout).toContain('Node 200 is drained');
+  await follow('Undrain it');
+  expect(await leaders()).toBeGreaterThan(0);
+  await expectServing();
+});
+
+test('all machines can be told to restart at once, and one stops at a time', async () => {
+  const times = await onNodes(`odradek node restart >/dev/null
+    systemctl show odradek --value --property ActiveExitTimestampMonotonic --property ActiveEnterTimestampMonotonic`);
+  const [first, second, third] = times
+    .map(each =>
+      each
+        .split('\n')
+        .map(Number)
+        .sort((a, b) => a - b),
+    )
+    .sort((a, b) => a[0]! - b[0]!);
+  expect([first![1]! < second![0]!, second![1]! < third![0]!]).toEqual([true, true]);
+  await expectServing();
+});
+
+test('a version that has broken one node is rolled back, although a topic has one replica', async () => {
+  const install = async (version: string, order: readonly string[]) => {
+    await operate(`cp ${workstation.upload(await builtPackage('deb', version))} odradek.deb`);
+    await follow('Change the version', text => text.replace(FIRST.join(' '), order.join(' ')));
+  };
+  await operate(`odradek topic create scratch -p 3 -r 1 ${ADMIN}`);
+  await machines.get('kafka-2').run(`cat >/etc/systemd/system/odradek.service.d/broken.conf <<'END'
+[Service]
+ExecStartPre=sh -c '! odradek --version | grep -F ${NEXT_VERSION}'
+END`);
+  const before = await starts();
+  await expect(install(NEXT_VERSION, FIRST)).rejects.toThrow('the node does not run');
+  expect((await starts())[2]).toBe(before[2]);
+  await ledger.advances();
+  await expect(install(RELEASE, FIRST)).rejects.toThrow('Mend node 200 first');
+  await install(RELEASE, ['kafka-2', 'kafka-1']);
+  await machines
+    .get('kafka-2')
+    .run('rm /etc/systemd/system/odradek.service.d/broken.conf; systemctl daemon-reload');
+  await operate(`odradek topic delete scratch ${ADMIN}`);
+  await expectServing();
+  expect((await brokers()).map(broker => broker.version)).toEqual(FIRST.map(() => reportedVersion(RELEASE)));
+}, 600_000);
 
 test('an upgrade and a rollback restart each node with the other package, and a pin of root blocks no broker', async () => {
   const changeTo = async (version: string) => {

@@ -22,6 +22,7 @@ import {
 } from '../controller-result.ts';
 import { checkFeatures } from './feature-check.ts';
 import type { ChangeProgress, ReplicationControlManager } from '../partitions/replication-control-manager.ts';
+import { drainRecords } from '../../metadata/drain-marks.ts';
 
 export interface ClusterControlOptions {
   readonly nodeId: number;
@@ -130,7 +131,7 @@ export class ClusterControlManager {
     if (!isLast) return { records, rest: next => this.unregisterBroker(next, brokerId, progress) };
     this.heartbeats.remove(brokerId);
     const gone = metadataRecord('UnregisterBrokerRecord', { brokerId, brokerEpoch: broker.epoch });
-    return splittableResult([...records, gone], undefined);
+    return splittableResult([...records, ...drainRecords(image.configs, [brokerId], false), gone], undefined);
   }
 
   registerController(image: MetadataImage, request: ControllerRegistrationRequest): ControllerResult<void> {
@@ -163,7 +164,7 @@ export class ClusterControlManager {
       const text = `controller ${controllerId} is not registered`;
       throw new KafkaError(Errors.CONTROLLER_ID_NOT_REGISTERED, text);
     }
-    return atomicResult([record], undefined);
+    return atomicResult([...drainRecords(image.configs, [controllerId], false), record], undefined);
   }
 
   private checkDuplicate(existing: BrokerRegistration | undefined, incarnationId: Uuid, nowMs: number): void {

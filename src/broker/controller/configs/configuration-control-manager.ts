@@ -1,6 +1,7 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { hasReference } from '../../../common/config/properties/config-references.ts';
 import {
+  DRAINED_KEY,
   KEPT_BY_LEGACY_ALTER,
   LISTENER_SET_KEYS,
   MIRROR_STATE_KEY,
@@ -140,6 +141,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     const changed = new Set(alterations.map(alteration => alteration.name));
     if (resource.type === ConfigResourceType.BROKER) {
       if (resource.name === '' && old.has(RESTORED_FROM_KEY)) checkTakeOver(alterations, isForwarded);
+      checkDrainMark(old, values);
       if (this.concernsOwnNode(image, resource.name)) {
         // AlterConfigs resends all values, even ones that Apache Kafka 3 stored. A reference may resolve differently
         // now.
@@ -399,6 +401,15 @@ function checkTakeOver(alterations: readonly ConfigAlteration[], isForwarded: bo
     Errors.INVALID_CONFIG,
     `${RESTORED_FROM_KEY} keeps this restored cluster from deleting records of the original. Only 'odradek cluster ` +
       "take-over', with the configuration file of a broker that has the store, removes it",
+  );
+}
+
+/** Only the stop rule grants a drain. */
+function checkDrainMark(old: ReadonlyMap<string, string>, values: ReadonlyMap<string, string>): void {
+  if (!values.has(DRAINED_KEY) || values.get(DRAINED_KEY) === old.get(DRAINED_KEY)) return;
+  throw new KafkaError(
+    Errors.INVALID_CONFIG,
+    `only 'odradek node drain' sets ${DRAINED_KEY}, and 'odradek node undrain' removes it`,
   );
 }
 

@@ -184,7 +184,7 @@ function electOne(
   return isPreferred
     ? refuse(
         Errors.PREFERRED_LEADER_NOT_AVAILABLE,
-        `broker ${replicas[0]} is not in sync, not up, or not healthy: wait until it is`,
+        `broker ${replicas[0]} is not in sync, not up, not healthy, or drained`,
       )
     : refuse(Errors.ELIGIBLE_LEADERS_NOT_AVAILABLE, 'no replica is up: start one of its brokers');
 }

@@ -1,6 +1,6 @@
 import { Condition } from '../../../common/protocol/broker-health.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
-import type { PartitionRegistration } from '../../metadata/image/partition-registration.ts';
+import { drainedNodes, isDrained } from '../../metadata/drain-marks.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
 import {
   type ControllerResult,
@@ -15,6 +15,9 @@ import type { PartitionIndex } from '../../controller/partitions/partition-index
 import type { BrokerHealth } from './broker-health.ts';
 import type { Finding } from './diagnosis.ts';
 
+/** The reason for the handovers of a broker that is healthy. */
+export const DRAINED: Finding = { condition: Condition.FAILING, reason: 'it is drained' };
+
 /** The change of one partition's leader. */
 export interface Handover {
   readonly topic: string;
@@ -25,7 +28,7 @@ export interface Handover {
 }
 
 /**
- * Moves the leadership of failing and unfit replicas to healthy members of their ISRs. These are ordinary clean
+ * Moves the leadership of failing, unfit and drained replicas to other members of their ISRs. These are ordinary clean
  * elections, so a false report costs an election and never a record.
  */
 export class HandoverControlManager {
@@ -47,22 +50,18 @@ export class HandoverControlManager {
     const changes = new PartitionChanges(image, this.configs, { election: 'ONLINE' });
     const handovers: Handover[] = [];
     this.stuck.clear();
-    for (const from of new Set([...health.failing(image), ...health.withUnfitReplicas()])) {
+    const brokers = [...health.failing(image), ...health.withUnfitReplicas(), ...drainedNodes(image)];
+    for (const from of new Set(brokers)) {
       for (const [topic, id] of this.ledBy(image, from)) {
         if (handovers.length === PARTITIONS_PER_STEP) return splittableResult(changes.records, handovers);
-        const partition = topic.partitions[id]!;
-        const findingOf = (brokerId: number): Finding | undefined => {
-          const directory = partition.directories[partition.replicas.indexOf(brokerId)];
-          return health.findingOf(image, { brokerId, topicId: topic.id, partition: id, directory });
-        };
-        const finding = findingOf(from);
-        if (finding === undefined || finding.condition < Condition.FAILING) continue;
-        const successors = this.successorsOf(image, partition).filter(each => findingOf(each) === undefined);
+        const { finding, successors } = this.moveOf(image, topic, id);
+        if (finding === undefined) continue;
         if (successors.length === 0) {
-          if (finding.condition === Condition.FAILING) this.stuck.set(from, (this.stuck.get(from) ?? 0) + 1);
+          if (finding !== DRAINED && finding.condition === Condition.FAILING)
+            this.stuck.set(from, (this.stuck.get(from) ?? 0) + 1);
           continue;
         }
-        const to = changes.change(topic, id, partition, builder =>
+        const to = changes.change(topic, id, topic.partitions[id]!, builder =>
           builder.withSuccessors(successors),
         )?.leader;
         if (to !== undefined && to >= 0)
@@ -72,9 +71,47 @@ export class HandoverControlManager {
     return splittableResult(changes.records, handovers);
   }
 
-  /** The health of a broker that sends no reports is not known. */
-  private successorsOf({ cluster }: MetadataImage, { replicas, isr }: PartitionRegistration): number[] {
-    return replicas.filter(id => isr.includes(id) && this.health.hasReported(cluster, id));
+  /** Whether one of the brokers leads a partition that {@link handOver} would move. */
+  hasMovable(image: MetadataImage, brokerIds: readonly number[]): boolean {
+    for (const brokerId of brokerIds) {
+      for (const [topic, id] of this.ledBy(image, brokerId))
+        if (this.moveOf(image, topic, id).successors.length > 0) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Why the partition's leader should hand over, and the replicas that may succeed it, the best first. A failing leader
+   * needs a successor that is known to be healthy, even a drained one. A drained leader is about to stop, so any
+   * replica succeeds it that would not hand over at once.
+   */
+  private moveOf(
+    image: MetadataImage,
+    topic: TopicImage,
+    id: number,
+  ): { readonly finding?: Finding; readonly successors: readonly number[] } {
+    const { health } = this;
+    const { cluster, configs } = image;
+    const { leader, replicas, isr, directories } = topic.partitions[id]!;
+    const findingOf = (brokerId: number): Finding | undefined => {
+      const directory = directories[replicas.indexOf(brokerId)];
+      return health.findingOf(image, { brokerId, topicId: topic.id, partition: id, directory });
+    };
+    const conditionOf = (brokerId: number): number => findingOf(brokerId)?.condition ?? Condition.HEALTHY;
+    const inSync = replicas.filter(each => each !== leader && isr.includes(each) && cluster.isActive(each));
+    const finding = findingOf(leader);
+    if (finding !== undefined && finding.condition >= Condition.FAILING) {
+      // The health of a broker that sends no reports is not known.
+      const successors = inSync
+        .filter(each => health.hasReported(cluster, each) && findingOf(each) === undefined)
+        .sort((a, b) => Number(isDrained(configs, a)) - Number(isDrained(configs, b)));
+      return { finding, successors };
+    }
+    if (!isDrained(configs, leader)) return { successors: [] };
+    const successors = inSync
+      .filter(each => !isDrained(configs, each) && conditionOf(each) < Condition.FAILING)
+      .sort((a, b) => conditionOf(a) - conditionOf(b));
+    return { finding: DRAINED, successors };
   }
 
   private *ledBy({ topics }: MetadataImage, brokerId: number): Iterable<[TopicImage, number]> {

@@ -9,7 +9,9 @@ import type { TopicElectionConfigs } from '../../controller/partitions/partition
 import type { PartitionIndex } from '../../controller/partitions/partition-index.ts';
 import type { ControllerLogWriter } from '../../controller/writer/controller-log-writer.ts';
 import type { BrokerHealth } from './broker-health.ts';
-import { type Handover, HandoverControlManager } from './handover-control-manager.ts';
+import { DRAINED, type Handover, HandoverControlManager } from './handover-control-manager.ts';
+import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import { groupBy } from '../../../common/base/collections/lists.ts';
 
 /** While the reports stay the same, the partitions of sick brokers are looked at no more often than this, in ms. */
 const RECHECK_MS = 500;
@@ -49,6 +51,8 @@ export class Handovers {
     const cluster = writer.active?.image.cluster;
     if (!config.boolean('healing.handover.enable')) {
       health.clear();
+      // Drained brokers hand over all the same.
+      if (this.clock.monotonicMs() - this.checkedMs >= RECHECK_MS) this.handOver();
       return null;
     }
     const recoveryMs = config.int('healing.handover.recovery.ms');
@@ -62,7 +66,12 @@ export class Handovers {
     return { ...times, ...health.followersOf(cluster, brokerId) };
   }
 
-  private handOver(): void {
+  hasMovable(image: MetadataImage, brokerIds: readonly number[]): boolean {
+    return this.manager.hasMovable(image, brokerIds);
+  }
+
+  /** Starts the elections that are due. */
+  handOver(): void {
     const { writer } = this.parts;
     this.checkedMs = this.clock.monotonicMs();
     writer.unasked('handOver', ({ image }) => {
@@ -84,7 +93,10 @@ export class Handovers {
   private log(handovers: readonly Handover[]): void {
     const byFinding = new Map<Handover['finding'], Handover[]>();
     const outputs = { logger: this.logger, healing: this.parts.healing };
-    for (const handover of handovers) {
+    const ofDrains = handovers.filter(({ finding }) => finding === DRAINED);
+    for (const [brokerId, { length: partitions }] of groupBy(ofDrains, ({ from }) => from))
+      this.logger.info('a drained broker has handed partitions over', { brokerId, partitions });
+    for (const handover of handovers.filter(({ finding }) => finding !== DRAINED)) {
       const { topic, partition, from, to, finding } = handover;
       if (finding.condition === Condition.UNFIT) {
         const message = 'a replica that is unfit to lead has handed its partition over';

@@ -233,7 +233,7 @@ export class RaftCore {
         if (event.refused) this.follower.connectionRefused(event.peer);
         return undefined;
       case 'resign':
-        if (replica.isLeader && event.epoch === replica.epoch) replica.becomeResigned();
+        if (replica.isLeader && event.epoch === replica.epoch) replica.becomeResigned(event.lastChoices);
         return undefined;
       case 'room':
         if (event.hasRoom) replica.hasRoom = true;

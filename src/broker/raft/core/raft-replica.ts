@@ -281,9 +281,11 @@ export class RaftReplica {
     this.appendControls(controls);
   }
 
-  becomeResigned(): void {
+  becomeResigned(lastChoices: readonly number[] = []): void {
     invariant(this.epochState.name === 'leader', 'M1', 'only a leader resigns');
-    const preferredCandidates = this.epochState.leader.successors(this.voters, this.self);
+    const preferredCandidates = this.epochState.leader
+      .successors(this.voters, this.self)
+      .sort((a, b) => Number(lastChoices.includes(a.id)) - Number(lastChoices.includes(b.id)));
     this.enter(this.currentEpoch, {
       name: 'resigned',
       electionDeadlineMs: this.electionDeadline(),

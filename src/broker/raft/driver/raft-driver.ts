@@ -303,8 +303,8 @@ export class RaftDriver implements RaftClient {
     this.listeners.unregister(listener);
   }
 
-  resign(epoch: LeaderEpoch): void {
-    this.dispatch({ type: 'resign', epoch });
+  resign(epoch: LeaderEpoch, lastChoices: readonly number[] = []): void {
+    this.dispatch({ type: 'resign', epoch, lastChoices });
   }
 
   // Appends and snapshots of this node.

@@ -9,12 +9,10 @@ import { STAMPS_LEVEL } from '../../../common/protocol/request-stamp.ts';
 import { FeatureName, OWN_NODE_FEATURE, SUPPORTED_FEATURES } from '../../metadata/features.ts';
 import { defineNodeHandler } from './handler.ts';
 import type { ServedApi } from '../network/served-api.ts';
+import { OWN_APIS_FROM } from '../../../common/protocol/api-keys.ts';
 
 /** The valid client software names and versions (KIP-511). */
 const NAME_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
-
-/** The first key of Odradek's own APIs, which are advertised only to Odradek's clients. */
-const OWN_APIS_FROM = 30_000;
 
 /** Apache Kafka 4.4 added this API, together with version 5. */
 const NEWEST_API = ApiKeys.UNREGISTER_CONTROLLER;

@@ -7,6 +7,7 @@ import type { BrokerServices } from '../services/broker-services.ts';
 import type { NodeServices } from '../services/node-services.ts';
 import type { ControllerEndpoint } from '../../quorum/quorum-access.ts';
 import { defineControllerHandler, defineHandler } from './handler.ts';
+import { drainedNodes } from '../../metadata/drain-marks.ts';
 
 const API = { request: DescribeHealthRequest, response: DescribeHealthResponse };
 const VOTER_TIMEOUT_MS = 2_000;
@@ -26,6 +27,10 @@ export const describeHealth = defineHandler({
       certificates: certificatesOf(broker),
       fullDirectories: broker.logManager.logDirsShortOfSpace,
       hiddenTopics,
+      drainedNodes: drainedNodes(
+        broker.metadata(),
+        broker.quorum.voterEndpoints().map(({ id }) => id),
+      ),
       keptBackupStates: broker.tier?.backup.keptStates ?? 0,
       failedTierReadAgeMs: ageOf(broker, broker.tier?.readerStats.lastErrorMs),
       voters: await Promise.all(voters.map(voter => askVoter(broker, voter))),

@@ -109,6 +109,7 @@ import { describeMirrors } from './30008-describe-mirrors.ts';
 import { checkMirror } from './30009-check-mirror.ts';
 import { updateMirror } from './30010-update-mirror.ts';
 import { commitMirrorOffsets } from './30011-commit-mirror-offsets.ts';
+import { drainNodes } from './30012-drain-nodes.ts';
 import { restorePartition } from './30003-restore-partition.ts';
 
 /** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
@@ -223,6 +224,7 @@ export const ownHandlers: readonly Handler<BrokerServices>[] = [
   describeMirrors,
   checkMirror,
   commitMirrorOffsets,
+  forwarded(drainNodes),
 ];
 
 /** Likewise for controller listeners. */
@@ -231,6 +233,7 @@ export const ownControllerHandlers: readonly Handler<ControllerServices>[] = [
   describeHealthOfController,
   alterMirror,
   updateMirror,
+  drainNodes,
 ];
 
 /** The APIs that work on controller listeners, except Envelope. */
@@ -270,6 +273,7 @@ export const controllerHandlers: readonly Handler<ControllerServices>[] = [
     new HandlerTable([
       incrementalAlterConfigs,
       alterMirror,
+      drainNodes,
       ...forwardable,
       ...ofTokens,
       ...refusedByControllers,

@@ -2,7 +2,7 @@ import { addressBytes } from '../../../common/base/text/ip-address.ts';
 import type { ResourceResult } from '../../controller/configs/configuration-control-manager.ts';
 import { ConfigResourceType, configResourceKey } from '../../metadata/config-resource.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
-import { ApiKeys } from '../../../common/protocol/api-keys.ts';
+import { ApiKeys, OWN_APIS_FROM } from '../../../common/protocol/api-keys.ts';
 import type {
   CreateTopicsRequest,
   CreateTopicsResponse,
@@ -154,8 +154,12 @@ export class ForwardingManager {
       { timeoutMs: this.timeoutOf(request), isTimedByController: true },
     );
     if (errorCode !== Errors.NONE || responseData === null) {
+      // Apache Kafka and earlier releases refuse the whole envelope if they do not know its API.
+      const isUnknown = errorCode === Errors.INVALID_REQUEST && handler.apiKey >= OWN_APIS_FROM;
       throw new KafkaError(
-        errorCode === Errors.UNSUPPORTED_VERSION ? errorCode : Errors.UNKNOWN_SERVER_ERROR,
+        errorCode === Errors.UNSUPPORTED_VERSION || isUnknown
+          ? Errors.UNSUPPORTED_VERSION
+          : Errors.UNKNOWN_SERVER_ERROR,
         `the controller did not take the ${handler.name} request: ${errorName(errorCode)}`,
       );
     }

@@ -107,6 +107,7 @@ export class ControllerServer {
       },
       voterIds: () => raft.voters.ids,
       replicaIds: () => raft.status().replicas.map(replica => replica.id),
+      quorum: raft,
       policies,
     });
     this.controller = controller;

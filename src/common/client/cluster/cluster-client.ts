@@ -15,6 +15,7 @@ import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-me
 import { AlterMirrorRequest } from '../../protocol/messages/30007-alter-mirror.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { DrainNodesRequest } from '../../protocol/messages/30012-drain-nodes.ts';
 
 /** The error fields of a response, or of one of its entries. */
 export interface Failure {
@@ -74,6 +75,7 @@ const CHANGING_METADATA: ReadonlySet<number | undefined> = new Set([
   ApiKeys.UPDATE_FEATURES,
   ApiKeys.UNREGISTER_BROKER,
   AlterMirrorRequest.apiKey,
+  DrainNodesRequest.apiKey,
 ]);
 
 /**

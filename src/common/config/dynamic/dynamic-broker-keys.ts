@@ -32,6 +32,9 @@ export const INCOMING_KEY = 'healing.replacement.incoming';
 /** The key of one broker that makes automatic replacement fill it. */
 export const FILL_KEY = 'healing.replacement.fill';
 
+/** The key of one node that marks it as drained. A request for configurations can only delete it. */
+export const DRAINED_KEY = 'node.drained';
+
 /** The keys that the cluster sets by itself. A legacy AlterConfigs that omits one of them does not remove it. */
 export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([
   RESTORED_FROM_KEY,
@@ -41,10 +44,11 @@ export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([
   RETENTION_PAUSED_KEY,
   INCOMING_KEY,
   FILL_KEY,
+  DRAINED_KEY,
 ]);
 
 const RATE = { check: atLeast(0) };
-const OF_ONE_BROKER: readonly string[] = [INCOMING_KEY, FILL_KEY];
+const OF_ONE_BROKER: readonly string[] = [INCOMING_KEY, FILL_KEY, DRAINED_KEY];
 
 /** Dynamic-only broker keys, which no file may set. */
 export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
@@ -103,6 +107,13 @@ export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
       'LOW',
       'Set by the controller for a broker that is new or has lost replicas to automatic replacement. The broker is ' +
         'filled once, and the controller then removes the key.',
+    ),
+    boolean(
+      DRAINED_KEY,
+      false,
+      'LOW',
+      'Set by odradek node drain: the node leads only the partitions that no other broker can lead. odradek node ' +
+        'undrain removes it.',
     ),
   ].map(key => [
     key.name,

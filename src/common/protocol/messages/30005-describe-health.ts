@@ -57,6 +57,7 @@ export const DescribeHealthResponse = message(
     keptBackupStates: f('int32', '0+'),
     failedTierReadAgeMs: AGE_MS,
     voters: f(array(VOTER), '0+'),
+    drainedNodes: f(array('int32'), '0+', { tag: 20, tagged: '0+' }),
   },
 );
 export type DescribeHealthResponse = Infer<typeof DescribeHealthResponse>;

@@ -5,7 +5,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { VoterReport } from '../../../common/protocol/messages/30005-describe-health.ts';
 import { counted } from '../counted.ts';
 import { someOf } from '../some-of.ts';
-import { keepsMajority } from '../stop-safety.ts';
+import { keepsMajority } from '../../../broker/metadata/stop-rule.ts';
 import type { Suggest } from '../suggest.ts';
 import { hasNewDisk, newDiskAdvice, unlistedVoters } from './observing-voters.ts';
 import { notChecked, type Problem, problem } from './problem.ts';

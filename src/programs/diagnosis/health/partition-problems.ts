@@ -3,7 +3,6 @@ import type { PartitionDescription } from '../../../common/client/admin/topics.t
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { counted } from '../counted.ts';
 import { someOf } from '../some-of.ts';
-import { replicasBehind } from '../stop-safety.ts';
 import type { Suggest } from '../suggest.ts';
 import { type Problem, type ProblemKind, problem } from './problem.ts';
 import { given, type Survey } from './survey.ts';
@@ -59,7 +58,8 @@ export function* partitionProblems(survey: Survey, suggest: Suggest): Iterable<P
   );
   yield* report(
     'under-replicated',
-    each => replicasBehind(each).some(id => adding.get(keyOf(each))?.includes(id) !== true),
+    each =>
+      each.replicas.some(id => !each.isr.includes(id) && adding.get(keyOf(each))?.includes(id) !== true),
     'replicas that are not in sync',
     'Clients are served, but may not be if another broker stops.',
   );

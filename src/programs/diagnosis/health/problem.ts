@@ -33,6 +33,7 @@ export const PROBLEM_KINDS = {
   'backup-old': ['critical', 'KafkaBackupTooOld'],
   'spare-node-down': ['warning', 'KafkaNodeDown'],
   'under-replicated': ['warning', 'KafkaUnderReplicated'],
+  drained: ['warning', null],
   'not-voting': ['warning', null],
   'voter-behind': ['warning', null],
   'healing-blocked': ['warning', 'KafkaHealingBlocked'],

@@ -41,7 +41,7 @@ import {
 } from '../../../common/protocol/messages/30008-describe-mirrors.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import { fullDirectories, healthAt } from '../full-directories.ts';
-import { ifGiven, orRefusal } from '../refusals.ts';
+import { ifGiven, isRefusal, orRefusal } from '../refusals.ts';
 import { firstAnswer } from './first-answer.ts';
 
 /** A broker may hold these APIs while it waits for controllers, so the client of a survey needs them as `separateApis`. */
@@ -83,6 +83,8 @@ export interface BrokerReport {
 
 /** The facts from which the verdict on a cluster's health is computed. */
 export interface Survey extends ClusterDescription {
+  /** The broker whose metadata was read. It reaches the controller if any does. */
+  readonly from: HostAndPort;
   readonly reports: readonly BrokerReport[];
   readonly quorum: QuorumHealth | KafkaError;
   /** The controllers in a broker's configuration. They are read only if neither the quorum nor a broker names them. */
@@ -108,12 +110,8 @@ export interface Unreached {
  * pending when it resolves.
  */
 export async function surveyCluster(client: ClusterClient): Promise<Survey | Unreached> {
-  const addresses = [...client.knownAddresses];
-  const entry = await firstAnswer(client.runtime.timers, addresses, ENTRY_MS, (from, isOver) =>
-    retrying(client, REFUSED_MS, isOver, () => describeCluster(client, { from }), isRefused),
-  );
-  if (Array.isArray(entry))
-    return { failures: entry.map((error, index) => error ?? silenceOf(addresses[index]!)) };
+  const entry = await findEntry(client);
+  if ('failures' in entry) return entry;
 
   const running = entry.answer.brokers.filter(({ fenced }) => !fenced);
   const others = running.filter(each => addressKey(each) !== addressKey(entry.from));
@@ -137,6 +135,7 @@ export async function surveyCluster(client: ClusterClient): Promise<Survey | Unr
   return {
     clusterId,
     brokers,
+    from,
     reports: reports.filter(({ broker }) => brokers.some(({ id, fenced }) => id === broker.id && !fenced)),
     quorum,
     configuredVoters: given(configuredVoters),
@@ -146,6 +145,27 @@ export async function surveyCluster(client: ClusterClient): Promise<Survey | Unr
     reassigning: given(reassigning),
     mirrors: mirrorsOf(reports),
   };
+}
+
+/** The first broker that answers, and its list of brokers. Rejects if none answers. */
+export async function enterCluster(client: ClusterClient): Promise<Entry> {
+  const entry = await findEntry(client);
+  if ('failures' in entry) throw entry.failures.find(isRefusal) ?? entry.failures[0]!;
+  return entry;
+}
+
+interface Entry {
+  readonly from: HostAndPort;
+  readonly answer: ClusterDescription;
+}
+
+async function findEntry(client: ClusterClient): Promise<Entry | Unreached> {
+  const addresses = [...client.knownAddresses];
+  const entry = await firstAnswer(client.runtime.timers, addresses, ENTRY_MS, (from, isOver) =>
+    retrying(client, REFUSED_MS, isOver, () => describeCluster(client, { from }), isRefused),
+  );
+  if (!Array.isArray(entry)) return entry;
+  return { failures: entry.map((error, index) => error ?? silenceOf(addresses[index]!)) };
 }
 
 /** An answer, or `undefined` in place of its error. */
@@ -239,7 +259,7 @@ async function voterListsOf(client: ClusterClient, reports: readonly BrokerRepor
 }
 
 /** Returns a function that waits for an answer of `address` until `limitMs` from now. */
-function limitOf({ runtime }: ClusterClient, address: HostAndPort, limitMs: number) {
+export function limitOf({ runtime }: ClusterClient, address: HostAndPort, limitMs: number) {
   const endMs = runtime.clock.monotonicMs() + limitMs;
   return async <T>(work: Promise<T>): Promise<T | KafkaError> => {
     const leftMs = Math.max(0, endMs - runtime.clock.monotonicMs());

@@ -2,6 +2,7 @@ import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.t
 import { counted } from '../counted.ts';
 import { someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
+import { drainProblems } from './drain-problems.ts';
 import { mirrorProblems } from './mirror-problems.ts';
 import {
   brokerProblems,
@@ -28,6 +29,7 @@ export function problemsOf(survey: Survey, suggest: Suggest): Problem[] {
   return worstFirst([
     ...brokerProblems(survey, suggest),
     ...quorumProblems(answered, suggest),
+    ...drainProblems(answered, suggest),
     ...certificateProblems(answered),
     ...electionProblems(answered),
     ...partitionProblems(answered, suggest),

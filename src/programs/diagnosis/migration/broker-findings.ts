@@ -4,7 +4,7 @@ import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts
 import { isSensitiveBrokerKey } from '../../../common/config/keys/broker-keys.ts';
 import { type ConfigReport, inspectKafkaConfig } from '../../../common/config/loader/config-loader.ts';
 import { hasReference } from '../../../common/config/properties/config-references.ts';
-import type { ClusterSurvey } from './cluster-survey.ts';
+import type { MigrationSurvey } from './migration-survey.ts';
 import { type MigrationFinding, orUnknown } from './finding.ts';
 
 /** The keys that name Java classes. */
@@ -23,7 +23,7 @@ const MODULES: readonly (readonly [RegExp, string])[] = [
 /** Checks the configuration of each broker of Apache Kafka. Equal findings of several brokers become one. */
 export async function brokerFindings(
   client: ClusterClient,
-  survey: ClusterSurvey,
+  survey: MigrationSurvey,
 ): Promise<MigrationFinding[]> {
   const { brokers } = await describeCluster(client);
   const merged = new Map<string, { finding: MigrationFinding; ids: number[] }>();

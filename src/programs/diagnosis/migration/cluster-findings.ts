@@ -8,10 +8,12 @@ import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
 import { FeatureName, SUPPORTED_FEATURES } from '../../../broker/metadata/features.ts';
 import { metadataVersionOf } from '../../../broker/metadata/metadata-version.ts';
 import { brokerFindings } from './broker-findings.ts';
-import type { ClusterSurvey } from './cluster-survey.ts';
+import type { MigrationSurvey } from './migration-survey.ts';
 import { type MigrationFinding, orUnknown } from './finding.ts';
 import { someOf } from '../some-of.ts';
-import { pauses, unsettled } from './stop-obstacles.ts';
+import { isPause, judgeStop } from '../../../broker/metadata/stop-rule.ts';
+import { stopObstacle } from '../stop-obstacles.ts';
+import { unsettled } from './unsettled.ts';
 import { tierFindings } from './tier-findings.ts';
 
 const TOPICS_PER_REQUEST = 500;
@@ -22,7 +24,7 @@ const TOPICS_PER_REQUEST = 500;
  */
 export async function clusterFindings(
   client: ClusterClient,
-  survey: ClusterSurvey,
+  survey: MigrationSurvey,
   config?: KafkaConfig,
 ): Promise<MigrationFinding[]> {
   const features = async (): Promise<MigrationFinding[]> => {
@@ -69,19 +71,23 @@ export function featureFindings(levels: ReadonlyMap<string, number>): MigrationF
 }
 
 /** Reports the gaps of the survey, the nodes that are behind, and the pauses that stops will cause. */
-function stateFindings(survey: ClusterSurvey): MigrationFinding[] {
+function stateFindings(survey: MigrationSurvey): MigrationFinding[] {
   const subject = 'cluster';
-  const waitAdvice = "Bring all nodes in sync. Until then, 'odradek migrate status' lets no other node stop.";
+  const waitAdvice =
+    "Bring all nodes in sync. Until then, 'odradek migrate status' may let no other node stop.";
   const pauseAdvice =
     "Add replicas or voters, or accept the pauses with 'odradek migrate status --allow-pause'. Any restart causes them.";
+  const pauses = survey.nodes.flatMap(({ id }) =>
+    judgeStop(survey, [id])
+      .filter(isPause)
+      .map(finding => stopObstacle(finding, [id])),
+  );
   const findings = [
     ...survey.gaps.map(({ reason }): MigrationFinding => ({ result: 'unknown', subject, detail: reason })),
-    ...[...unsettled(survey), ...survey.nodes.flatMap(({ id }) => pauses(survey, id))].map(
-      ({ kind, reason, names }): MigrationFinding => {
-        const advice = kind === 'pause' ? pauseAdvice : waitAdvice;
-        return { result: 'warning', subject, detail: reason, names, advice };
-      },
-    ),
+    ...[...unsettled(survey, survey.nodes), ...pauses].map(({ kind, reason, names }): MigrationFinding => {
+      const advice = kind === 'pause' ? pauseAdvice : waitAdvice;
+      return { result: 'warning', subject, detail: reason, names, advice };
+    }),
   ];
   const detail = `all ${survey.nodes.length} nodes are in sync, and each can be stopped without a pause`;
   return findings.length > 0 ? findings : [{ result: 'ok', subject, detail }];
@@ -90,7 +96,7 @@ function stateFindings(survey: ClusterSurvey): MigrationFinding[] {
 type Settings = ReadonlyMap<string, string>;
 
 /** The values that are set on each topic itself. */
-async function topicSettings(client: ClusterClient, survey: ClusterSurvey): Promise<Map<string, Settings>> {
+async function topicSettings(client: ClusterClient, survey: MigrationSurvey): Promise<Map<string, Settings>> {
   const topics = [...new Set(survey.partitions.map(({ topic }) => topic))];
   const settings = new Map<string, Settings>();
   for (let start = 0; start < topics.length; start += TOPICS_PER_REQUEST) {

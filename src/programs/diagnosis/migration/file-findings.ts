@@ -6,7 +6,7 @@ import { propertyLine } from '../../../common/config/properties/properties-file.
 import { loadMetaProperties, MetaPropertiesError } from '../../../broker/log/directories/meta-properties.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { adviceFor } from './broker-findings.ts';
-import type { ClusterSurvey } from './cluster-survey.ts';
+import type { MigrationSurvey } from './migration-survey.ts';
 import type { MigrationFinding } from './finding.ts';
 
 const RUN_ON_NODE =
@@ -19,7 +19,7 @@ export interface CheckedFile extends ConfigReport {
 }
 
 /** Checks whether Odradek starts with a node's configuration file and directories. Only reads them. */
-export function fileFindings(disk: Disk, report: CheckedFile, survey: ClusterSurvey): MigrationFinding[] {
+export function fileFindings(disk: Disk, report: CheckedFile, survey: MigrationSurvey): MigrationFinding[] {
   const { config, problems, warnings, unchecked } = report;
   const subject = 'file';
   const findings = [
@@ -60,7 +60,7 @@ function clusterIdAdvice(stored: string, ofBrokers: string): string {
   );
 }
 
-function directoryFindings(disk: Disk, config: KafkaConfig, survey: ClusterSurvey): MigrationFinding[] {
+function directoryFindings(disk: Disk, config: KafkaConfig, survey: MigrationSurvey): MigrationFinding[] {
   const { nodeId, metadataLogDir, logDirs } = config;
   const subject = `node ${nodeId}`;
   const unknown = (detail: string): MigrationFinding => ({

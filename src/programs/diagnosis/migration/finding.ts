@@ -1,4 +1,4 @@
-import { obstacleOf } from './obstacle.ts';
+import { obstacleOf } from '../obstacle.ts';
 
 /**
  * One result of `odradek migrate check`.

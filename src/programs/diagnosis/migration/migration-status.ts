@@ -1,7 +1,9 @@
-import type { ClusterSurvey, SurveyedNode } from './cluster-survey.ts';
+import type { MigrationSurvey, SurveyedNode } from './migration-survey.ts';
 import type { Product } from './node-software.ts';
-import type { Obstacle } from './obstacle.ts';
-import { obstaclesToStop, unsettled } from './stop-obstacles.ts';
+import type { Obstacle } from '../obstacle.ts';
+import { judgeStop } from '../../../broker/metadata/stop-rule.ts';
+import { stopObstacle } from '../stop-obstacles.ts';
+import { unsettled } from './unsettled.ts';
 
 export interface StatusQuestion {
   /** The program that all nodes are to run. */
@@ -27,28 +29,38 @@ export interface MigrationStatus {
 }
 
 /** Returns the node that the question is about; `null` if no node is known to be left. */
-export function nodeInQuestion({ nodes }: ClusterSurvey, { node, target }: StatusQuestion): number | null {
+export function nodeInQuestion({ nodes }: MigrationSurvey, { node, target }: StatusQuestion): number | null {
   return node ?? nextNode(nodes, target);
 }
 
 /** Decides which node moves next, and whether it may be stopped now. `ofStart` would keep the other program from starting. */
 export function migrationStatus(
-  survey: ClusterSurvey,
+  survey: MigrationSurvey,
   question: StatusQuestion,
   ofStart: readonly Obstacle[] = [],
 ): MigrationStatus {
   const { clusterId, nodes } = survey;
   const next = nodeInQuestion(survey, question);
-  const obstacles =
-    next === null
-      ? [...survey.gaps, ...unsettled(survey), ...unidentified(nodes)]
-      : [...obstaclesToStop(survey, next), ...unlisted(nodes, next), ...ofStart];
-  if (question.node === undefined && nodes.some(each => each.id === next && each.controller !== null))
-    obstacles.push(...silentVoters(nodes));
+  const found = [...survey.gaps];
+  if (next === null) found.push(...unsettled(survey, nodes), ...unidentified(nodes));
+  else {
+    if (question.node === undefined) found.push(...unfinishedMoves(survey, question.target, next));
+    const ofRule = judgeStop(survey, [next]).map(finding => stopObstacle(finding, [next]));
+    found.push(...ofRule, ...unlisted(nodes, next), ...ofStart);
+  }
+  const obstacles = [...new Map(found.map(each => [each.reason, each])).values()];
   const deciding = (['unknown', 'wait', 'pause'] as const).find(
     kind => obstacles.some(each => each.kind === kind) && !(kind === 'pause' && question.allowPause),
   );
   return { clusterId, nodes, next, answer: deciding ?? (next === null ? 'done' : 'stop'), obstacles };
+}
+
+/** No node is next until the previous move has ended. A node whose program is unknown may be in the middle of one. */
+function unfinishedMoves(survey: MigrationSurvey, target: Product, next: number): Obstacle[] {
+  const { nodes } = survey;
+  const moved = nodes.filter(({ software }) => software === null || software.product === target);
+  const isVoter = nodes.some(({ id, controller }) => id === next && controller !== null);
+  return [...unsettled(survey, moved), ...(isVoter ? silentVoters(nodes) : [])];
 }
 
 /** Brokers go first, because one broker is the smallest trial. The active controller goes last, to save elections. */

@@ -6,9 +6,9 @@ import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import { DESCRIBE_MIRRORS } from '../../../common/protocol/messages/30008-describe-mirrors.ts';
 import { someOf } from '../some-of.ts';
-import type { SurveyedNode } from './cluster-survey.ts';
+import type { SurveyedNode } from './migration-survey.ts';
 import { releaseOf } from './node-software.ts';
-import { type Obstacle, obstacleOf } from './obstacle.ts';
+import { type Obstacle, obstacleOf } from '../obstacle.ts';
 
 /** Apache Kafka 3.6.1 is the first to know `-stray`. Feature levels do not tell it from 3.6.0. */
 const WITHOUT_STRAYS = /^3\.[0-6]$/;

@@ -10,24 +10,42 @@ export interface RolloutPod {
 }
 
 /**
- * The next step of a rollout. `delete` is for a pod whose node does not run, so it stops nothing. `evict` stops a node,
- * and is subject to the disruption budget.
+ * The next step of a rollout. `evict` is subject to the disruption budget. `delete` is for a pod that has a problem,
+ * which the budget may count as disrupted already.
  */
 export type RolloutStep<Pod> =
   | { readonly kind: 'done' }
   | { readonly kind: 'wait'; readonly reasons: readonly string[] }
   | { readonly kind: 'delete' | 'evict'; readonly pod: Pod };
 
+/** Returns the reasons of the stop rule against stopping a pod's node. */
+export type PodJudge<Pod> = (pod: Pod) => readonly string[];
+
 /**
- * Chooses the next step for `pods`, which are in the order of their replacement. A running node is stopped only while
- * no other pod has a problem. A pod with a problem goes first, because the new template may be its repair.
+ * Chooses the next step for `pods`, which are in the order of their replacement. No running node is stopped until the
+ * pods of the new template are in sync, so a wrong template costs one node. An outdated pod with a problem goes first,
+ * because the new template may be its repair.
+ *
+ * `survey` resolves to `undefined` if the cluster cannot be asked. A node can then be spared only if all others are in
+ * sync, because the stop rule never objects to that.
  */
-export function nextRolloutStep<Pod extends RolloutPod>(pods: readonly Pod[]): RolloutStep<Pod> {
+export async function nextRolloutStep<Pod extends RolloutPod>(
+  pods: readonly Pod[],
+  survey: () => Promise<PodJudge<Pod> | undefined>,
+): Promise<RolloutStep<Pod>> {
   const troubled = pods.filter(pod => pod.problem !== undefined);
+  const problems = troubled.map(pod => `${pod.name}: ${pod.problem}`);
   const stopped = troubled.find(pod => pod.isOutdated && !pod.isRunning);
   if (stopped !== undefined) return { kind: 'delete', pod: stopped };
-  const next = pods.find(pod => pod.isOutdated && troubled.every(other => other === pod));
-  if (next !== undefined) return { kind: 'evict', pod: next };
-  if (troubled.length === 0) return { kind: 'done' };
-  return { kind: 'wait', reasons: troubled.map(pod => `${pod.name}: ${pod.problem}`) };
+  if (troubled.some(pod => !pod.isOutdated)) return { kind: 'wait', reasons: problems };
+  const candidates = troubled.length > 0 ? troubled : pods.filter(pod => pod.isOutdated).slice(0, 1);
+  if (candidates.length === 0) return { kind: 'done' };
+  const judge = await survey();
+  if (judge === undefined)
+    return candidates.length === 1
+      ? { kind: 'evict', pod: candidates[0]! }
+      : { kind: 'wait', reasons: problems };
+  const pod = candidates.find(each => judge(each).length === 0);
+  if (pod !== undefined) return { kind: pod.problem === undefined ? 'evict' : 'delete', pod };
+  return { kind: 'wait', reasons: candidates.map(each => `${each.name}: ${judge(each).join(', ')}`) };
 }

@@ -1,13 +1,21 @@
-import type { Logger } from '../../../common/base/logger.ts';
+import { type Logger, silentLogger } from '../../../common/base/logger.ts';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import type { KubernetesApi, Pod, StatefulSet } from './kubernetes-api.ts';
-import { nextRolloutStep, type RolloutPod } from './rollout-step.ts';
+import { nextRolloutStep, type PodJudge, type RolloutPod } from './rollout-step.ts';
+import { isPause, judgeStop } from '../../../broker/metadata/stop-rule.ts';
+import { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import { surveyForStop } from '../../diagnosis/health/stop-survey.ts';
+import { HELD_APIS } from '../../diagnosis/health/survey.ts';
+import { ifGiven } from '../../diagnosis/refusals.ts';
+import { stopObstacle } from '../../diagnosis/stop-obstacles.ts';
 
 /** The port at which all pods of the chart answer `/readyz`. */
 export const PROBE_PORT = 9404;
 
+/** The listener that the chart gives to each broker, without a login. */
+const BROKER_PORT = 9092;
 const CHECKSUM_ANNOTATION = 'checksum/nodes';
 /** The name of the container of a node. A service mesh may add others. */
 const NODE_CONTAINER = 'node';
@@ -79,7 +87,7 @@ export class Rollout {
       pods = await Promise.all(pods.map(pod => this.withOwnAnswer(pod)));
     } else if (this.lacking.length === 0) return;
 
-    const step = nextRolloutStep(pods);
+    const step = await nextRolloutStep(pods, () => this.survey(pods));
     if (step.kind === 'wait') return this.waitFor(step.reasons);
     if (step.kind === 'done') {
       this.lacking = [];
@@ -88,9 +96,30 @@ export class Rollout {
     const resource = step.pod.resource!;
     this.chosen = resource.metadata.uid;
     // A node that has just returned from a pause has old metadata, so two looks in a row must agree.
-    if (step.kind === 'evict' && chosen !== this.chosen) return;
+    if (step.pod.isRunning && chosen !== this.chosen) return;
     await this.api.remove(resource, step.kind);
     this.report('info', `the rollout replaces ${step.pod.name}`);
+  }
+
+  /** Resolves to `undefined` if the brokers cannot be asked, as behind a network policy. */
+  private async survey(pods: readonly SeenPod[]): Promise<PodJudge<SeenPod> | undefined> {
+    const brokers = pods.flatMap(({ name, resource }) => {
+      const host = resource?.status?.podIP;
+      return host === undefined || isController(name) ? [] : [{ host, port: BROKER_PORT }];
+    });
+    if (brokers.length === 0) return undefined;
+    const client = new ClusterClient(this.runtime, silentLogger, brokers, {}, { separateApis: HELD_APIS });
+    const facts = await ifGiven(surveyForStop(client)).finally(() => client.close());
+    // Settings may have given the nodes other ids than the chart does.
+    const isListed = ({ name, problem }: SeenPod): boolean =>
+      problem !== undefined ||
+      facts!.voters.has(nodeIdOf(name)) ||
+      facts!.troubleOf(nodeIdOf(name)) !== 'down';
+    if (facts === undefined || facts.gaps.length > 0 || !pods.every(isListed)) return undefined;
+    return ({ name }) =>
+      judgeStop(facts, [nodeIdOf(name)])
+        .filter(finding => !isPause(finding))
+        .map(finding => stopObstacle(finding, [nodeIdOf(name)]).reason);
   }
 
   private whyUnsettled({ metadata, status }: StatefulSet): string | undefined {
@@ -124,6 +153,15 @@ export class Rollout {
     if (line !== this.logged) this.logger[level](line);
     this.logged = line;
   }
+}
+
+function isController(podName: string): boolean {
+  return /-controller-\d+$/.test(podName);
+}
+
+/** The chart's properties files derive the id from the pod's index in this way. */
+function nodeIdOf(podName: string): number {
+  return Number(`${isController(podName) ? '100' : ''}${podName.slice(podName.lastIndexOf('-') + 1)}`);
 }
 
 /** The pods that `set` should have, the highest index first, and the surplus pods that have not ended yet. */

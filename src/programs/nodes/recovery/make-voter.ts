@@ -11,7 +11,7 @@ import { healthOf, isFollowing } from '../../../common/client/admin/quorum-healt
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { watchQuorum } from '../../diagnosis/migration/current-voters.ts';
+import { watchQuorum } from '../../diagnosis/current-voters.ts';
 
 /**
  * Makes a running controller a voter, in place of the entry that its id has from a lost disk. Resolves to false if it

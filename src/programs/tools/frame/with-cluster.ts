@@ -40,6 +40,8 @@ export interface AdminArguments {
   readonly commandConfig: string | undefined;
   /** Whether `bootstrapServer` names controllers instead of brokers. */
   readonly asksControllers?: boolean;
+  /** The APIs that get connections of their own. */
+  readonly separateApis?: readonly number[];
   /** Client properties that override the file. */
   readonly properties?: ReadonlyMap<string, string>;
   /** The properties that the tool reads itself. Others get a warning, unless the connection uses them. */
@@ -84,8 +86,11 @@ export async function withClient<T>(
   run: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {
   const { bootstrap, security } = await clusterAddress(context, args);
-  const { asksControllers = false } = args;
-  const client = new ClusterClient(context.runtime, silentLogger, bootstrap, security, { asksControllers });
+  const { asksControllers = false, separateApis = [] } = args;
+  const client = new ClusterClient(context.runtime, silentLogger, bootstrap, security, {
+    asksControllers,
+    separateApis,
+  });
   try {
     // Most requests need the active controller, so find it first.
     if (asksControllers)

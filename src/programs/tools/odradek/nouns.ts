@@ -40,8 +40,11 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
   [
     'node',
     {
-      summary: 'install a node on this machine, as a service',
-      load: async () => (await import('./node/node-commands.ts')).NODE_COMMANDS,
+      summary: 'install a node as a service, restart it safely, or drain it',
+      load: async () => [
+        ...(await import('./node/node-commands.ts')).NODE_COMMANDS,
+        ...(await import('./node/maintenance-commands.ts')).MAINTENANCE_COMMANDS,
+      ],
     },
   ],
   [

@@ -17,6 +17,7 @@ import { printJson, printLines, printTable } from '../../frame/output.ts';
 import { printProblems } from '../../frame/print-problems.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, clusterAddress, toolErrorOf } from '../../frame/with-cluster.ts';
+import { drainedNodesOf } from '../../../diagnosis/health/drain-problems.ts';
 
 /** The most partitions that are listed one by one. */
 const LISTED_MAX = 20;
@@ -108,6 +109,7 @@ function factsOf(survey: Survey) {
       reassigning: survey.reassigning ?? [],
     },
     hostRisks: hostRisksOf(survey),
+    drainedNodes: drainedNodesOf(survey),
   };
 }
 

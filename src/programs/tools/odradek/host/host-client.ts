@@ -1,5 +1,5 @@
 import { silentLogger } from '../../../../common/base/logger.ts';
-import { ClusterClient, hasCode } from '../../../../common/client/cluster/cluster-client.ts';
+import { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import type { ConnectionSecurity } from '../../../../common/client/connection/connection-security.ts';
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
 import type { EndPoint } from '../../../../common/config/listeners.ts';
@@ -9,6 +9,10 @@ import { interBrokerListenerOf, interBrokerSecurity } from '../../../nodes/node-
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { clusterAddress, toolErrorOf } from '../../frame/with-cluster.ts';
+import { isRefusal } from '../../../diagnosis/refusals.ts';
+import { HELD_APIS } from '../../../diagnosis/health/survey.ts';
+import { describeCluster } from '../../../../common/client/cluster/cluster-nodes.ts';
+import { listPartitions } from '../../../../common/client/admin/topics.ts';
 
 /** The listener and the credentials with which a command connects to the brokers of a host. */
 export interface HostLogin {
@@ -16,6 +20,12 @@ export interface HostLogin {
   readonly security: ConnectionSecurity;
   /** Whether the credentials are those of the node's own file. */
   readonly isOwn: boolean;
+}
+
+export interface HostAccess {
+  readonly login: HostLogin;
+  /** How long to wait for each broker, in seconds. */
+  readonly timeout: number;
 }
 
 export interface HostClient {
@@ -28,19 +38,6 @@ export interface HostClient {
 const ADVICE = "--command-config can name a file with an administrator's client settings";
 /** No ACL names this topic, so only a right to all topics covers it. */
 const UNKNOWN_TOPIC = 'zz-rights-of-odradek-host';
-const REFUSALS: ReadonlySet<number> = new Set([
-  Errors.CLUSTER_AUTHORIZATION_FAILED,
-  Errors.TOPIC_AUTHORIZATION_FAILED,
-]);
-
-/** Whether waiting cannot help, because a certificate, the login or a right is refused. */
-export function isRefusal(error: unknown): boolean {
-  // A connection reports a failed handshake or login as a network error.
-  return (
-    hasCode(error, REFUSALS) ||
-    (error instanceof KafkaError && /certificate|refuses the login/.test(error.message))
-  );
-}
 
 /** Without `commandConfig`, a secured host is asked as its brokers ask each other. Throws {@link ToolError}. */
 export async function hostLogin(
@@ -87,7 +84,9 @@ export async function withHost<T>(
 ): Promise<T> {
   const addressOf = ({ config }: SupervisedNode): EndPoint =>
     config.advertisedListeners.find(each => each.listenerName === listenerName)!;
-  const client = new ClusterClient(context.runtime, silentLogger, nodes.map(addressOf), security);
+  const client = new ClusterClient(context.runtime, silentLogger, nodes.map(addressOf), security, {
+    separateApis: HELD_APIS,
+  });
   let hasRights = !isOwn;
   const checkRights = async (): Promise<void> => {
     if (hasRights) return;
@@ -106,4 +105,19 @@ export async function withHost<T>(
   } finally {
     client.close();
   }
+}
+
+/** Whether the broker is unfenced and all its replicas are in sync, according to its own metadata. */
+export async function isInSync(
+  { client, addressOf, checkRights }: HostClient,
+  node: SupervisedNode,
+): Promise<boolean> {
+  const { config } = node;
+  await checkRights();
+  const { brokers } = await describeCluster(client);
+  if (brokers.find(({ id }) => id === config.nodeId)?.fenced !== false) return false;
+  const partitions = await listPartitions(client, addressOf(node));
+  return partitions.every(
+    ({ replicas, isr }) => !replicas.includes(config.nodeId) || isr.includes(config.nodeId),
+  );
 }

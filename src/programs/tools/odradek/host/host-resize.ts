@@ -11,8 +11,8 @@ import { withPlanAdvice } from '../cluster/plan-advice.ts';
 import type { NodeSupervisor } from '../../../nodes/node-supervisor.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
-import { withHost } from './host-client.ts';
-import { type HostAccess, isInSync, waitFor } from './broker-waits.ts';
+import { waitPatiently } from '../../../nodes/maintenance/patient-wait.ts';
+import { type HostAccess, isInSync, withHost } from './host-client.ts';
 
 export interface HostSize {
   /** The brokers that the host is to have; they have been started. */
@@ -36,15 +36,16 @@ export function resizeHost(
   return withHost(context, nodes, login, async host => {
     const { client } = host;
     let leaving = surplus;
-    await waitFor(context, timeout, 'no broker answers', async () => {
+    await waitPatiently(context, timeout, { reason: 'no broker answers' }, async () => {
       const { brokers } = await describeCluster(client);
       leaving = surplus.filter(({ config }) => brokers.some(({ id }) => id === config.nodeId));
-      return true;
+      return undefined;
     });
     for (const node of leaving) supervisor.start(node);
     for (const node of [...nodes, ...leaving]) {
-      await waitFor(context, timeout, `broker ${node.config.nodeId} is not in sync`, () =>
-        isInSync(host, node),
+      const lack = { reason: `broker ${node.config.nodeId} is not in sync`, advice: 'Its log says why.' };
+      await waitPatiently(context, timeout, lack, async () =>
+        (await isInSync(host, node)) ? undefined : lack,
       );
     }
     // Internal topics gain replicas on brokers that have just joined. Wait for that, so that it does not disturb the

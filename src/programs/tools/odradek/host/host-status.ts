@@ -4,9 +4,9 @@ import { versionOf } from '../../../../common/client/admin/describe-broker.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
-import { type HostClient, type HostLogin, isRefusal, withHost } from './host-client.ts';
+import { type HostClient, type HostLogin, isInSync, withHost } from './host-client.ts';
 import { hasReplicas, processOf, supervisorOf } from '../../../nodes/host/host-nodes.ts';
-import { isInSync } from './broker-waits.ts';
+import { isRefusal } from '../../../diagnosis/refusals.ts';
 
 interface BrokerStatus {
   readonly id: number;

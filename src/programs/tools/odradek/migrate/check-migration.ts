@@ -1,5 +1,5 @@
 import { clusterFindings } from '../../../diagnosis/migration/cluster-findings.ts';
-import { surveyCluster } from '../../../diagnosis/migration/cluster-survey.ts';
+import { surveyMigration } from '../../../diagnosis/migration/migration-survey.ts';
 import { fileFindings } from '../../../diagnosis/migration/file-findings.ts';
 import type { MigrationFinding } from '../../../diagnosis/migration/finding.ts';
 import { misreadLines } from '../../../diagnosis/migration/misread-lines.ts';
@@ -10,6 +10,7 @@ import type { ToolContext } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 import { inspectFile } from '../config/check-config.ts';
 import { ExitCode } from './exit-codes.ts';
+import { HELD_APIS } from '../../../diagnosis/health/survey.ts';
 
 interface CheckArguments extends AdminArguments {
   readonly config: string | undefined;
@@ -23,14 +24,18 @@ const EXIT_CODES = { ready: ExitCode.YES, blocked: ExitCode.NO, unknown: ExitCod
 export async function checkMigration(context: ToolContext, args: CheckArguments): Promise<number> {
   const { config: file } = args;
   const { report, misread = [] } = file === undefined ? {} : await checkFile(context, file, args.override);
-  const { clusterId, findings } = await withCluster(context, args, async client => {
-    const survey = await surveyCluster(client);
-    const ofFiles = report === undefined ? [] : fileFindings(context.runtime.disk, report, survey);
-    return {
-      clusterId: survey.clusterId,
-      findings: [...(await clusterFindings(client, survey, report?.config)), ...misread, ...ofFiles],
-    };
-  });
+  const { clusterId, findings } = await withCluster(
+    context,
+    { ...args, separateApis: HELD_APIS },
+    async client => {
+      const survey = await surveyMigration(client);
+      const ofFiles = report === undefined ? [] : fileFindings(context.runtime.disk, report, survey);
+      return {
+        clusterId: survey.clusterId,
+        findings: [...(await clusterFindings(client, survey, report?.config)), ...misread, ...ofFiles],
+      };
+    },
+  );
   const has = (result: MigrationFinding['result']): boolean => findings.some(each => each.result === result);
   const answer = has('blocker') ? 'blocked' : has('unknown') ? 'unknown' : 'ready';
   if (args.json) {

@@ -1,5 +1,5 @@
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
-import { surveyCluster } from '../../../diagnosis/migration/cluster-survey.ts';
+import { surveyMigration } from '../../../diagnosis/migration/migration-survey.ts';
 import {
   type MigrationStatus,
   migrationStatus,
@@ -7,13 +7,14 @@ import {
   type StatusQuestion,
 } from '../../../diagnosis/migration/migration-status.ts';
 import { PRODUCT_NAMES, softwareText } from '../../../diagnosis/migration/node-software.ts';
-import { isLasting } from '../../../diagnosis/migration/obstacle.ts';
+import { isLasting } from '../../../diagnosis/obstacle.ts';
 import { obstaclesToGoBack } from '../../../diagnosis/migration/way-back.ts';
 import { KafkaError } from '../../../../common/protocol/errors.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 import { ExitCode } from './exit-codes.ts';
+import { HELD_APIS } from '../../../diagnosis/health/survey.ts';
 
 interface StatusArguments extends AdminArguments {
   readonly controllerConfig: string | undefined;
@@ -42,10 +43,10 @@ export async function showStatus(context: ToolContext, args: StatusArguments): P
   if (node !== undefined && !Number.isInteger(node))
     throw new ToolError('--node: it must be the id of a node');
   const question: StatusQuestion = { target: args.back ? 'apache-kafka' : 'odradek', node, allowPause };
-  const status = await withCluster(context, args, client => {
+  const status = await withCluster(context, { ...args, separateApis: HELD_APIS }, client => {
     const ask = (controllers: ClusterClient): Promise<MigrationStatus> =>
       awaitAnswer(context, client, wait, async () => {
-        const survey = await surveyCluster(client, controllers);
+        const survey = await surveyMigration(client, controllers);
         const next = nodeInQuestion(survey, question);
         const ofStart = args.back && next !== null ? await obstaclesToGoBack(client, survey.nodes, next) : [];
         return migrationStatus(survey, question, ofStart);

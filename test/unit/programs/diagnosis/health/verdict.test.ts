@@ -39,6 +39,7 @@ function verdictOn(changes: Partial<Survey>) {
     ...{
       clusterId: 'c',
       brokers,
+      from: brokers[0]!,
       reports,
       quorum: quorumOf([1, 2, 3].map(voter)),
       configuredVoters: undefined,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ClusterSurvey } from '../../../../../src/programs/diagnosis/migration/cluster-survey.ts';
+import type { MigrationSurvey } from '../../../../../src/programs/diagnosis/migration/migration-survey.ts';
 import {
   type CheckedFile,
   fileFindings,
@@ -11,7 +11,7 @@ test.each(['zürich-東 ', 'città', 'prod '])('the advice for the cluster id %j
   disk.makeDirectorySync('/data');
   const config = { nodeId: 1, metadataLogDir: '/data', logDirs: ['/data'] };
   const report = { config, problems: [], warnings: [], unchecked: [] } as unknown as CheckedFile;
-  const ofApacheKafka = { clusterId: Buffer.from(id).toString('latin1') } as ClusterSurvey;
+  const ofApacheKafka = { clusterId: Buffer.from(id).toString('latin1') } as MigrationSurvey;
   const findingWith = (line: string) => {
     disk.replaceFileSync('/data/meta.properties', Buffer.from(`version=1\nnode.id=1\n${line}\n`));
     return fileFindings(disk, report, ofApacheKafka).at(-1)!;

@@ -1,11 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { QuorumState } from '../../../../../src/common/client/admin/quorum.ts';
-import type { PartitionDescription } from '../../../../../src/common/client/admin/topics.ts';
 import type {
-  ClusterSurvey,
+  MigrationSurvey,
   SurveyedNode,
-} from '../../../../../src/programs/diagnosis/migration/cluster-survey.ts';
-import { currentVoters } from '../../../../../src/programs/diagnosis/migration/current-voters.ts';
+} from '../../../../../src/programs/diagnosis/migration/migration-survey.ts';
+import { currentVoters } from '../../../../../src/programs/diagnosis/current-voters.ts';
 import {
   migrationStatus,
   type StatusQuestion,
@@ -19,22 +18,28 @@ function node(id: number, more: Partial<SurveyedNode> = {}): SurveyedNode {
   return { id, address: null, software: APACHE, broker: 'running', controller, ...more };
 }
 
-function orders(replicas: number[], isr = replicas, leader = isr[0] ?? -1): PartitionDescription[] {
-  return [{ topic: 'orders', partition: 0, leader, replicas, isr }];
+function orders(replicas: number[], isr = replicas, minimum = 2): MigrationSurvey['partitions'] {
+  return [
+    { topic: 'orders', partition: 0, leader: isr[0]!, replicas, isr, adding: [], stalled: [], minimum },
+  ];
 }
 
 /** The answer and its reasons, for three combined nodes in sync unless `survey` says otherwise. */
 function ask(
-  survey: Partial<ClusterSurvey>,
+  survey: Partial<MigrationSurvey>,
   question: Partial<StatusQuestion> = {},
 ): (string | number | null)[] {
+  const { nodes = [node(1), node(2), node(3)] } = survey;
+  const voters = nodes.filter(({ controller }) => controller !== null);
   const { answer, next, obstacles } = migrationStatus(
     {
       clusterId: 'id',
-      nodes: [node(1), node(2), node(3)],
+      nodes,
       partitions: orders([1, 2, 3]),
-      minimums: new Map([['orders', 2]]),
-      reassigning: [],
+      troubleOf: id => (nodes.find(each => each.id === id)?.broker === 'down' ? 'silent' : undefined),
+      voters: new Map(
+        voters.map(({ id, controller }) => [id, controller === 'behind' ? 'silent' : undefined]),
+      ),
       gaps: [],
       ...survey,
     },
@@ -67,10 +72,20 @@ describe('the next node', () => {
 });
 
 describe('a node must wait', () => {
-  test('for another replica, even where min.insync.replicas would allow the stop', () => {
-    const survey = { partitions: orders([1, 2, 3], [1, 2]), minimums: new Map([['orders', 1]]) };
+  test('for a replica that min.insync.replicas needs, and that replica need not wait', () => {
+    const survey = { partitions: orders([1, 2, 3], [1, 2]) };
     expect(ask(survey, { allowPause: true })).toEqual(['wait', 2, 'broker 3 is not in sync for orders-0']);
     expect(ask(survey, { node: 3 })).toEqual(['stop', 3]);
+    expect(ask({ partitions: orders([1, 2, 3], [1, 2], 1) })).toEqual(['stop', 2]);
+  });
+
+  test('for the end of the previous move, even where min.insync.replicas would allow the stop', () => {
+    const partitions = orders([1, 2, 3], [1, 2], 1);
+    const moved = { partitions, nodes: [node(1), node(2), node(3, { software: OURS })] };
+    expect(ask(moved)).toEqual(['wait', 2, 'broker 3 is not in sync for orders-0']);
+    const moving = { partitions, nodes: [node(1), node(2), node(3, { software: null, broker: 'down' })] };
+    expect(ask(moving).slice(0, 2)).toEqual(['wait', 2]);
+    expect(ask(moving, { node: 2 })).toEqual(['stop', 2]);
   });
 
   test('for a broker that has died and is still in the ISR', () => {
@@ -78,15 +93,9 @@ describe('a node must wait', () => {
     expect(ask({ nodes })).toEqual(['wait', 2, 'broker 3 does not answer, and is a replica of orders-0']);
   });
 
-  test('for another voter, a leader and a reassignment', () => {
+  test('for another voter', () => {
     const nodes = [node(1), node(2), node(3, { controller: 'behind' })];
     expect(ask({ nodes })).toEqual(['wait', 2, expect.stringContaining('controller 3 is down')]);
-    expect(ask({ partitions: orders([1, 2, 3], [1, 2, 3], -1) })).toEqual([
-      'wait',
-      2,
-      'there is no leader for orders-0',
-    ]);
-    expect(ask({ reassigning: ['orders-0'] })).toEqual(['wait', 2, 'a reassignment is running for orders-0']);
   });
 });
 
@@ -94,7 +103,7 @@ test.each([
   ['has the only replica of orders-0', { partitions: orders([2]) }],
   ['refuses writes with acks=all to orders-0', { partitions: orders([1, 2]) }],
   [
-    'no majority without controller 2',
+    'no majority without node 2',
     { nodes: [node(1), node(2), node(3, { controller: null, software: OURS })] },
   ],
 ])('a pause needs --allow-pause: %s', (text, survey) => {

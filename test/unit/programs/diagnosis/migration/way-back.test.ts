@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { SurveyedNode } from '../../../../../src/programs/diagnosis/migration/cluster-survey.ts';
+import type { SurveyedNode } from '../../../../../src/programs/diagnosis/migration/migration-survey.ts';
 import { mayLackStrays } from '../../../../../src/programs/diagnosis/migration/way-back.ts';
 
 const LEVELS = { '3.5': 11, '3.6': 14, '3.7': 15 } as const;

@@ -1,5 +1,6 @@
-import { describeQuorum, type QuorumState } from '../../../common/client/admin/quorum.ts';
-import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import { describeQuorum, type QuorumState } from '../../common/client/admin/quorum.ts';
+import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
+import type { HostAndPort } from '../../common/client/connection/network-client.ts';
 
 /** A fetch waits at the leader for up to 500 ms, and may be counted again at its end, after its sender has died. */
 const FETCH_WAIT_MS = 600;
@@ -15,15 +16,21 @@ export interface WatchedQuorum {
 
 /**
  * Watches the quorum for one to three seconds. A single answer is not enough: a voter that was stopped a moment ago
- * still looks healthy in it.
+ * still looks healthy in it. It asks through the broker at `from`, or any, and ends early when all `awaited` voters are
+ * current; by default these are all.
  */
-export async function watchQuorum(client: ClusterClient): Promise<WatchedQuorum> {
-  const first = await describeQuorum(client);
+export async function watchQuorum(
+  client: ClusterClient,
+  from?: HostAndPort,
+  awaited?: readonly number[],
+): Promise<WatchedQuorum> {
+  const first = await describeQuorum(client, from);
   for (let looks = 1; ; looks++) {
     await client.pause(LOOK_EVERY_MS);
-    const state = await describeQuorum(client);
+    const state = await describeQuorum(client, from);
     const current = currentVoters(first, state);
-    if (current.length === state.voters.length || looks === LOOKS_MAX) return { state, current };
+    const wanted = awaited ?? state.voters.map(({ replicaId }) => replicaId);
+    if (wanted.every(id => current.includes(id)) || looks === LOOKS_MAX) return { state, current };
   }
 }
 

@@ -1,4 +1,4 @@
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 
 /**
  * A reason not to stop a node now.

@@ -1,0 +1,200 @@
+import { isPause, judgeStop, type StopFinding } from '../../../broker/metadata/stop-rule.ts';
+import { ToolError } from '../../../common/base/tool-error.ts';
+import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { drainedNodesOf } from '../../diagnosis/health/drain-problems.ts';
+import { surveyForStop } from '../../diagnosis/health/stop-survey.ts';
+import type { Obstacle } from '../../diagnosis/obstacle.ts';
+import { orRefusal } from '../../diagnosis/refusals.ts';
+import { nodesText, stopObstacle } from '../../diagnosis/stop-obstacles.ts';
+import type { NodeContext } from '../node-context.ts';
+import { DrainRequests } from './drain-requests.ts';
+import { lackOfSync, returnLeaderships } from './node-sync.ts';
+import { type Lack, waitPatiently } from './patient-wait.ts';
+
+/** The end of a drain is tried for this long, because a controller may just be elected. */
+const UNDRAIN_SECONDS = 30;
+
+export interface DrainResult {
+  /** False if the controller knows no drains, and the command has applied the stop rule itself. */
+  readonly isDrained: boolean;
+  /** The partitions, or the quorum, that pause while the nodes are down. */
+  readonly pauses: readonly Obstacle[];
+}
+
+/** The stop of the nodes, and their start. */
+export interface Restart {
+  /** Stops the nodes, and has them started. */
+  run(): Promise<void>;
+  /** The nodes that must come back. */
+  readonly awaited: readonly number[];
+  /** Why they have not come back, as their machine sees it. Throws {@link ToolError} if they will not. */
+  lack(): Promise<Lack | undefined>;
+}
+
+/** Takes nodes that stop together out of service, and back in. Methods throw {@link ToolError}, or a refusal. */
+export class Maintenance {
+  private readonly context: Pick<NodeContext, 'runtime' | 'print' | 'complain'>;
+  private readonly client: ClusterClient;
+  private readonly nodeIds: readonly number[];
+  /** The time for which each wait goes on without progress. */
+  private readonly seconds: number;
+  private readonly requests: DrainRequests;
+  private readonly name: string;
+  /** Whether a controller has marked the nodes as drained, or may have. */
+  private isMarked = false;
+
+  /** `client` needs `HELD_APIS`. */
+  constructor(
+    context: Maintenance['context'],
+    client: ClusterClient,
+    nodeIds: readonly number[],
+    seconds: number,
+  ) {
+    this.context = context;
+    this.client = client;
+    this.nodeIds = nodeIds;
+    this.seconds = seconds;
+    this.requests = new DrainRequests(client, nodeIds);
+    this.name = nodesText('node', nodeIds);
+  }
+
+  /** Resolves when the nodes may be stopped. If it fails, nodes that were not drained before are not drained. */
+  async drain(): Promise<DrainResult> {
+    let result: DrainResult | undefined;
+    const first = {
+      reason: `${this.name} cannot be stopped yet: the cluster does not answer`,
+      advice: "Nothing was stopped. 'odradek cluster status' shows the problems of the cluster.",
+    };
+    try {
+      await waitPatiently(this.context, this.seconds, first, async () => {
+        const outcome = await this.tryDrain();
+        if ('reason' in outcome) return outcome;
+        result = outcome;
+        return undefined;
+      });
+    } catch (error) {
+      if (this.isMarked && this.requests.wereDrained === false) await this.undrainAfterFailure();
+      throw error;
+    }
+    for (const { reason } of result!.pauses) this.context.print(`This stop is a pause: ${reason}`);
+    return result!;
+  }
+
+  /** Waits until the nodes are running and in sync. */
+  async awaitSync(
+    { awaited, lack }: Omit<Restart, 'run'> = { awaited: this.nodeIds, lack: noLack },
+  ): Promise<void> {
+    const first = { reason: `${this.name} has not come back`, advice: 'The log of the node says why.' };
+    await waitPatiently(
+      this.context,
+      this.seconds,
+      first,
+      async () => (await lack()) ?? (await lackOfSync(this.client, awaited)),
+    );
+  }
+
+  /** Ends the drain, and gives the nodes their partitions back. */
+  async undrain(): Promise<void> {
+    await this.unmark();
+    const failure = await returnLeaderships(this.client, this.nodeIds);
+    if (failure !== undefined)
+      this.context.complain(
+        `Warning: the partitions return at the next preferred election: ${failure.message}`,
+      );
+  }
+
+  /**
+   * Restarts nodes that are drained or down, and returns them to service. If they do not come back, the drain ends too:
+   * the rule counts a node that is down anyway, and the next command may be of a version that knows no drains.
+   */
+  async restart(restart: Restart): Promise<void> {
+    try {
+      await restart.run();
+      await this.awaitSync(restart);
+    } catch (error) {
+      if (this.isMarked) await this.undrainAfterFailure();
+      throw error;
+    }
+    await this.undrain();
+  }
+
+  private async tryDrain(): Promise<DrainResult | Lack> {
+    const answer = await orRefusal(this.requests.ask(true));
+    if (answer instanceof KafkaError) {
+      if (answer.code === Errors.INVALID_REQUEST) throw new ToolError(answer.message);
+      if (answer.code !== Errors.REQUEST_TIMED_OUT) throw answer;
+      this.isMarked ||= this.requests.wereDrained !== undefined;
+      // Without an active controller, only a survey can name the nodes that are missing.
+      const outcome = await this.judgeBySurvey();
+      if ('reason' in outcome) return outcome;
+      throw answer;
+    }
+    if (answer === undefined) return await this.judgeBySurvey();
+    const findings = answer.findings as StopFinding[];
+    this.isMarked ||= answer.outcome !== 'refused';
+    if (answer.outcome === 'handing-over')
+      return { reason: `${this.name} hands its leaderships over`, step: '' };
+    return this.lackOf(findings, answer.drainedNodes, []) ?? this.resultOf(true, findings);
+  }
+
+  private async judgeBySurvey(): Promise<DrainResult | Lack> {
+    const facts = await surveyForStop(this.client);
+    const unknown = facts.gaps.find(({ kind }) => kind === 'unknown');
+    if (unknown !== undefined)
+      throw new ToolError(`it is not known whether ${this.name} can be stopped: ${unknown.reason}`);
+    const findings = judgeStop(facts, this.nodeIds);
+    return this.lackOf(findings, drainedNodesOf(facts.survey), facts.gaps) ?? this.resultOf(false, findings);
+  }
+
+  private resultOf(isDrained: boolean, findings: readonly StopFinding[]): DrainResult {
+    return { isDrained, pauses: findings.map(finding => stopObstacle(finding, this.nodeIds)) };
+  }
+
+  private lackOf(
+    findings: readonly StopFinding[],
+    drained: readonly number[],
+    gaps: readonly Obstacle[],
+  ): Lack | undefined {
+    const against = findings.filter(finding => !isPause(finding));
+    const reasons = [...gaps, ...against.map(each => stopObstacle(each, this.nodeIds))].map(
+      each => each.reason,
+    );
+    if (reasons.length === 0) return undefined;
+    if (against.some(({ cause }) => cause === 'together')) {
+      throw new ToolError(
+        `${this.name} cannot be stopped together: ${reasons.join('; ')}. Nothing was stopped. Spread the replicas with ` +
+          "'odradek cluster rebalance', or stop one node at a time, as 'odradek host restart' does.",
+      );
+    }
+    const reason = `${this.name} cannot be stopped yet: ${reasons.join('; ')}`;
+    const ids = [...new Set(against.map(({ nodeId }) => nodeId))].sort((a, b) => a - b);
+    if (ids.length === 0) return { reason };
+    const [busy, broken] = [ids.filter(id => drained.includes(id)), ids.filter(id => !drained.includes(id))];
+    const advice =
+      broken.length > 0
+        ? `Mend ${nodesText('node', broken)} first. To roll a version back, begin there.`
+        : `End the maintenance of ${nodesText('node', busy)} first: odradek node undrain ${busy.join(' ')}`;
+    const isStuck = busy.length === 0 && against.every(({ cause }) => cause !== 'behind');
+    return { reason, advice: `Nothing was stopped. ${advice}`, step: ids.join(), isStuck };
+  }
+
+  private unmark(): Promise<void> {
+    const first = {
+      reason: `${this.name} may still be drained`,
+      advice: `When the cluster answers again, run: odradek node undrain --no-wait ${this.nodeIds.join(' ')}`,
+    };
+    return waitPatiently(this.context, UNDRAIN_SECONDS, first, async () => {
+      await this.requests.undrain(this.isMarked);
+      return undefined;
+    });
+  }
+
+  private async undrainAfterFailure(): Promise<void> {
+    await this.unmark().catch((error: Error) => this.context.complain(`Warning: ${error.message}`));
+  }
+}
+
+async function noLack(): Promise<undefined> {
+  return undefined;
+}

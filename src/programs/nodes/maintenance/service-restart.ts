@@ -1,0 +1,77 @@
+import { join } from 'node:path';
+import { METADATA_DIRECTORY } from '../../../broker/quorum/metadata-log-names.ts';
+import { ToolError } from '../../../common/base/tool-error.ts';
+import type { HostAndPort } from '../../../common/config/listeners.ts';
+import type { Administration } from '../../../common/runtime/administration.ts';
+import { isSystemError } from '../../../common/runtime/system-error.ts';
+import { loadConfig } from '../configuration-files.ts';
+import { formattedNodes, hasReplicas, type HostFile } from '../host/host-nodes.ts';
+import { SERVICE, STATE_DIRECTORY } from '../install/layout.ts';
+import { serviceAccount, serviceEnvironment, serviceFailure, unitProperty } from '../install/service.ts';
+import type { NodeContext } from '../node-context.ts';
+import { readMetadataCopy, replay } from '../recovery/metadata-copy.ts';
+import type { SupervisedNode } from '../supervised-node.ts';
+import type { Restart } from './maintenance.ts';
+
+/* The nodes that this machine's service runs, and their restart by systemd. */
+
+/** Returns the nodes of the service, the first one first, and the context in which the service reads its files. */
+export async function serviceNodes<Context extends NodeContext>(
+  caller: Context,
+  admin: Administration,
+  file: HostFile,
+): Promise<{ context: Context; nodes: SupervisedNode[] }> {
+  if (!admin.isRoot) throw new ToolError("only root can read the node's file: run this with sudo");
+  await serviceAccount(admin);
+  const environment = await serviceEnvironment(admin, caller.runtime.disk);
+  const context = { ...caller, workingDirectory: STATE_DIRECTORY, environment };
+  const { config } = loadConfig(context, file.config, file.override);
+  const isHost = (await unitProperty(admin, SERVICE, 'ExecStart')).includes(' host start ');
+  const nodes = isHost ? formattedNodes(context, file) : [];
+  return {
+    context,
+    nodes: nodes.length > 0 ? nodes : [{ path: file.config, overrides: file.override, config }],
+  };
+}
+
+/** The addresses of the brokers in a node's own metadata, for a node that does not answer. Empty if it is unreadable. */
+export function knownBrokers(
+  { runtime }: NodeContext,
+  { config }: SupervisedNode,
+  listenerName: string,
+): HostAndPort[] {
+  try {
+    const { image } = replay(readMetadataCopy(runtime.disk, join(config.metadataLogDir, METADATA_DIRECTORY)));
+    return [...image.cluster.brokers.values()].flatMap(({ listeners }) => listeners.get(listenerName) ?? []);
+  } catch (error) {
+    if (error instanceof ToolError || isSystemError(error)) return [];
+    throw error;
+  }
+}
+
+export function serviceRestart(
+  context: NodeContext,
+  admin: Administration,
+  nodes: readonly SupervisedNode[],
+): Restart {
+  let pid: string | undefined;
+  return {
+    // A host does not start further brokers without replicas if it has fewer cores now.
+    awaited: nodes
+      .filter((node, slot) => slot === 0 || hasReplicas(context, node))
+      .map(node => node.config.nodeId),
+    async run() {
+      context.print(`Restarting ${SERVICE}.service`);
+      await admin.run('systemctl', ['reset-failed', SERVICE]);
+      if ((await unitProperty(admin, SERVICE, 'NeedDaemonReload')) === 'yes')
+        await admin.run('systemctl', ['daemon-reload']);
+      const { exitCode, errorOutput } = await admin.run('systemctl', ['restart', SERVICE]);
+      pid = await unitProperty(admin, SERVICE, 'MainPID');
+      if (exitCode !== 0 || pid === '0') throw await serviceFailure(admin, errorOutput);
+    },
+    async lack() {
+      if ((await unitProperty(admin, SERVICE, 'MainPID')) !== pid) throw await serviceFailure(admin);
+      return undefined;
+    },
+  };
+}

@@ -1,0 +1,200 @@
+import { resolve } from 'node:path';
+import { readMetaProperties } from '../../../../broker/log/directories/meta-properties.ts';
+import { describeQuorum } from '../../../../common/client/admin/quorum.ts';
+import { listPartitions } from '../../../../common/client/admin/topics.ts';
+import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
+import { DEFAULT_BOOTSTRAP_SERVER } from '../../../../common/client/connection/bootstrap-servers.ts';
+import { KafkaError } from '../../../../common/protocol/errors.ts';
+import type { Administration } from '../../../../common/runtime/administration.ts';
+import { NodeAdministration } from '../../../../common/runtime/node/platform/node-administration.ts';
+import { enterCluster, HELD_APIS } from '../../../diagnosis/health/survey.ts';
+import { ifGiven, isRefusal, orRefusal } from '../../../diagnosis/refusals.ts';
+import { nodesText } from '../../../diagnosis/stop-obstacles.ts';
+import type { HostFile } from '../../../nodes/host/host-nodes.ts';
+import { SERVICE } from '../../../nodes/install/layout.ts';
+import { runs } from '../../../nodes/install/service.ts';
+import { Maintenance } from '../../../nodes/maintenance/maintenance.ts';
+import { knownBrokers, serviceNodes, serviceRestart } from '../../../nodes/maintenance/service-restart.ts';
+import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
+import { printJson } from '../../frame/output.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { withCluster } from '../../frame/with-cluster.ts';
+import { hostLogin, withHost } from '../host/host-client.ts';
+
+interface MaintenanceArguments extends HostFile {
+  readonly nodes?: readonly string[] | undefined;
+  readonly bootstrapServer: string | undefined;
+  readonly commandConfig: string | undefined;
+  /** In seconds. */
+  readonly timeout: number;
+  readonly json: boolean;
+}
+
+/** `odradek node drain`. */
+export async function drainNodes(caller: ToolContext, args: MaintenanceArguments): Promise<number> {
+  await withNodes(caller, args, async (maintenance, nodeIds) => {
+    const { isDrained, pauses } = await maintenance.drain();
+    if (args.json) return printJson(caller, { nodeIds, isDrained, pauses });
+    const name = nodesText('Node', nodeIds);
+    if (isDrained)
+      return caller.print(`${name} may be stopped, until 'odradek node undrain' ends the drain.`);
+    caller.print(`${name} may be stopped now. The stop itself hands the partitions over.`);
+    caller.print(
+      'The active controller knows no drains, so nothing keeps others from stopping a second node.',
+    );
+  });
+  return 0;
+}
+
+/** `odradek node undrain`. */
+export async function undrainNodes(
+  caller: ToolContext,
+  args: MaintenanceArguments & { readonly wait: boolean },
+): Promise<number> {
+  await withNodes(caller, args, async (maintenance, nodeIds) => {
+    if (args.wait)
+      await maintenance.awaitSync().catch(withAdvice('To end the drain all the same, add --no-wait.'));
+    await maintenance.undrain();
+    if (args.json) printJson(caller, { nodeIds });
+    else caller.print(`${nodesText('Node', nodeIds)}: ${args.wait ? 'in sync, and ' : ''}not drained.`);
+  });
+  return 0;
+}
+
+/** `odradek node restart`. */
+export async function restartNode(
+  caller: ToolContext,
+  args: MaintenanceArguments,
+  admin: Administration = new NodeAdministration(),
+): Promise<number> {
+  const { context, nodes } = await ownNodes(caller, args, admin);
+  const restart = serviceRestart(context, admin, nodes);
+  // A node without a process takes nothing from the cluster, which need not even have a quorum.
+  const isRunning = await runs(admin, SERVICE);
+  await withOwnCluster(context, args, nodes, isRunning, async (client, nodeIds) => {
+    const maintenance = new Maintenance(context, client, nodeIds, args.timeout);
+    const override = `To restart it although clients may be interrupted: sudo systemctl restart ${SERVICE}`;
+    const { pauses = [] } = isRunning ? await maintenance.drain().catch(withAdvice(override)) : {};
+    await maintenance.restart(restart);
+    if (args.json) printJson(caller, { nodeIds, pauses });
+    else caller.print(`${nodesText('Node', nodeIds)}: restarted, and in sync.`);
+  });
+  return 0;
+}
+
+function withAdvice(advice: string): (error: unknown) => never {
+  return error => {
+    throw error instanceof ToolError ? new ToolError(`${error.message}\n${advice}`) : error;
+  };
+}
+
+/** With `--json`, progress goes to the error output. */
+function progressContext(context: ToolContext, { json, timeout }: MaintenanceArguments): ToolContext {
+  if (!(timeout > 0)) throw new ToolError('--timeout: it must be a number of seconds');
+  return json ? { ...context, print: context.complain } : context;
+}
+
+function ownNodes(caller: ToolContext, args: MaintenanceArguments, admin: Administration) {
+  const file = { ...args, config: resolve(caller.workingDirectory, args.config) };
+  return serviceNodes({ ...progressContext(caller, args), caller }, admin, file);
+}
+
+async function withNodes(
+  caller: ToolContext,
+  args: MaintenanceArguments,
+  run: (maintenance: Maintenance, nodeIds: readonly number[]) => Promise<void>,
+): Promise<void> {
+  const runOn = (client: ClusterClient, ids: readonly number[]): Promise<void> =>
+    run(new Maintenance(progressContext(caller, args), client, ids, args.timeout), ids);
+  const { nodes: names = [], bootstrapServer = DEFAULT_BOOTSTRAP_SERVER } = args;
+  if (names.length > 0) {
+    const address = { ...args, bootstrapServer, separateApis: HELD_APIS };
+    return await withCluster(caller, address, async client => runOn(client, await idsOf(client, names)));
+  }
+  const { context, nodes } = await ownNodes(caller, args, new NodeAdministration()).catch(
+    withAdvice('To work on other nodes, name their ids or hosts.'),
+  );
+  await withOwnCluster(context, args, nodes, true, runOn);
+}
+
+/**
+ * Connects to the cluster of this machine's nodes, with their own credentials unless others are given. If `mustAnswer`,
+ * it checks that the cluster is theirs, and leaves out the further brokers of a host that it does not have.
+ */
+async function withOwnCluster(
+  context: ToolContext & { readonly caller: ToolContext },
+  args: MaintenanceArguments,
+  nodes: readonly SupervisedNode[],
+  mustAnswer: boolean,
+  run: (client: ClusterClient, nodeIds: readonly number[]) => Promise<void>,
+): Promise<void> {
+  const { bootstrapServer, commandConfig } = args;
+  const first = nodes[0]!;
+  const ids = nodes.map(({ config }) => config.nodeId);
+  const runChecked = async (client: ClusterClient): Promise<void> => {
+    if (!mustAnswer)
+      return await run(client, serviceRestart(context, new NodeAdministration(), nodes).awaited);
+    const entry = await orRefusal(enterCluster(client));
+    if (entry instanceof KafkaError && isRefusal(entry)) throw entry;
+    // The first node may be starting, as after a reboot. The waits then say that the cluster does not answer.
+    if (entry instanceof KafkaError) return await run(client, ids);
+    const { clusterId, brokers } = entry.answer;
+    const own = readMetaProperties(context.runtime.disk, first.config.metadataLogDir)?.clusterId;
+    if (own !== undefined && own !== clusterId)
+      throw new ToolError(
+        `the brokers belong to cluster ${clusterId}, and this node to ${own}: check the addresses`,
+      );
+    await run(client, [ids[0]!, ...ids.slice(1).filter(id => brokers.some(broker => broker.id === id))]);
+  };
+  if (bootstrapServer !== undefined)
+    return await withCluster(
+      context.caller,
+      { bootstrapServer, commandConfig, separateApis: HELD_APIS },
+      runChecked,
+    );
+  if (!first.config.processRoles.has('broker')) {
+    throw new ToolError(
+      `node ${ids[0]} is only a controller, so its file has no login for the brokers. Name a broker with -b, and on a ` +
+        "secured cluster an administrator's file with --command-config",
+    );
+  }
+  const login = await hostLogin(commandConfig === undefined ? context : context.caller, first, commandConfig);
+  await withHost(context, nodes, login, async ({ client }) => {
+    if (!mustAnswer || (await ifGiven(enterCluster(client))) === undefined)
+      for (const { host, port } of knownBrokers(context, first, login.listenerName))
+        client.remember({ host, port });
+    await runChecked(client);
+  });
+}
+
+/** A name is the id of a node, or the host of one or more nodes. */
+async function idsOf(client: ClusterClient, names: readonly string[]): Promise<number[]> {
+  const { from, answer } = await enterCluster(client);
+  const quorum = await ifGiven(describeQuorum(client, from));
+  const hosts = [
+    ...answer.brokers,
+    ...[...(quorum?.listeners ?? [])].flatMap(([id, listeners]) =>
+      listeners.map(({ host }) => ({ id, host })),
+    ),
+  ];
+  const followers = [...(quorum?.voters ?? []), ...(quorum?.observers ?? [])].map(each => each.replicaId);
+  const ids = new Set<number>();
+  for (const name of names.flatMap(each => each.split(','))) {
+    const isNamed = (id: number): boolean => `${id}` === name;
+    const found = [
+      ...hosts
+        .filter(({ id, host }) => isNamed(id) || host.toLowerCase() === name.toLowerCase())
+        .map(({ id }) => id),
+      ...followers.filter(isNamed),
+    ];
+    // Apache Kafka 3 does not list a fenced broker: only its replicas show it.
+    if (found.length === 0)
+      found.push(...(await listPartitions(client, from)).flatMap(({ replicas }) => replicas.filter(isNamed)));
+    if (found.length === 0)
+      throw new ToolError(
+        `the cluster has no node with the id or the host ${name}. 'odradek cluster status' lists them`,
+      );
+    for (const id of found) ids.add(id);
+  }
+  return [...ids].sort((a, b) => a - b);
+}

@@ -1,0 +1,67 @@
+import { CONFIGURATION_PATH } from '../../../nodes/install/layout.ts';
+import { type Command, command } from '../../frame/command.ts';
+import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
+
+const OPTIONS = {
+  'bootstrap-server': {
+    alias: 'b',
+    type: 'string',
+    describe: "Bootstrap servers. Default: this machine's node, or localhost:9092 for nodes that are named",
+  },
+  'command-config': {
+    type: 'string',
+    describe: "Properties file of Kafka's clients, in place of the node's own inter-broker credentials",
+  },
+  config: {
+    alias: 'c',
+    type: 'string',
+    default: CONFIGURATION_PATH,
+    describe: "The file of this machine's service",
+  },
+  override: OVERRIDE_OPTION,
+  timeout: { type: 'number', default: 300, describe: 'Seconds to wait without progress' },
+  json: { type: 'boolean', default: false, describe: 'Print JSON' },
+} as const;
+
+const POSITIONALS = {
+  nodes: {
+    type: 'string',
+    array: true,
+    describe: "Ids of nodes, or names of their hosts. Default: the nodes of this machine's service",
+  },
+} as const;
+
+const load = () => import('./maintain-nodes.ts');
+
+const restart = command({
+  usage: 'restart',
+  summary: "drain this machine's node, restart its service, wait until it is in sync, and undrain it",
+  options: OPTIONS,
+  run: async (context, args) => (await load()).restartNode(context, args),
+});
+
+const drain = command({
+  usage: 'drain [nodes..]',
+  summary:
+    'wait until the cluster can spare nodes, and hand their leaderships over, so that they may be stopped',
+  positionals: POSITIONALS,
+  options: OPTIONS,
+  run: async (context, args) => (await load()).drainNodes(context, args),
+});
+
+const undrain = command({
+  usage: 'undrain [nodes..]',
+  summary: 'wait until drained nodes are in sync, and give them their partitions back',
+  positionals: POSITIONALS,
+  options: {
+    ...OPTIONS,
+    wait: {
+      type: 'boolean',
+      default: true,
+      describe: 'With --no-wait the drain of a node that is down ends too',
+    },
+  },
+  run: async (context, args) => (await load()).undrainNodes(context, args),
+});
+
+export const MAINTENANCE_COMMANDS: readonly Command[] = [restart, drain, undrain];

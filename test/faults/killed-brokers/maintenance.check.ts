@@ -1,0 +1,141 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { apacheKafka } from '../../support/apache-kafka.ts';
+import { replaceable } from '../../support/broker-process.ts';
+import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
+import {
+  type ClusterNode,
+  ClusterProcess,
+  combinedNodes,
+  type NodeOptions,
+} from '../../support/cluster-process.ts';
+import { activeController, createTopic } from '../../support/cluster-process-admin.ts';
+import { odradek } from '../../support/odradek-process.ts';
+import { releasedOdradek } from '../../support/released-odradek.ts';
+import { runTool } from '../../support/tool-runner.ts';
+import { Arena } from './arena.ts';
+
+/* `odradek node drain` and `undrain` around the stop of real processes. `ROUNDS` repeats the rolling restart. */
+
+const TEST_MS = 600_000;
+const ROUNDS = Number(process.env['ROUNDS'] ?? 1);
+
+const tool = (cluster: ClusterProcess, line: string) =>
+  runTool([...line.split(' '), '--bootstrap-server', cluster.bootstrap]);
+
+/** Resolves to whether the controller has drained the node. */
+async function restart(cluster: ClusterProcess, { id, process }: ClusterNode): Promise<boolean> {
+  const drain = await tool(cluster, `node drain ${id} --json`);
+  expect(drain, drain.stderr).toMatchObject({ exitCode: 0 });
+  await process.stop();
+  await process.start();
+  expect(await tool(cluster, `node undrain ${id}`)).toMatchObject({ exitCode: 0, stderr: '' });
+  return JSON.parse(drain.stdout).isDrained;
+}
+
+async function started(nodes: readonly NodeOptions[], properties = {}): Promise<ClusterProcess> {
+  const folder = temporaryFolder('maintenance');
+  const cluster = await ClusterProcess.create({ workDirectory: folder.path, nodes, properties });
+  onTestFinished(() => cluster.dispose().then(folder.remove));
+  await cluster.start();
+  await createTopic(cluster, { name: 'orders', partitions: 3 });
+  await cluster.waitUntilHealthy(['orders']);
+  return cluster;
+}
+
+test(
+  `a rolling restart of three nodes of ${targetName()} fails no write`,
+  async () => {
+    const isOwn = targetName() === 'odradek';
+    // Heartbeats and sessions are those of an installation.
+    const properties = { 'broker.heartbeat.interval.ms': '2000', 'broker.session.timeout.ms': '9000' };
+    const nodes = combinedNodes(await launchOf(targetName())).map(node => ({ ...node, properties }));
+    const arena = await Arena.start({ nodes, clients: ['java', 'librdkafka'], strictCommits: isOwn });
+    onTestFinished(() => arena.dispose());
+    for (let round = 1; round <= ROUNDS; round++) {
+      const from = performance.now();
+      for (const node of arena.cluster.nodes) expect(await restart(arena.cluster, node)).toBe(isOwn);
+      await arena.waitForProgress(performance.now());
+      const to = performance.now();
+      const gaps = arena.silences(from, to).map(({ client, ms }) => `${client} ${ms} ms`);
+      const seconds = Math.round((to - from) / 1000);
+      process.stdout.write(`round ${round}, ${seconds} s. Longest wait of a partition: ${gaps.join(', ')}\n`);
+    }
+    expect(await arena.verify()).toEqual([]);
+  },
+  TEST_MS,
+);
+
+test.for([
+  ['this version', async () => odradek()],
+  ['release 834a8d88', () => releasedOdradek('834a8d88')],
+  ['Apache Kafka', () => apacheKafka()],
+] as const)(
+  'under a controller of %s, a broker that has just frozen holds the others',
+  { timeout: TEST_MS },
+  async ([name, launch]) => {
+    const brokers = [1, 2, 3].map((id): NodeOptions => ({ id, roles: ['broker'], launch: odradek() }));
+    const controller: NodeOptions = { id: 11, roles: ['controller'], launch: await launch() };
+    // The frozen broker stays unfenced and in the ISRs.
+    const cluster = await started([controller, ...brokers], { 'broker.session.timeout.ms': '120000' });
+    cluster.node(1).process.pause();
+    const refused = await tool(cluster, 'node drain 2 --timeout 1');
+    cluster.node(1).process.resume();
+    expect(refused.stderr).toMatch(
+      /broker 1 does not answer, and is a replica of orders-.*Mend node 1 first/,
+    );
+    expect(refused.exitCode).toBe(1);
+    expect(await restart(cluster, cluster.node(2))).toBe(name === 'this version');
+  },
+);
+
+test(
+  'an upgrade from release 834a8d88 and a rollback by drains leave no mark',
+  async () => {
+    const program = replaceable(await releasedOdradek('834a8d88'), odradek());
+    const cluster = await started(combinedNodes(program.launch));
+    const restartAll = async (): Promise<boolean[]> => {
+      const drained: boolean[] = [];
+      const left = new Set(cluster.nodes);
+      // The active controller goes first, so that its successor is of the other version in the end.
+      while (left.size > 0) {
+        const active = cluster.node(await activeController(cluster));
+        const node = left.has(active) ? active : [...left][0]!;
+        left.delete(node);
+        drained.push(await restart(cluster, node));
+      }
+      return drained;
+    };
+    const marks = async () => {
+      const all = await Promise.all(
+        [1, 2, 3].map(id => tool(cluster, `kafka-configs --describe --broker ${id}`)),
+      );
+      expect(all.map(({ exitCode }) => exitCode)).toEqual([0, 0, 0]);
+      return all.filter(({ stdout }) => stdout.includes('node.drained')).length;
+    };
+
+    program.replace();
+    expect((await restartAll())[0]).toBe(false);
+    await tool(cluster, 'node drain 1');
+    expect(await marks()).toBe(1);
+    program.replace();
+    await cluster.node(1).process.stop();
+    await cluster.node(1).process.start();
+    for (const { process } of cluster.nodes.slice(1)) {
+      await cluster.waitUntilHealthy(['orders']);
+      await process.stop();
+      await process.start();
+    }
+    // All nodes are rolled back, and node 1 still has its mark.
+    expect(await tool(cluster, 'node undrain 1')).toMatchObject({ exitCode: 0 });
+    program.replace();
+    await restartAll();
+    expect(await marks()).toBe(0);
+
+    program.replace();
+    expect((await restartAll())[0]).toBe(true);
+    program.replace();
+    await restartAll();
+    expect(await marks()).toBe(0);
+  },
+  TEST_MS,
+);

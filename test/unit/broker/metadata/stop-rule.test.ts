@@ -1,0 +1,97 @@
+import { expect, test } from 'vitest';
+import { isPause, judgeStop, type StopFacts } from '../../../../src/broker/metadata/stop-rule.ts';
+import type { NodeTrouble } from '../../../../src/common/protocol/messages/30012-drain-nodes.ts';
+
+interface Case {
+  readonly replicas?: number[];
+  readonly isr?: number[];
+  readonly adding?: number[];
+  readonly stalled?: number[];
+  readonly minimum?: number;
+  readonly voters?: number[];
+  readonly troubles?: Record<number, NodeTrouble | undefined>;
+}
+
+function factsOf(given: Case): StopFacts {
+  const { replicas = [1, 2, 3], isr = replicas, adding = [], stalled = [], minimum = 2 } = given;
+  const { voters = [], troubles = {} } = given;
+  return {
+    partitions: [{ topic: 'orders', partition: 0, replicas, isr, adding, stalled, minimum }],
+    troubleOf: id => troubles[id],
+    voters: new Map(voters.map(id => [id, troubles[id]])),
+  };
+}
+
+test.for<[string, Case, number[], string[]]>([
+  ['a healthy cluster spares a node', { voters: [1, 2, 3] }, [1], []],
+  ['a replica that is behind holds the others', { isr: [1, 2] }, [1], ['behind 3']],
+  ['min.insync.replicas decides, not a perfect ISR', { isr: [1, 2], minimum: 1 }, [1], []],
+  ['the last replica in sync is held', { isr: [1] }, [1], ['behind 2', 'behind 3']],
+  ['a replica that is behind can stop', { isr: [1] }, [3], []],
+  [
+    'a silent broker does not count, though it is in the ISR',
+    { troubles: { 2: 'silent' } },
+    [1],
+    ['silent 2'],
+  ],
+  ['nor does a drained one', { troubles: { 2: 'drained' } }, [1], ['drained 2']],
+  ['nor does a replica on a full disk', { stalled: [3] }, [1], ['stalled 3']],
+  ['a broker with a full disk can stop', { stalled: [3] }, [3], []],
+  [
+    'a node that is down can always restart',
+    { voters: [1, 2, 3], troubles: { 1: 'down', 2: 'down' } },
+    [1],
+    [],
+  ],
+  ['a silent node may still serve', { troubles: { 1: 'silent', 2: 'down' } }, [1], ['down 2']],
+  ['a node without a replica is not held', { troubles: { 2: 'down' } }, [4], []],
+  ['one replica is a pause', { replicas: [1], minimum: 2 }, [1], ['alone -1']],
+  [
+    'so it is while it is being moved',
+    { replicas: [1, 2], isr: [1], adding: [2], minimum: 1 },
+    [1],
+    ['alone -1'],
+  ],
+  ['an added replica counts once it is in sync', { replicas: [1, 2], adding: [2], minimum: 1 }, [1], []],
+  [
+    'no spare replica is a pause, whatever else is wrong',
+    { replicas: [1, 2], isr: [1] },
+    [1],
+    ['no-spare -1'],
+  ],
+  ['two replicas on one machine are refused', {}, [1, 2], ['together -1']],
+  ['all replicas on one machine are a pause', {}, [1, 2, 3], ['alone -1']],
+  [
+    'a missing voter holds the others',
+    { voters: [7, 8, 9], troubles: { 9: 'down' } },
+    [7],
+    ['quorum down 9'],
+  ],
+  ['five voters spare a second one', { voters: [5, 6, 7, 8, 9], troubles: { 9: 'down' } }, [7], []],
+  ['two voters pause', { voters: [7, 8] }, [7], ['quorum no-spare -1']],
+  ['one voter pauses', { voters: [7] }, [7], ['quorum alone -1']],
+])('%s', ([, given, nodeIds, expected]) => {
+  const words = judgeStop(factsOf(given), nodeIds).map(
+    ({ cause, nodeId, topics }) => `${topics.length === 0 ? 'quorum ' : ''}${cause} ${nodeId}`,
+  );
+  expect(words).toEqual(expected);
+});
+
+test('in every small cluster, drains go on exactly until a further one would cost min.insync.replicas', () => {
+  for (let factor = 2; factor <= 5; factor++) {
+    const replicas = Array.from({ length: factor }, (_, id) => id);
+    for (let minimum = 1; minimum < factor; minimum++) {
+      for (let downs = 0; downs < 2 ** factor; downs++) {
+        const isr = replicas.filter(id => (downs & (1 << id)) === 0);
+        const troubles: Case['troubles'] = Object.fromEntries(
+          replicas.map(id => [id, isr.includes(id) ? undefined : 'down']),
+        );
+        for (const id of isr) {
+          if (judgeStop(factsOf({ replicas, isr, minimum, troubles }), [id]).every(isPause))
+            troubles[id] = 'drained';
+        }
+        expect(isr.filter(id => troubles[id] === undefined)).toHaveLength(Math.min(minimum, isr.length));
+      }
+    }
+  }
+});

@@ -1,0 +1,199 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { createCluster } from '../../../../../../src/cluster/create-cluster.ts';
+import { topLevel } from '../../../../../../src/common/client/cluster/cluster-client.ts';
+import { DRAIN_NODES } from '../../../../../../src/common/protocol/messages/30012-drain-nodes.ts';
+import { withCluster } from '../../../../../../src/programs/tools/frame/with-cluster.ts';
+import { temporaryFolder } from '../../../../../support/broker-target.ts';
+import { wordsOfAdvice } from '../../../../../support/suggested-commands.ts';
+import { TestCluster, type TestClusterOptions } from '../../../../../support/test-cluster.ts';
+import { runTool, toolContext } from '../../../../../support/tool-runner.ts';
+
+const PATIENT = { timeout: 120_000 };
+const POLL = { timeout: 60_000 };
+const BOTH = 'broker,controller';
+
+/** Runs `run` on a cluster with the topic `orders`, whose three partitions prefer brokers 1, 2 and 3. */
+async function withOrders(
+  options: Partial<TestClusterOptions>,
+  run: (site: ReturnType<typeof siteOf>) => Promise<void>,
+): Promise<void> {
+  const properties = {
+    'min.insync.replicas': '2',
+    'broker.session.timeout.ms': '30000',
+    'controller.quorum.fetch.timeout.ms': '4000',
+    ...options.properties,
+  };
+  const cluster = await TestCluster.start({ roles: [BOTH, BOTH, BOTH], ...options, properties });
+  try {
+    const site = siteOf(cluster);
+    await site.create('orders', '1:2:3,2:3:1,3:1:2');
+    await run(site);
+  } finally {
+    await cluster.close();
+  }
+}
+
+function siteOf(cluster: TestCluster) {
+  const bootstrap = cluster.brokers.map(node => node.bootstrap).join();
+  const tool = (line: string) => runTool([...line.split(' '), '--bootstrap-server', bootstrap]);
+  const json = async (line: string) => JSON.parse((await tool(`${line} --json`)).stdout);
+  const partitions = (topic = 'orders') =>
+    cluster.activeController?.server.metadata()?.topics.topic(topic)?.partitions;
+  return {
+    cluster,
+    bootstrap,
+    tool,
+    json,
+    leaders: (topic = 'orders') => partitions(topic)?.map(({ leader }) => leader),
+    inSync: () => partitions()?.map(({ isr }) => isr.length),
+    drained: async (): Promise<number[]> => (await json('cluster status')).drainedNodes,
+    async create(topic: string, replicas: string) {
+      expect(
+        await tool(`kafka-topics --create --topic ${topic} --replica-assignment ${replicas}`),
+      ).toMatchObject({
+        exitCode: 0,
+      });
+    },
+  };
+}
+
+describe('a drain', PATIENT, () => {
+  test('takes all leaderships from a node, outlasts restarts, and ends by the advice of the verdict', async () => {
+    const properties = { 'leader.imbalance.check.interval.seconds': '1', 'healing.handover.enable': 'false' };
+    await withOrders({ properties }, async ({ cluster, tool, json, leaders, inSync, drained, create }) => {
+      const { id } = cluster.activeController!;
+      expect(await json(`node drain ${id}`)).toEqual({ nodeIds: [id], isDrained: true, pauses: [] });
+      expect(cluster.activeController!.id).not.toBe(id);
+      expect(leaders()).not.toContain(id);
+      expect(inSync()).toEqual([3, 3, 3]);
+
+      await cluster.node(id).restart();
+      await expect.poll(inSync, POLL).toEqual([3, 3, 3]);
+      await cluster.activeController!.restart();
+      await expect.poll(inSync, POLL).toEqual([3, 3, 3]);
+      await expect.poll(() => [undefined, id].includes(cluster.activeController?.id), POLL).toBe(false);
+      await tool('kafka-leader-election --election-type preferred --all-topic-partitions');
+      await expect.poll(() => leaders()?.includes(id), POLL).toBe(false);
+      await create('later', `${id}:${(id % 3) + 1}`);
+      await expect.poll(() => leaders('later'), POLL).toEqual([(id % 3) + 1]);
+
+      const { problems } = await json('cluster status');
+      const problem = problems.find(({ kind }: { kind: string }) => kind === 'drained');
+      expect(problem).toMatchObject({
+        severity: 'warning',
+        message: `Node ${id} is drained for maintenance.`,
+      });
+      expect(await runTool(await wordsOfAdvice(problem.next))).toMatchObject({ exitCode: 0 });
+      expect([leaders()![id - 1], leaders('later')]).toEqual([id, [id]]);
+      expect(await drained()).toEqual([]);
+    });
+  });
+
+  test('is granted to one of three administrators at a time, and to each in the end', async () => {
+    await withOrders({}, async ({ tool, drained }) => {
+      const holders: number[][] = [];
+      await Promise.all(
+        [1, 2, 3].map(async id => {
+          expect(await tool(`node drain ${id}`)).toMatchObject({ exitCode: 0 });
+          holders.push(await drained());
+          expect(await tool(`node undrain ${id}`)).toMatchObject({ exitCode: 0 });
+        }),
+      );
+      expect(holders.sort()).toEqual([[1], [2], [3]]);
+    });
+  });
+
+  test('names the node to mend, is granted to that node, and is not held up by a topic with one replica', async () => {
+    await withOrders({}, async ({ cluster, tool, json, create, drained, inSync }) => {
+      await create('scratch', '1');
+      await cluster.node(3).server.stop();
+      const refused = await tool('node drain 1 --timeout 1');
+      expect(refused.exitCode).toBe(1);
+      expect(refused.stderr).toMatch(/broker 3 is down, and is a replica of orders-0.*Mend node 3 first/);
+      expect(await drained()).toEqual([]);
+
+      expect(await json('node drain 3')).toMatchObject({ isDrained: true, pauses: [] });
+      await cluster.node(3).restart();
+      await expect.poll(inSync, POLL).toEqual([3, 3, 3]);
+      const second = await tool('node drain 1 --timeout 1');
+      expect(second.stderr).toMatch(/broker 3 is drained.*first: odradek node undrain 3$/m);
+      expect(await tool('node undrain 3')).toMatchObject({ exitCode: 0 });
+
+      const { pauses } = await json('node drain 1');
+      expect(pauses).toEqual([
+        { kind: 'pause', reason: 'broker 1 has the only replica of scratch-0', names: ['scratch-0'] },
+      ]);
+    });
+  });
+
+  test('of a host, of an unknown node or by a configuration key is refused, and changes nothing', async () => {
+    await withOrders(
+      { roles: ['broker', 'broker', 'broker', 'controller'] },
+      async ({ tool, drained, json }) => {
+        expect((await tool('node drain 1 2')).stderr).toMatch(/cannot be stopped together.*orders-0/);
+        expect((await tool('node drain 9')).stderr).toContain('has no node with the id or the host 9');
+        expect((await tool('config set broker 1 node.drained=true')).stderr).toContain(
+          "only 'odradek node drain'",
+        );
+        expect(await drained()).toEqual([]);
+        const { nodeIds, pauses } = await json('node drain 127.0.0.1');
+        expect([nodeIds, pauses.length]).toEqual([[1, 2, 3, 4], 2]);
+      },
+    );
+  });
+
+  test('is not undone or repeated by a request that arrives late, and ends with its broker', async () => {
+    const roles = [BOTH, 'broker', 'broker', 'broker'] as const;
+    await withOrders({ roles }, async ({ cluster, bootstrap, tool, drained }) => {
+      const address = { bootstrapServer: bootstrap, commandConfig: undefined };
+      const send = (isDrained: boolean, revision: string) =>
+        withCluster(toolContext(), address, client =>
+          client.ask(
+            'drain',
+            DRAIN_NODES,
+            { nodeIds: [4], isDrained, revision, timeoutMs: 30_000 },
+            topLevel,
+          ),
+        );
+      const beforeUndrain = (await send(true, '')).revision;
+      await tool('node undrain 4');
+      const { outcome, revision: beforeDrain } = await send(true, beforeUndrain);
+      expect([outcome, await drained()]).toEqual(['outdated', []]);
+      await tool('node drain 4');
+      expect([(await send(false, beforeDrain)).outcome, await drained()]).toEqual(['outdated', [4]]);
+
+      await cluster.node(4).server.stop();
+      await tool('kafka-cluster unregister --id 4');
+      expect(cluster.node(1).server.metadata()!.configs.broker(4).size).toBe(0);
+    });
+  });
+
+  test('needs the right to alter the cluster, and is refused at once without it', async () => {
+    const users = {
+      reader: { allow: { operation: 'Describe', cluster: true } },
+      operator: { allow: { operation: 'Alter', cluster: true } },
+    } as const;
+    const cluster = await createCluster({ brokers: 1, security: { users } });
+    const folder = temporaryFolder('drain');
+    try {
+      const drainAs = (user: string) => {
+        const file = join(folder.path, user);
+        const lines = Object.entries(cluster.clientSettings(user).java).map(
+          ([key, value]) => `${key}=${value}\n`,
+        );
+        writeFileSync(file, lines.join(''));
+        return runTool(['node', 'drain', '1', '-b', cluster.bootstrapServers, '--command-config', file]);
+      };
+      expect(await drainAs('reader')).toMatchObject({
+        exitCode: 1,
+        stderr: expect.stringContaining('CLUSTER_AUTHORIZATION_FAILED'),
+      });
+      expect(await drainAs('operator')).toMatchObject({ exitCode: 0 });
+    } finally {
+      await cluster.close();
+      folder.remove();
+    }
+  });
+});
