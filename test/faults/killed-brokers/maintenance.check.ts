@@ -84,7 +84,9 @@ test.for([
       /broker 1 does not answer, and is a replica of orders-.*Mend node 1 first/,
     );
     expect(refused.exitCode).toBe(1);
-    expect(await restart(cluster, cluster.node(2))).toBe(name === 'this version');
+    const granted = await tool(cluster, 'node drain 2 --json');
+    expect(JSON.parse(granted.stdout).isDrained).toBe(name === 'this version');
+    expect(await tool(cluster, 'node undrain 2')).toMatchObject({ exitCode: 0, stderr: '' });
   },
 );
 

@@ -4,9 +4,10 @@ import { type Acl, describeAcl, WILDCARD } from '../../../common/security/acl/ac
 import { aclProblem } from '../../controller/access/acl-control-manager.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
-import { ACLS_PART, isPromoting, type Mirror } from '../../metadata/mirrors.ts';
-import { AclHandOver, denies, forNoClient } from './acl-hand-over.ts';
+import { ACLS_PART, isPromoting, type Mirror, mirrorsOf } from '../../metadata/mirrors.ts';
+import { AclHandOver, denies, forNoClient, type TopicRoles } from './acl-hand-over.ts';
 import { note } from './notes.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
 
 const NAMED_ACLS_MAX = 20;
 
@@ -41,17 +42,45 @@ export function wantedAcls(
     const stricter = denies(acl) ? { ...acl, host: WILDCARD } : forNoClient(acl);
     return aclProblem(image, stricter) === undefined ? [stricter] : [];
   });
-  const promoted = new Set(mirror && promotedTopics(mirror));
-  if (mirror === undefined || promoted.size === 0) return { wanted: valid, notes };
-  const copies = [...mirror.copies.keys(), ...newTopics].filter(name => !promoted.has(name));
-  const owned = ownedAclIds(image, mirror).flatMap(id => image.acls.acls.get(id) ?? []);
-  const { wanted, skipped, kept } = new AclHandOver(image.acls, [...promoted], copies).apply(valid, owned);
-  notes.push(...named('only the source has', skipped), ...named('only this cluster has', kept));
+  const owned =
+    mirror === undefined ? [] : ownedAclIds(image, mirror).flatMap(id => image.acls.acls.get(id) ?? []);
+  const roles = rolesOf(image, mirror, newTopics);
+  if (roles.promoted.length + roles.local.length === 0) return { wanted: valid, notes };
+  const { wanted, skipped, kept } = new AclHandOver(image.acls, owned, roles).apply(valid);
+  const cause =
+    roles.promoted.length > 0 ? 'handed over by a promotion' : 'this cluster has applications of its own';
+  notes.push(
+    ...named(`${cause}, so only the source has`, skipped),
+    ...named(`${cause}, so only this cluster has`, kept),
+  );
   return { wanted, notes };
+}
+
+function rolesOf(
+  { configs, topics }: MetadataImage,
+  mirror: Mirror | undefined,
+  newTopics: readonly string[],
+): TopicRoles {
+  const mirrors = [...mirrorsOf(configs).values()];
+  // The name of a topic that another mirror has promoted can be free again, or belong to a copy by now.
+  const ofAll = mirrors
+    .flatMap(promotedTopics)
+    .filter(name => topics.topic(name) !== undefined && !mirror?.copies.has(name));
+  const promoted = new Set([...(mirror === undefined ? [] : promotedTopics(mirror)), ...ofAll]);
+  const copies = [...(mirror?.copies.keys() ?? []), ...newTopics].filter(name => !promoted.has(name));
+  const others = new Set([
+    ...Object.values(InternalTopic),
+    ...mirrors.flatMap(each => [...each.copies.keys()]),
+  ]);
+  const local = Array.from(topics.topics(), ({ name }) => name).filter(
+    name => !others.has(name) && !promoted.has(name),
+  );
+  const isLocal = new Set(local);
+  return { promoted: [...promoted], copies: copies.filter(name => !isLocal.has(name)), local };
 }
 
 function named(difference: string, acls: readonly Acl[]): MirrorNote[] {
   const texts = acls.slice(0, NAMED_ACLS_MAX).map(describeAcl);
   if (acls.length > texts.length) texts.push(`${acls.length - texts.length} more ACLs`);
-  return texts.map(text => note('info', `handed over by a promotion, so ${difference} ${text}`));
+  return texts.map(text => note('info', `${difference} ${text}`));
 }

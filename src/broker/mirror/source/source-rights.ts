@@ -99,16 +99,20 @@ export async function surveyRights(
 
 function differenceOf(there: OpenKeyValue, isOpenHere: boolean): string | undefined {
   if (there === String(isOpenHere)) return undefined;
-  const effect = isOpenHere
-    ? 'everybody may use the resources without an ACL here, which the source refuses. Set the key to false here'
-    : 'applications lose the resources that have no ACL. Set the key here too, or give them ACLs here';
+  const [effect, advice] = isOpenHere
+    ? [
+        'everybody may use the resources without an ACL here, which the source refuses',
+        'the key to false here',
+      ]
+    : ['applications lose the resources that have no ACL', 'the key here too, or give them ACLs here'];
   const start = `${OPEN_KEY} is ${isOpenHere} here`;
-  if (there === 'true' || there === 'false') return `${start}, and ${there} at the source. So ${effect}`;
+  if (there === 'true' || there === 'false')
+    return `${start}, and ${there} at the source. So ${effect}. Set ${advice}`;
   const cause =
     there === 'hidden'
       ? 'The source sets it, and hides its value'
       : 'To read it at the source, the login needs DescribeConfigs on the cluster';
-  return `${start}. ${cause}. If it is ${!isOpenHere} there, ${effect}`;
+  return `${start}. ${cause}. If it is ${!isOpenHere} there, ${effect}. Only in that case, set ${advice}`;
 }
 
 /**

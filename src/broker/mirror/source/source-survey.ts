@@ -112,9 +112,16 @@ async function surveyTopics(
       notes.push(note('warning', `it is copied once the source has it (${errorName(errorCode)})`, { topic }));
     else if (image.topics.topic(topic) !== undefined && !mirror?.copies.has(topic))
       notes.push(note('problem', nameIsTaken(topic), { topic }));
+    else if (mirror?.state === 'promoting' && !mirror.copies.has(topic))
+      notes.push(
+        note('warning', 'it stays behind, because the mirror is promoted. A new mirror can copy it', {
+          topic,
+        }),
+      );
     else topics.push(each);
   }
-  if (topics.length === 0) notes.push(note('warning', 'the source shows this login no topic to copy'));
+  if (topics.length === 0 && !mirror?.promotions.size)
+    notes.push(note('warning', 'the source shows this login no topic to copy'));
   const names = topics.map(each => each.name);
   // A broker checks the right before it looks for the partition.
   for (const chunk of chunksOf(names, TOPICS_PER_FETCH)) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { AclsImage } from '../../../../src/broker/metadata/image/acls-image.ts';
-import { AclHandOver } from '../../../../src/broker/mirror/shared/acl-hand-over.ts';
+import { AclHandOver, type TopicRoles } from '../../../../src/broker/mirror/shared/acl-hand-over.ts';
 import {
   type Acl,
   AclOperationCode,
@@ -58,10 +58,52 @@ test.each([
     source: ['allow eve group b'],
     wanted: [SHOP, 'allow shop group a', 'allow eve group b'],
   },
-])('with orders promoted and payments a copy, $rule', ({ here, source, wanted }) => {
-  const owned = here.map(aclOf);
-  const acls = new Map(owned.map(acl => [aclKey(acl), acl]));
-  const present = { acls, idOf: (acl: Acl) => (acls.has(aclKey(acl)) ? aclKey(acl) : undefined) };
-  const handOver = new AclHandOver(present as unknown as AclsImage, ['orders'], ['payments']);
-  expect(new Set(handOver.apply(source.map(aclOf), owned).wanted)).toEqual(new Set(wanted.map(aclOf)));
+  {
+    rule: 'a topic that a moved application has created here keeps its grants and denials',
+    here: ['allow shop topic *', 'deny eve topic *'],
+    source: [],
+    local: ['new'],
+    wanted: ['orders', 'new'].flatMap(name => [`allow shop topic ${name}`, `deny eve topic ${name}`]),
+  },
+])('with orders promoted and payments a copy, $rule', ({ here, source, wanted, local = [] }) => {
+  const roles = { promoted: ['orders'], copies: ['payments'], local };
+  expect(wantedOf(here, [], source, roles)).toEqual(new Set(wanted.map(aclOf)));
 });
+
+test.each([
+  {
+    rule: 'wildcards do not reach it',
+    source: ['deny shop topic *', 'allow eve topic *'],
+    wanted: ['deny shop topic payments', 'allow eve topic payments'],
+  },
+  {
+    rule: 'its user keeps its groups, and the groups of others are copied',
+    source: ['deny shop group *', 'allow eve group b', 'deny eve group a'],
+    wanted: ['allow eve group b', 'deny eve group a'],
+  },
+  {
+    rule: 'a wildcard that the source revokes ends there too',
+    owned: ['allow eve topic *'],
+    source: [],
+    wanted: [],
+  },
+  {
+    rule: 'wildcards are copied if nobody here has a right to it',
+    others: [],
+    source: ['allow eve topic *'],
+    wanted: ['allow eve topic *'],
+  },
+])(
+  'if orders is a local topic, $rule',
+  ({ owned = [], others = [SHOP, 'allow shop group a'], source, wanted }) => {
+    const roles = { promoted: [], copies: ['payments'], local: ['orders'] };
+    expect(wantedOf(owned, others, source, roles)).toEqual(new Set(wanted.map(aclOf)));
+  },
+);
+
+function wantedOf(owned: string[], others: string[], source: string[], roles: TopicRoles): Set<Acl> {
+  const acls = new Map([...owned, ...others].map(aclOf).map(acl => [aclKey(acl), acl]));
+  const present = { acls, idOf: (acl: Acl) => (acls.has(aclKey(acl)) ? aclKey(acl) : undefined) };
+  const handOver = new AclHandOver(present as unknown as AclsImage, owned.map(aclOf), roles);
+  return new Set(handOver.apply(source.map(aclOf)).wanted);
+}
