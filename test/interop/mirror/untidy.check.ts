@@ -10,12 +10,14 @@ import { askRegistry, recordSchema, TestRegistry } from '../../support/test-regi
 import { runTool } from '../../support/tool-runner.ts';
 import { Application, kafkaOf, producerOf } from './applications.ts';
 import { placeSourceFile, type Side, startSecured } from './secured-site.ts';
+import { SequencedProducer } from './sequenced-producer.ts';
 import { type KraftSite, PATIENCE } from './site.ts';
 
 /*
  * An untidy Apache Kafka moves by docs/operators/MIRRORING.md, one application at a time. It has open ACLs, a denial beside
  * a prefix, the topics of ksqlDB and MSK Connect, a setting with an older name, deleted records, a hanging transaction, a
- * partition without a leader, an exactly-once application that keeps running, and a registry with a rate limit.
+ * partition without a leader, an exactly-once application that keeps running, producers that survive a forced promotion,
+ * and a registry with a rate limit.
  */
 
 const STEPS = {
@@ -33,7 +35,15 @@ const USERS = ['mirror', 'shop', 'counter'].flatMap(user => [
 const OPEN = { 'allow.everyone.if.no.acl.found': 'true' };
 
 async function makeUntidy({ site, address }: Side<KraftSite>): Promise<void> {
-  const others = ['shop-orders', 'shop-secret', 'counts', 'stuck', '_confluent-metrics', ...STATE_TOPICS];
+  const others = [
+    'shop-orders',
+    'shop-secret',
+    'counts',
+    'stuck',
+    'audit',
+    '_confluent-metrics',
+    ...STATE_TOPICS,
+  ];
   for (const topic of others) await site.must(`topic create ${topic} -p 1`);
   await site.must('topic create history -p 1 -c message.timestamp.difference.max.ms=86400000');
   const kafkaTool = ['kafka-topics', '--bootstrap-server', site.bootstrap, '--create', '--topic', 'legacy'];
@@ -89,6 +99,9 @@ test('an untidy Apache Kafka 3.9 moves, one application at a time', { timeout: 9
   const may = async (question: string) =>
     (await target.run(`acl why --principal User:shop --operation ${question}`)).exitCode === 0;
   await makeUntidy(from);
+  const survivors = await SequencedProducer.start(source.bootstrap, 'audit', 1);
+  const audit: (string | undefined)[] = [];
+  for (const each of survivors) audit.push(await each.send(source.bootstrap, 'before'));
   const [shop, counter] = [
     new Application('shop', 'shop-orders'),
     new Application('counter', 'counts', true),
@@ -169,6 +182,16 @@ test('an untidy Apache Kafka 3.9 moves, one application at a time', { timeout: 9
   });
   expect(await target.must('mirror promote old --force')).toMatch(/warning: .*legacy/);
   expect((await target.read('stuck')).map(({ value }) => value)).toEqual(['a', 'b', 'c', 'd']);
+  // A newcomer with the id of a survivor would make the survivor's next record look like a repetition.
+  const newcomers = await SequencedProducer.start(target.bootstrap, 'audit', 30);
+  const twins = newcomers.filter(each => survivors.some(({ producerId }) => producerId === each.producerId));
+  for (const each of [newcomers[0]!, ...twins].flatMap(each => [each, each]))
+    audit.push(await each.send(target.bootstrap, 'new'));
+  expect(audit).not.toContain(undefined);
+  for (const each of survivors) audit.push(await each.send(target.bootstrap, 'after'));
+  expect((await target.read('audit')).map(({ offset, value }) => `${offset} ${value}`)).toEqual(
+    audit.filter(each => each !== undefined),
+  );
   expect(await target.follow(STEPS.end, variables)).toContain('Deleted the mirror old');
   for (const each of [shop, counter]) {
     await each.goesOn();
