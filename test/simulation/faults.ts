@@ -1,5 +1,6 @@
 import { batchesIn } from './disk-batches.ts';
 import { CHECKED_FROM, FaultScenarios, type LastingFault } from './fault-scenarios.ts';
+import { SimDrainer } from './routine/sim-drainer.ts';
 import { ScatteredRot } from './scattered-rot.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';
@@ -45,6 +46,7 @@ export class Faults {
   start(): void {
     if (this.world.options.isRotScattered === true) new ScatteredRot(this.world).start();
     if (this.kinds.length === 0) return;
+    if (this.world.options.isRoutine === true) new SimDrainer(this.world, () => this.isOver).start();
     this.world.restartDelayMs = node => (this.holds(node) ? undefined : this.random.scaled(20, 2_000));
     this.next();
   }
