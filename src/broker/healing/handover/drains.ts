@@ -58,12 +58,11 @@ export class Drains {
     this.activeSinceMs = undefined;
   }
 
-  /** Rejects with INVALID_REQUEST for a node that the cluster does not have. */
+  /** Rejects with INVALID_REQUEST for a drain of a node that the cluster does not have. */
   async serve(request: DrainNodesRequest): Promise<DrainAnswer> {
     const { writer, clock } = this.parts;
-    const asked = { ...request, nodeIds: [...new Set(request.nodeIds)] };
     const answer = await writer.write('drainNodes', request.timeoutMs, ({ image, nextOffset }) => {
-      this.checkNodes(image, asked.nodeIds);
+      const asked = { ...request, nodeIds: this.knownNodes(image, request) };
       if (!asked.isDrained || this.isOutdated(asked)) return this.decide(image, asked, nextOffset);
       const endMs = clock.monotonicMs() + ROLL_CALL_MS;
       const rest = (newest: MetadataImage): ControllerDecision<DrainAnswer> =>
@@ -125,15 +124,12 @@ export class Drains {
     return atomicResult(records, answer(isDone ? 'done' : 'handing-over', after, findings));
   }
 
-  private checkNodes(image: MetadataImage, nodeIds: readonly number[]): void {
-    if (nodeIds.length === 0) throw new KafkaError(Errors.INVALID_REQUEST, 'the request names no node');
-    const { brokers, controllers } = image.cluster;
-    const voterIds = this.voterIds();
-    const unknown = nodeIds.find(
-      id => brokers.get(id) === undefined && controllers.get(id) === undefined && !voterIds.includes(id),
-    );
+  private knownNodes({ cluster }: MetadataImage, request: DrainNodesRequest): number[] {
+    const known = new Set([...cluster.brokers.keys(), ...cluster.controllers.keys(), ...this.voterIds()]);
+    const unknown = request.isDrained ? request.nodeIds.find(id => !known.has(id)) : undefined;
     if (unknown !== undefined)
       throw new KafkaError(Errors.INVALID_REQUEST, `the cluster has no node with the id ${unknown}`);
+    return [...new Set(request.nodeIds.filter(id => known.has(id)))];
   }
 
   private revisionOf(nodeIds: readonly number[]): string {

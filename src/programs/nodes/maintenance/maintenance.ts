@@ -5,7 +5,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { drainedNodesOf } from '../../diagnosis/health/drain-problems.ts';
 import { surveyForStop } from '../../diagnosis/health/stop-survey.ts';
 import type { Obstacle } from '../../diagnosis/obstacle.ts';
-import { orRefusal } from '../../diagnosis/refusals.ts';
+import { isRefusal, orRefusal } from '../../diagnosis/refusals.ts';
 import { nodesText, stopObstacle } from '../../diagnosis/stop-obstacles.ts';
 import type { NodeContext } from '../node-context.ts';
 import { DrainRequests } from './drain-requests.ts';
@@ -22,14 +22,19 @@ export interface DrainResult {
   readonly pauses: readonly Obstacle[];
 }
 
-/** The stop of the nodes, and their start. */
-export interface Restart {
-  /** Stops the nodes, and has them started. */
-  run(): Promise<void>;
+/** The return of nodes, as their machine sees it. */
+export interface Return {
   /** The nodes that must come back. */
   readonly awaited: readonly number[];
-  /** Why they have not come back, as their machine sees it. Throws {@link ToolError} if they will not. */
-  lack(): Promise<Lack | undefined>;
+  /** Why they have not come back yet. Throws {@link ToolError} if they will not. */
+  readonly lack?: () => Promise<Lack | undefined>;
+  /** Their own account of what they are waiting for. */
+  readonly status?: () => Promise<string>;
+}
+
+export interface Restart extends Return {
+  /** Stops the nodes, and has them started. */
+  run(): Promise<void>;
 }
 
 /** Takes nodes that stop together out of service, and back in. Methods throw {@link ToolError}, or a refusal. */
@@ -82,16 +87,15 @@ export class Maintenance {
   }
 
   /** Waits until the nodes are running and in sync. */
-  async awaitSync(
-    { awaited, lack }: Omit<Restart, 'run'> = { awaited: this.nodeIds, lack: noLack },
-  ): Promise<void> {
+  async awaitSync({ awaited, lack, status }: Return): Promise<void> {
     const first = { reason: `${this.name} has not come back`, advice: 'The log of the node says why.' };
-    await waitPatiently(
-      this.context,
-      this.seconds,
-      first,
-      async () => (await lack()) ?? (await lackOfSync(this.client, awaited)),
-    );
+    await waitPatiently(this.context, this.seconds, first, async () => {
+      const found = (await lack?.()) ?? (await orRefusal(lackOfSync(this.client, awaited)));
+      if (!(found instanceof KafkaError)) return found;
+      const told = isRefusal(found) ? undefined : await status?.();
+      if (!told) throw found;
+      return { reason: `${first.reason}: ${found.message}. Its status is "${told}"` };
+    });
   }
 
   /** Ends the drain, and gives the nodes their partitions back. */
@@ -193,8 +197,4 @@ export class Maintenance {
   private async undrainAfterFailure(): Promise<void> {
     await this.unmark().catch((error: Error) => this.context.complain(`Warning: ${error.message}`));
   }
-}
-
-async function noLack(): Promise<undefined> {
-  return undefined;
 }

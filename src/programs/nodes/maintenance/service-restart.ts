@@ -49,6 +49,13 @@ export function knownBrokers(
   }
 }
 
+/** The nodes that must run after a start. With fewer cores, a host leaves out brokers without replicas. */
+export function awaitedIds(context: NodeContext, nodes: readonly SupervisedNode[]): number[] {
+  return nodes
+    .filter((node, slot) => slot === 0 || hasReplicas(context, node))
+    .map(node => node.config.nodeId);
+}
+
 export function serviceRestart(
   context: NodeContext,
   admin: Administration,
@@ -56,10 +63,8 @@ export function serviceRestart(
 ): Restart {
   let pid: string | undefined;
   return {
-    // A host does not start further brokers without replicas if it has fewer cores now.
-    awaited: nodes
-      .filter((node, slot) => slot === 0 || hasReplicas(context, node))
-      .map(node => node.config.nodeId),
+    awaited: awaitedIds(context, nodes),
+    status: () => unitProperty(admin, SERVICE, 'StatusText'),
     async run() {
       context.print(`Restarting ${SERVICE}.service`);
       await admin.run('systemctl', ['reset-failed', SERVICE]);

@@ -7,8 +7,13 @@ import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type HostAccess, type HostClient, isInSync, withHost } from './host-client.ts';
+import { waitPatiently } from '../../../nodes/maintenance/patient-wait.ts';
+import { enterCluster } from '../../../diagnosis/health/survey.ts';
+import { within } from '../../../../common/runtime/waits.ts';
 
 const STOP_SECONDS = 120;
+/** A broker that has not shown within this time that it is in sync restarts early. */
+const ORDER_MS = 3_000;
 
 /**
  * Restarts the running nodes one at a time, as `odradek node restart` does with a service. The supervisor starts each
@@ -30,8 +35,14 @@ export async function restartInTurn(
     );
   }
   await withHost(context, running, login, async host => {
-    await host.checkRights();
-    const inSync = await Promise.all(running.map(node => ifGiven(isInSync(host, node))));
+    await waitPatiently(context, timeout, { reason: 'no broker answers' }, async () => {
+      await enterCluster(host.client);
+      await host.checkRights();
+      return undefined;
+    });
+    const inSync = await Promise.all(
+      running.map(node => within(context.runtime.timers, ORDER_MS, ifGiven(isInSync(host, node)))),
+    );
     const inOrder = [
       ...running.filter((_, slot) => !inSync[slot]),
       ...running.filter((_, slot) => inSync[slot]),

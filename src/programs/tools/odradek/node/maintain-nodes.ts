@@ -14,7 +14,12 @@ import type { HostFile } from '../../../nodes/host/host-nodes.ts';
 import { SERVICE } from '../../../nodes/install/layout.ts';
 import { runs } from '../../../nodes/install/service.ts';
 import { Maintenance } from '../../../nodes/maintenance/maintenance.ts';
-import { knownBrokers, serviceNodes, serviceRestart } from '../../../nodes/maintenance/service-restart.ts';
+import {
+  awaitedIds,
+  knownBrokers,
+  serviceNodes,
+  serviceRestart,
+} from '../../../nodes/maintenance/service-restart.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { printJson } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
@@ -51,9 +56,11 @@ export async function undrainNodes(
   caller: ToolContext,
   args: MaintenanceArguments & { readonly wait: boolean },
 ): Promise<number> {
-  await withNodes(caller, args, async (maintenance, nodeIds) => {
+  await withNodes(caller, args, async (maintenance, nodeIds, awaited) => {
     if (args.wait)
-      await maintenance.awaitSync().catch(withAdvice('To end the drain all the same, add --no-wait.'));
+      await maintenance
+        .awaitSync({ awaited })
+        .catch(withAdvice('To end the drain all the same, add --no-wait.'));
     await maintenance.undrain();
     if (args.json) printJson(caller, { nodeIds });
     else caller.print(`${nodesText('Node', nodeIds)}: ${args.wait ? 'in sync, and ' : ''}not drained.`);
@@ -62,11 +69,8 @@ export async function undrainNodes(
 }
 
 /** `odradek node restart`. */
-export async function restartNode(
-  caller: ToolContext,
-  args: MaintenanceArguments,
-  admin: Administration = new NodeAdministration(),
-): Promise<number> {
+export async function restartNode(caller: ToolContext, args: MaintenanceArguments): Promise<number> {
+  const admin = new NodeAdministration();
   const { context, nodes } = await ownNodes(caller, args, admin);
   const restart = serviceRestart(context, admin, nodes);
   // A node without a process takes nothing from the cluster, which need not even have a quorum.
@@ -102,10 +106,10 @@ function ownNodes(caller: ToolContext, args: MaintenanceArguments, admin: Admini
 async function withNodes(
   caller: ToolContext,
   args: MaintenanceArguments,
-  run: (maintenance: Maintenance, nodeIds: readonly number[]) => Promise<void>,
+  run: (maintenance: Maintenance, nodeIds: readonly number[], awaited: readonly number[]) => Promise<void>,
 ): Promise<void> {
-  const runOn = (client: ClusterClient, ids: readonly number[]): Promise<void> =>
-    run(new Maintenance(progressContext(caller, args), client, ids, args.timeout), ids);
+  const runOn = (client: ClusterClient, ids: readonly number[], awaited = ids): Promise<void> =>
+    run(new Maintenance(progressContext(caller, args), client, ids, args.timeout), ids, awaited);
   const { nodes: names = [], bootstrapServer = DEFAULT_BOOTSTRAP_SERVER } = args;
   if (names.length > 0) {
     const address = { ...args, bootstrapServer, separateApis: HELD_APIS };
@@ -114,7 +118,9 @@ async function withNodes(
   const { context, nodes } = await ownNodes(caller, args, new NodeAdministration()).catch(
     withAdvice('To work on other nodes, name their ids or hosts.'),
   );
-  await withOwnCluster(context, args, nodes, true, runOn);
+  await withOwnCluster(context, args, nodes, true, (client, ids) =>
+    runOn(client, ids, awaitedIds(context, nodes)),
+  );
 }
 
 /**
@@ -132,8 +138,7 @@ async function withOwnCluster(
   const first = nodes[0]!;
   const ids = nodes.map(({ config }) => config.nodeId);
   const runChecked = async (client: ClusterClient): Promise<void> => {
-    if (!mustAnswer)
-      return await run(client, serviceRestart(context, new NodeAdministration(), nodes).awaited);
+    if (!mustAnswer) return await run(client, ids);
     const entry = await orRefusal(enterCluster(client));
     if (entry instanceof KafkaError && isRefusal(entry)) throw entry;
     // The first node may be starting, as after a reboot. The waits then say that the cluster does not answer.
@@ -160,9 +165,11 @@ async function withOwnCluster(
   }
   const login = await hostLogin(commandConfig === undefined ? context : context.caller, first, commandConfig);
   await withHost(context, nodes, login, async ({ client }) => {
-    if (!mustAnswer || (await ifGiven(enterCluster(client))) === undefined)
+    if (!mustAnswer || (await ifGiven(enterCluster(client))) === undefined) {
+      context.print(`Node ${ids[0]} does not answer, so the other brokers in its metadata are asked.`);
       for (const { host, port } of knownBrokers(context, first, login.listenerName))
         client.remember({ host, port });
+    }
     await runChecked(client);
   });
 }

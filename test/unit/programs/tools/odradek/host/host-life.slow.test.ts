@@ -96,7 +96,7 @@ describe('odradek host', () => {
     const pid = folder.pidOf('data/node-1');
     const restart = 'odradek host restart -c server.properties --timeout';
     const refused = await folder.run(`${restart} 1`, [1]);
-    expect(refused.stderr).toMatch(/broker 1 is not restarted: orders-0 .*broker 2/);
+    expect(refused.stderr).toMatch(/node 1 cannot be stopped yet: broker 2 is down.* orders-0/);
     expect(folder.pidOf('data/node-1')).toBe(pid);
     await alone.stop();
     await folder.start(HOST).started(2);

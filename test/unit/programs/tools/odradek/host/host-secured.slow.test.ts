@@ -43,6 +43,6 @@ test('a restart that waits for a broker says so', async () => {
   const pid = folder.pidOf('data/node-1');
   process.kill(pid, 'SIGSTOP');
   const restart = folder.start('odradek host restart -c server.properties');
-  await restart.printed(/Waiting: broker 1 is not in sync/).finally(() => process.kill(pid, 'SIGCONT'));
+  await restart.printed(/Waiting: no broker answers/).finally(() => process.kill(pid, 'SIGCONT'));
   expect((await restart.result).exitCode).toBe(0);
 });

@@ -29,7 +29,7 @@ describe.concurrent('with several nodes', PATIENT, () => {
     try {
       const done = await status('--wait', '60');
       expect(done.exitCode).toBe(0);
-      expect(done.stdout).toMatch(/^1 +127\.0\.0\.1:\d+ +Odradek \d+\.\d+\.\d+ +running$/m);
+      expect(done.stdout).toMatch(/^1 +127\.0\.0\.1:\d+ +Odradek \d+\.\d+\.\d+\+\S+ +running$/m);
       expect(done.stdout).toMatch(/^\d+ +127\.0\.0\.1:\d+ +Odradek +leader$/m);
       expect(done.stdout).toContain('All nodes run Odradek and are in sync.');
 
