@@ -63,7 +63,7 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['directories'],
   ],
   'src/broker/server': [['quotas'], ['network'], ['services'], ['handlers', 'metrics'], ['wiring']],
-  'src/broker/healing': [['corruption', 'health', 'handover'], ['repair', 'replacement'], [OWN_FILES]],
+  'src/broker/healing': [['corruption', 'health'], ['handover'], ['repair', 'replacement'], [OWN_FILES]],
   'src/broker/mirror': [['shared'], ['control', 'source'], ['copy', 'sync'], [OWN_FILES]],
   'src/broker/raft': [[OWN_FILES], ['core'], ['storage'], ['driver']],
   'src/common/client': [

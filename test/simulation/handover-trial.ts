@@ -3,6 +3,7 @@ import { prepareCodecs } from '../../src/common/compression/codecs.ts';
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import type { ClusterNode } from './sim-node.ts';
 import { testNode, testWorld } from './test-world.ts';
+import type { NodeOptions } from './world-options.ts';
 import { World } from './world.ts';
 
 const TOPIC = 'watched';
@@ -15,9 +16,21 @@ export interface LeaderChange {
   readonly to: number;
 }
 
+interface TrialLayout {
+  readonly nodes: readonly NodeOptions[];
+  /** The replicas of each partition. */
+  readonly assignments: readonly number[][];
+}
+
+/** Each node leads one partition. */
+const THREE_NODES: TrialLayout = {
+  nodes: [1, 2, 3].map(id => testNode(id, { isBroker: true, isController: true })),
+  assignments: [0, 1, 2].map(index => [0, 1, 2].map(step => ((index + step) % 3) + 1)),
+};
+
 /**
- * Three nodes with the default timeouts and no faults of their own. Each leads one partition of a topic, to which a
- * record is written with acks=all ten times a second.
+ * Nodes with the default timeouts and no faults of their own. A record is written to each partition of a topic with
+ * acks=all ten times a second.
  */
 export class HandoverTrial {
   readonly world: World;
@@ -25,10 +38,14 @@ export class HandoverTrial {
   /** The smallest ISR that any partition has had. */
   smallestIsr = 3;
   /** By partition: when the last write began that was acknowledged. */
-  private readonly acknowledgedMs = [0, 0, 0];
+  private readonly acknowledgedMs: number[];
 
-  private constructor(seed: number, properties: Readonly<Record<string, string>>) {
-    const nodes = [1, 2, 3].map(id => testNode(id, { isBroker: true, isController: true }));
+  private constructor(
+    seed: number,
+    properties: Readonly<Record<string, string>>,
+    { nodes, assignments }: TrialLayout,
+  ) {
+    this.acknowledgedMs = assignments.map(() => 0);
     const sizes = { nodes, replicationFactor: 3, minInsyncReplicas: 2, latencyMaxMs: 2, partialReads: 0 };
     const own = { 'min.insync.replicas': '2', 'leader.imbalance.check.interval.seconds': '1', ...properties };
     this.world = new World(seed, { ...testWorld(sizes, {}), properties: new Map(Object.entries(own)) });
@@ -37,15 +54,16 @@ export class HandoverTrial {
   static async start(
     seed: number,
     properties: Readonly<Record<string, string>> = {},
+    layout = THREE_NODES,
   ): Promise<HandoverTrial> {
     await prepareCodecs();
-    const trial = new HandoverTrial(seed, properties);
+    const trial = new HandoverTrial(seed, properties, layout);
     const { world } = trial;
     for (const node of world.nodes) world.start(node);
     await trial.timeUntil(() => world.lack() === undefined);
-    const assignments = [0, 1, 2].map(index => ({
-      partitionIndex: index,
-      brokerIds: [0, 1, 2].map(step => ((index + step) % 3) + 1),
+    const assignments = layout.assignments.map((brokerIds, partitionIndex) => ({
+      partitionIndex,
+      brokerIds,
     }));
     const topic = { name: TOPIC, numPartitions: -1, replicationFactor: -1, assignments, configs: [] };
     void trial.controller.createTopics({ topics: [topic], timeoutMs: 10_000, validateOnly: false });

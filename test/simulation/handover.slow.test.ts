@@ -5,6 +5,7 @@ import { HandoverTrial } from './handover-trial.ts';
 import { mutants } from './mutants/index.ts';
 import { SICKNESSES, type SicknessKind } from './sick-broker.ts';
 import type { ClusterNode } from './sim-node.ts';
+import { brokersAndController } from './test-world.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const LIMIT_MS = 10_000;
@@ -102,6 +103,41 @@ describe('a sick leader', { timeout: 120_000 }, () => {
     await trial.run(LIMIT_MS);
     expect(trial.leaderChanges).toEqual([]);
   });
+});
+
+describe('a machine with 16 brokers', { timeout: 300_000 }, () => {
+  const SICK = 16;
+  const machineOf = (id: number): string => (id <= SICK ? 'big' : id <= SICK + 3 ? 'second' : 'third');
+  const nodes = brokersAndController(SICK + 6).map(node =>
+    node.isBroker ? { ...node, machine: machineOf(node.id) } : node,
+  );
+  // The first, a middle and the last broker of the machine lead, and so does a broker of each other machine.
+  const assignments = [
+    [1, 17, 20],
+    [8, 18, 21],
+    [16, 19, 22],
+    [17, 9, 21],
+    [22, 2, 18],
+  ];
+
+  test.each(['incoming', 'outgoing'])(
+    'whose %s connections fail hands over within 10 s, and no other machine does',
+    async direction => {
+      const trial = await HandoverTrial.start(SEED, {}, { nodes, assignments });
+      const { world } = trial;
+      const brokers = world.nodes.filter(({ isBroker }) => isBroker);
+      for (const sick of brokers.slice(0, SICK)) {
+        for (const other of brokers.slice(SICK)) {
+          const [from, to] = direction === 'incoming' ? [other, sick] : [sick, other];
+          world.network.dropCalls(from.host, to.host, true);
+        }
+      }
+      await trial.run(LIMIT_MS);
+      expect(trial.partitions.map(({ leader }) => leader)).toEqual([17, 18, 19, 17, 22]);
+      expect(trial.leaderChanges).toHaveLength(3);
+      expect(trial.hasServedSince(world.nowMs - 1_000)).toBe(true);
+    },
+  );
 });
 
 describe('a leader that is not sick', { timeout: 120_000 }, () => {

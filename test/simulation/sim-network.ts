@@ -50,6 +50,8 @@ export class SimNetwork {
   sendingSocket: SimSocket | undefined;
   /** Bytes that sockets have taken as pages of files. */
   sentPageBytes = 0;
+  /** By `host:port`: the addresses that lead to another one. */
+  readonly forwards = new Map<string, { readonly host: string; readonly port: number }>();
   private readonly processes = new Map<string, SimProcess>();
   /** Sees the bytes of each plain write before they are sent, and may change them. */
   onSend: ((socket: SimSocket, bytes: Buffer) => void) | undefined;
@@ -147,9 +149,10 @@ export class SimNetwork {
     incarnation: number,
     options: { host: string; port: number; timeoutMs: number },
   ): Promise<Socket> {
-    const isLocal = options.host === 'localhost' || options.host === '127.0.0.1';
-    const host = isLocal ? process.host : options.host;
-    const where = `${host}:${options.port}`;
+    const to = this.forwards.get(`${options.host}:${options.port}`) ?? options;
+    const isLocal = to.host === 'localhost' || to.host === '127.0.0.1';
+    const host = isLocal ? process.host : to.host;
+    const where = `${host}:${to.port}`;
     return new Promise((resolve, reject) => {
       let isOver = false;
       const settle = (delayMs: number, label: string, run: () => void): void => {

@@ -21,6 +21,10 @@ export function hostOfNode(id: number, { subnet = 0 }: WorldOptions): string {
   return `10.${subnet}.0.${id}`;
 }
 
+function addressOnMachine({ machine, id }: NodeOptions): string {
+  return `${machine}:${BROKER_PORT + id}`;
+}
+
 /** The store of a tier. */
 export interface NodeStore {
   /** Returns the runtime of a process that has just started, with the store in it. */
@@ -98,6 +102,8 @@ export class ClusterNode implements SimNode {
     const overrides = [...this.properties];
     const input = { file: undefined, overrides, workingDirectory: '/', hostName: process.host };
     this.config = loadKafkaConfig(input).config;
+    if (options.machine !== undefined)
+      process.network.forwards.set(addressOnMachine(options), { host: process.host, port: BROKER_PORT });
   }
 
   get host(): string {
@@ -235,6 +241,8 @@ function propertiesOf(node: NodeOptions, world: WorldOptions): Map<string, strin
   else properties.set('controller.quorum.bootstrap.servers', controllers.map(address).join(','));
   properties.set('log.dirs', node.logDirs.join(','));
   properties.set('metadata.log.dir', node.metadataLogDir);
+  if (node.machine !== undefined)
+    properties.set('advertised.listeners', `PLAINTEXT://${addressOnMachine(node)}`);
   if (node.rack !== undefined) properties.set('broker.rack', node.rack);
   return properties;
 }

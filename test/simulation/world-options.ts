@@ -86,6 +86,8 @@ export interface NodeOptions {
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
   readonly rack: string | undefined;
+  /** The host name that the broker advertises, and shares with others. Its process keeps an address of its own. */
+  readonly machine?: string;
   readonly clockRate: number;
   readonly wallOffsetMs: number;
 }

@@ -13,8 +13,8 @@ import { array, f, type Infer, message, struct } from './schema.ts';
  */
 export const Condition = { HEALTHY: 0, DOUBTFUL: 1, FAILING: 2, UNFIT: 3 } as const;
 
-/** A broker probes this many brokers on each side of itself, in the ring of the active brokers' ids. */
-export const PROBED_PER_SIDE = 8;
+/** The most brokers that one broker probes, and so the most links in one report. */
+export const PROBED_MAX = 16;
 /** The most unfit replicas in one report. */
 export const UNFIT_REPLICAS_MAX = 1_000;
 

@@ -1,7 +1,9 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import { Condition, type HealthReport, PROBED_PER_SIDE } from '../../../common/protocol/broker-health.ts';
+import { Condition, type HealthReport, PROBED_MAX } from '../../../common/protocol/broker-health.ts';
 import { isReservedDirectory } from '../../metadata/directory-id.ts';
 import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
+import { ProbePlan } from '../health/probe-plan.ts';
 
 /** A trouble of one broker. */
 export interface Finding {
@@ -33,9 +35,10 @@ interface BadLink {
  * | comes from a broker that does not reach most of the other brokers  | its source   |
  * | any other                                                          | its target   |
  *
- * "Most" is more than half, and at least two. Doubtful links count for it, so that the blame does not depend on the
- * order in which the links fail or recover. Late answers of a busy broker are no evidence. In a cluster too large
- * for all links to be probed, a broker with mostly bad links is taken to have no good ones.
+ * "Most" is at least two, and more than half of the probed links. Each host has the same weight in that, however many
+ * brokers it runs. Doubtful links count too, so that the blame does not depend on the order in which the links fail or
+ * recover. Late answers of a busy broker are no evidence. In a cluster too large for all links to be probed, a broker
+ * with mostly bad links is taken to have no good ones.
  */
 export function diagnose(
   cluster: ClusterImage,
@@ -45,29 +48,7 @@ export function diagnose(
   const add = (brokerId: number, finding: Finding): void => {
     findings.set(brokerId, [...(findings.get(brokerId) ?? []), finding]);
   };
-  const links = badLinks(cluster, reports);
-  const active = [...cluster.brokers.keys()].filter(id => cluster.isActive(id));
-  const peers = Math.min(active.length - 1, 2 * PROBED_PER_SIDE);
-  const unreached = new Set<number>();
-  for (const [id, incoming] of grouped(links, 'to')) if (isMost(incoming.length, peers)) unreached.add(id);
-  const isSample = peers < active.length - 1;
-  for (const [from, all] of grouped(links, 'from')) {
-    const outgoing = all.filter(({ to }) => !unreached.has(to));
-    const reachable = peers - (all.length - outgoing.length);
-    const failing = outgoing.filter(({ condition }) => condition === Condition.FAILING);
-    for (const { to, condition, trouble } of all) {
-      if (unreached.has(to) || !isMost(outgoing.length, reachable)) {
-        const scope = isSample && unreached.has(to) ? {} : { peer: from };
-        add(to, { condition, reason: `broker ${from} gets ${trouble} from it`, ...scope });
-      } else {
-        add(from, {
-          condition: isMost(failing.length, reachable) ? condition : Condition.DOUBTFUL,
-          reason: `it gets ${trouble} from broker ${to}`,
-          ...(isSample ? {} : { peer: to }),
-        });
-      }
-    }
-  }
+  for (const [id, finding] of blame(cluster, badLinks(cluster, reports))) add(id, finding);
   for (const [id, { directories }] of reports) {
     for (const { id: directory, fullness, stall } of directories) {
       const condition = known(Math.max(fullness, stall));
@@ -76,6 +57,48 @@ export function diagnose(
     }
   }
   return findings;
+}
+
+function* blame(cluster: ClusterImage, links: readonly BadLink[]): Iterable<[brokerId: number, Finding]> {
+  if (links.length === 0) return;
+  const plan = new ProbePlan(cluster);
+  const isSample = plan.brokers.length - 1 > PROBED_MAX;
+  const probes = plan.brokers.flatMap(from => plan.targetsOf(from).map(to => ({ from, to })));
+  const probers = groupBy(
+    probes,
+    ({ to }) => to,
+    ({ from }) => from,
+  );
+  const unreached = new Set<number>();
+  for (const [id, sources] of groupBy(
+    links,
+    ({ to }) => to,
+    ({ from }) => from,
+  ))
+    if (isMost(plan, sources, probers.get(id) ?? [])) unreached.add(id);
+  for (const [from, all] of groupBy(links, ({ from }) => from)) {
+    const reachable = plan
+      .targetsOf(from)
+      .filter(id => !(unreached.has(id) && all.some(({ to }) => to === id)));
+    const missesMost = (some: readonly BadLink[]): boolean =>
+      isMost(
+        plan,
+        some.map(({ to }) => to).filter(id => !unreached.has(id)),
+        reachable,
+      );
+    const isDoubtful = missesMost(all);
+    const isFailing = missesMost(all.filter(({ condition }) => condition === Condition.FAILING));
+    for (const { to, condition, trouble } of all) {
+      if (unreached.has(to) || !isDoubtful) {
+        const scope = isSample && unreached.has(to) ? {} : { peer: from };
+        yield [to, { condition, reason: `broker ${from} gets ${trouble} from it`, ...scope }];
+      } else {
+        const reason = `it gets ${trouble} from broker ${to}`;
+        const scope = isSample ? {} : { peer: to };
+        yield [from, { condition: isFailing ? condition : Condition.DOUBTFUL, reason, ...scope }];
+      }
+    }
+  }
 }
 
 /** Whether a finding concerns a replica in `directory`. A replica whose directory is not known may be in any. */
@@ -87,7 +110,7 @@ export function concerns(finding: Finding, directory: Uuid | undefined): boolean
 function badLinks(cluster: ClusterImage, reports: ReadonlyMap<number, HealthReport>): BadLink[] {
   const links: BadLink[] = [];
   for (const [from, report] of reports) {
-    for (const { brokerId: to, silence, delay } of report.links.slice(0, 2 * PROBED_PER_SIDE)) {
+    for (const { brokerId: to, silence, delay } of report.links.slice(0, PROBED_MAX)) {
       // Apache Kafka does not say whether it is busy.
       const isDelayEvidence = reports.get(to)?.isBusy === false;
       const condition = known(Math.max(silence, isDelayEvidence ? delay : Condition.HEALTHY));
@@ -108,12 +131,10 @@ function known(condition: number): number {
   return Math.max(Condition.HEALTHY, Math.min(Condition.FAILING, condition));
 }
 
-function isMost(count: number, all: number): boolean {
-  return count >= 2 && count > all / 2;
-}
-
-function grouped(links: readonly BadLink[], end: 'from' | 'to'): Map<number, BadLink[]> {
-  const groups = new Map<number, BadLink[]>();
-  for (const link of links) groups.set(link[end], [...(groups.get(link[end]) ?? []), link]);
-  return groups;
+/** Both lists have the brokers at the other end of links. An earlier release may report links that are not planned. */
+function isMost(plan: ProbePlan, bad: readonly number[], planned: readonly number[]): boolean {
+  const hosts = groupBy(new Set([...planned, ...bad]), id => plan.placeOf(id));
+  let badHosts = 0;
+  for (const ids of hosts.values()) badHosts += ids.filter(id => bad.includes(id)).length / ids.length;
+  return bad.length >= 2 && badHosts > hosts.size / 2;
 }

@@ -3,13 +3,13 @@ import {
   Condition,
   type HealthAdvice,
   type HealthReport,
-  PROBED_PER_SIDE,
   UNFIT_REPLICAS_MAX,
 } from '../../../common/protocol/broker-health.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
 import { DiskWatch, type WatchedLog } from './disk-watch.ts';
 import { LinkWatch } from './link-watch.ts';
+import { ProbePlan } from './probe-plan.ts';
 import { ROUNDS_PER_TIMEOUT, type Symptom } from './symptom.ts';
 import type { UnfitReplicas } from '../../replication/unfit-replicas.ts';
 
@@ -128,7 +128,7 @@ export class HealthMonitor {
     const cluster = this.options.cluster();
     if (cluster === this.probedCluster) return;
     this.probedCluster = cluster;
-    const ids = neighbours(cluster, brokerId);
+    const ids = new Set(new ProbePlan(cluster, brokerId).targetsOf(brokerId));
     for (const [id, { brokerEpoch }] of this.links) {
       if (!ids.has(id) || cluster.broker(id)!.epoch !== brokerEpoch) this.links.delete(id);
     }
@@ -163,11 +163,4 @@ export class HealthMonitor {
         .map(replica => ({ ...replica, reason: replica.reason.slice(0, REASON_LENGTH_MAX) })),
     };
   }
-}
-
-/** The active brokers next to `brokerId` in the ring of ids. Up to 17 brokers, these are all the others. */
-function neighbours(cluster: ClusterImage, brokerId: number): Set<number> {
-  const ids = [...cluster.brokers.keys()].filter(id => cluster.isActive(id)).sort((a, b) => a - b);
-  const ring = [...ids.filter(id => id > brokerId), ...ids.filter(id => id < brokerId)];
-  return new Set([...ring.slice(0, PROBED_PER_SIDE), ...ring.slice(-PROBED_PER_SIDE)]);
 }

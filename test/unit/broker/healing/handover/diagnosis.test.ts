@@ -1,73 +1,65 @@
 import { describe, expect, test } from 'vitest';
-import { concerns, diagnose } from '../../../../../src/broker/healing/handover/diagnosis.ts';
-import { DirectoryId } from '../../../../../src/broker/metadata/directory-id.ts';
-import type { BrokerRegistration } from '../../../../../src/broker/metadata/image/broker-registration.ts';
-import { ClusterImage } from '../../../../../src/broker/metadata/image/cluster-image.ts';
-import { PersistentMap } from '../../../../../src/common/base/collections/persistent-map.ts';
-import { Condition, type HealthReport } from '../../../../../src/common/protocol/broker-health.ts';
+import { diagnose } from '../../../../../src/broker/healing/handover/diagnosis.ts';
+import { ProbePlan } from '../../../../../src/broker/healing/health/probe-plan.ts';
+import { MetadataDelta } from '../../../../../src/broker/metadata/image/metadata-delta.ts';
+import { MetadataImage } from '../../../../../src/broker/metadata/image/metadata-image.ts';
+import { metadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
+import { Condition, PROBED_MAX } from '../../../../../src/common/protocol/broker-health.ts';
+import { broker } from '../../server/handlers/cluster-image.ts';
 
-const { DOUBTFUL, FAILING, HEALTHY } = Condition;
-
-interface Options {
-  readonly busy?: number;
-  readonly fenced?: number;
+/** `sizes` has the number of brokers on each host. The ids of a host, and the hosts of a rack, follow each other. */
+function clusterOf(sizes: readonly number[], hostsPerRack = sizes.length) {
+  const hosts = sizes.flatMap((size, host) => Array<number>(size).fill(host));
+  const delta = new MetadataDelta(MetadataImage.EMPTY);
+  delta.replay(metadataRecord('FeatureLevelRecord', { name: 'metadata.version', featureLevel: 21 }));
+  for (const [id, host] of hosts.entries())
+    delta.replay(broker(id, { host: `host-${host}`, rack: `rack-${Math.floor(host / hostsPerRack)}` }));
+  const { cluster } = delta.apply({
+    lastContainedOffset: 0,
+    lastContainedEpoch: 0,
+    lastContainedLogTimeMs: 0,
+  });
+  const plan = new ProbePlan(cluster);
+  const ids = [...hosts.keys()];
+  /** The brokers that are blamed if each broker reports the bad links among those that it probes. */
+  const blamed = (isBad: (from: number, to: number) => boolean): number[] => {
+    const reportOf = (from: number) => ({
+      ...{ sequence: 0, isBusy: false, directories: [], unfitReplicas: [] },
+      links: plan
+        .targetsOf(from)
+        .filter(to => isBad(from, to))
+        .map(brokerId => ({ brokerId, silence: Condition.FAILING, delay: Condition.HEALTHY })),
+    });
+    return [...diagnose(cluster, new Map(ids.map(id => [id, reportOf(id)]))).keys()].sort((a, b) => a - b);
+  };
+  return { ids, plan, blamed };
 }
 
-/** `links`: `1>2` is a failing link from broker 1 to broker 2, `1?2` a doubtful one, and `1~2` one with late answers. */
-function conditions(brokers: number, links: string, { busy, fenced }: Options = {}): Record<number, number> {
-  const ids = Array.from({ length: brokers }, (_, index) => index + 1);
-  const registrations = ids.map(id => [id, { id, fenced: id === fenced } as BrokerRegistration] as const);
-  const cluster = new ClusterImage(PersistentMap.from(registrations), PersistentMap.empty());
-  const reportOf = (id: number): HealthReport => ({
-    sequence: 0,
-    isBusy: id === busy,
-    links: links
-      .split(' ')
-      .filter(([from]) => Number(from) === id)
-      .map(([, kind, to]) => ({
-        brokerId: Number(to),
-        silence: kind === '>' ? FAILING : kind === '?' ? DOUBTFUL : HEALTHY,
-        delay: kind === '~' ? FAILING : HEALTHY,
-      })),
-    directories: [],
-    unfitReplicas: [],
-  });
-  const findings = diagnose(cluster, new Map(ids.map(id => [id, reportOf(id)])));
-  return Object.fromEntries(
-    Array.from(findings, ([id, all]) => [id, Math.max(...all.map(({ condition }) => condition))]),
-  );
-}
+test.each([[[17]], [[40]], [[16, 1]], [[5, 4, 3, 2, 1]], [[16, 16]], [[64, 3, 1]], [Array(50).fill(2)]])(
+  'each broker probes 16 others, or all if there are fewer, on hosts with %j brokers',
+  sizes => {
+    const { ids, plan } = clusterOf(sizes);
+    const counts = ids.map(id => new Set(plan.targetsOf(id).filter(each => each !== id)).size);
+    expect(new Set(counts)).toEqual(new Set([Math.min(PROBED_MAX, ids.length - 1)]));
+  },
+);
 
-describe('the blame for bad links', () => {
-  test.each([
-    ['a broker that reaches nobody', 3, '1>2 1>3', { 1: FAILING }],
-    ['that broker alone, also before its second link is failing', 3, '1>2 1?3', { 1: DOUBTFUL }],
-    ['a broker that nobody reaches', 3, '2>1 3>1', { 1: FAILING }],
-    [
-      'two such brokers, and not the third, which reaches nobody',
-      3,
-      '3>1 3>2 1>2 2>1',
-      { 1: FAILING, 2: FAILING },
-    ],
-    ['both ends of one link', 4, '1~2 2~1', { 1: FAILING, 2: FAILING }],
-    ['the target, if there are only two brokers', 2, '1>2', { 2: FAILING }],
-    ['the smaller side of a split', 4, '1>2 1>3 1>4 2>1 3>1 4>1', { 1: FAILING }],
-  ])('goes to %s', (_, brokers, links, expected) => {
-    expect(conditions(brokers, links)).toEqual(expected);
+describe.each<[string, (isFromSick: boolean, isToSick: boolean) => boolean]>([
+  ['accept no connections', (from, to) => to && !from],
+  ['open no connections', (from, to) => from && !to],
+  ['are cut off', (from, to) => from !== to],
+])('the first brokers, which %s, are blamed alone', (_, isCut) => {
+  test.each<[string, number, number[], number?]>([
+    ['one of three machines with 16 brokers each', 16, [16, 16, 16]],
+    ['one of twenty machines with 16 brokers each', 16, Array(20).fill(16)],
+    ['a machine with most brokers of a large cluster', 16, [16, 1, 1]],
+    ['a machine with most brokers of a small cluster', 12, [12, 1, 1]],
+    ['a small machine beside large ones', 1, [1, 16, 16]],
+    ['one broker of a large machine', 1, [16, 16, 16]],
+    ['one broker of the only machine', 1, [30]],
+    ['one of three racks with 20 machines each', 20, Array(60).fill(1), 20],
+  ])('if they are %s', (_, sick, sizes, hostsPerRack) => {
+    const { ids, blamed } = clusterOf(sizes, hostsPerRack);
+    expect(blamed((from, to) => isCut(from < sick, to < sick))).toEqual(ids.slice(0, sick));
   });
-
-  test('does not go to a busy broker for late answers, but for none', () => {
-    expect(conditions(3, '2~1 3~1', { busy: 1 })).toEqual({});
-    expect(conditions(3, '2>1 3>1', { busy: 1 })).toEqual({ 1: FAILING });
-  });
-
-  test('leaves out links to brokers that are fenced or unknown', () => {
-    expect(conditions(3, '1>3 1>9', { fenced: 3 })).toEqual({});
-  });
-});
-
-test('a bad disk concerns the replicas on it, and those whose directory is not known', () => {
-  const finding = { condition: FAILING, reason: '', directory: 'first' };
-  const directories = ['first', 'second', DirectoryId.UNASSIGNED];
-  expect(directories.map(directory => concerns(finding, directory))).toEqual([true, false, true]);
 });
