@@ -1,3 +1,4 @@
+import { ConnectionError } from '../../../common/client/connection/connection-error.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
   DescribeHealthRequest,
@@ -74,6 +75,7 @@ async function askVoter({ controllerQueries }: BrokerServices, { id, host, port 
       : { ...voter, errorCode, errorMessage };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    return { ...voter, errorCode: error.code, errorMessage: error.message };
+    const failure = error instanceof ConnectionError ? error.failure : '';
+    return { ...voter, errorCode: error.code, errorMessage: error.message, failure };
   }
 }

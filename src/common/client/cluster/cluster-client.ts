@@ -1,12 +1,7 @@
 import type { Logger } from '../../base/logger.ts';
 import { sleep } from '../../runtime/waits.ts';
-import {
-  type Api,
-  ConnectionRefusedError,
-  type HostAndPort,
-  NetworkClient,
-  type SendOptions,
-} from '../connection/network-client.ts';
+import { type Api, type HostAndPort, NetworkClient, type SendOptions } from '../connection/network-client.ts';
+import { ConnectionError } from '../connection/connection-error.ts';
 import type { ConnectionSecurity } from '../connection/connection-security.ts';
 import { RetryTimer } from './retry-timer.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
@@ -209,10 +204,9 @@ export class ClusterClient {
       return answer;
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      const message = `cannot ${what}: ${error.message}`;
-      throw error instanceof ConnectionRefusedError
-        ? new ConnectionRefusedError(message)
-        : new KafkaError(error.code, message);
+      throw error instanceof ConnectionError
+        ? ConnectionError.of(error.failure, error.address, error.reason, what)
+        : new KafkaError(error.code, `cannot ${what}: ${error.message}`);
     }
   }
 

@@ -11,24 +11,11 @@ import { FrameDecoder } from '../../protocol/frame-decoder.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
 import { STAMPS_LEVEL, StampedRequestHeader } from '../../protocol/request-stamp.ts';
 import { inVersions, type Message } from '../../protocol/schema.ts';
-import { isConnectionRefused } from '../../runtime/connection-refused.ts';
 import type { Runtime, Socket, Timer, TlsSettings } from '../../runtime/runtime.ts';
 import { tlsFailureOf } from '../../runtime/tls-failure.ts';
+import { NoTicketError } from '../../security/sasl/sasl-mechanism.ts';
+import { ConnectionError, type ConnectionFailure, failureOf } from './connection-error.ts';
 import type { AskOnConnection, SaslLogin } from './sasl-login.ts';
-
-/** NETWORK_EXCEPTION: one end has refused the other in TLS. The next attempt will fail too. */
-export class TlsFailedError extends KafkaError {
-  constructor(message: string) {
-    super(Errors.NETWORK_EXCEPTION, message);
-  }
-}
-
-/** NETWORK_EXCEPTION: the peer's host has refused the connection, so nothing listens on the port. */
-export class ConnectionRefusedError extends KafkaError {
-  constructor(message: string) {
-    super(Errors.NETWORK_EXCEPTION, message);
-  }
-}
 
 export interface ClientConnectionOptions {
   readonly clientId: string;
@@ -119,7 +106,7 @@ export class ClientConnection {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: ClientConnectionOptions;
-  private readonly onClosed: (connection: ClientConnection, error: KafkaError) => void;
+  private readonly onClosed: (connection: ClientConnection, error: ConnectionError) => void;
   private readonly decoder: FrameDecoder;
   /** Requests follow each other in this writer's memory: an allocation for each would cost more than its encoding. */
   private readonly writer = new ByteWriter(WRITER_BYTES);
@@ -148,7 +135,7 @@ export class ClientConnection {
     to: HostAndPort,
     number: number,
     options: ClientConnectionOptions,
-    onClosed: (connection: ClientConnection, error: KafkaError) => void,
+    onClosed: (connection: ClientConnection, error: ConnectionError) => void,
   ) {
     this.runtime = runtime;
     this.logger = logger;
@@ -192,24 +179,20 @@ export class ClientConnection {
     this.armTimer(pending.deadlineMs);
   }
 
-  /** Rejects all requests with `errorCode` and a sentence that ends in `reason`, and closes the socket. */
-  close(errorCode: number, reason: string): void {
-    this.closeWith(new KafkaError(errorCode, this.sentence(reason)));
+  /** Rejects all requests with a sentence that ends in `reason`, and closes the socket. */
+  close(failure: ConnectionFailure, reason: string): void {
+    this.closeWith(this.errorOf(failure, reason));
   }
 
   private failed(what: string, error: unknown): void {
-    const inTls = tlsFailureOf(error);
-    const message = this.sentence(`${what}: ${inTls ?? messageOf(error)}`);
-    if (inTls !== undefined) this.closeWith(new TlsFailedError(message));
-    else if (isConnectionRefused(error)) this.closeWith(new ConnectionRefusedError(message));
-    else this.closeWith(new KafkaError(Errors.NETWORK_EXCEPTION, message));
+    this.close(failureOf(error), `${what}: ${tlsFailureOf(error) ?? messageOf(error)}`);
   }
 
-  private sentence(reason: string): string {
-    return `${this.to.host}:${this.to.port} ${reason}`;
+  private errorOf(failure: ConnectionFailure, reason: string): ConnectionError {
+    return ConnectionError.of(failure, `${this.to.host}:${this.to.port}`, reason);
   }
 
-  private closeWith(error: KafkaError): void {
+  private closeWith(error: ConnectionError): void {
     if (this.state === 'closed') return;
     this.state = 'closed';
     this.timer?.cancel();
@@ -235,9 +218,7 @@ export class ClientConnection {
       onData: chunk => this.onData(chunk),
       onDrain: () => {},
       onClose: error =>
-        error === undefined
-          ? this.close(Errors.NETWORK_EXCEPTION, 'closed the connection')
-          : this.failed('broke off', error),
+        error === undefined ? this.close('closed', 'closed the connection') : this.failed('broke off', error),
     });
     this.askVersions();
   }
@@ -270,7 +251,7 @@ export class ClientConnection {
       return;
     }
     if (errorCode !== Errors.NONE) {
-      this.close(Errors.NETWORK_EXCEPTION, `does not say which versions it speaks: ${errorName(errorCode)}`);
+      this.close('other', `does not say which versions it speaks: ${errorName(errorCode)}`);
       return;
     }
     this.versions = ranges;
@@ -303,7 +284,10 @@ export class ClientConnection {
         this.renewAtMs = lifetimeMs > 0 ? dueMs : Number.POSITIVE_INFINITY;
         if (!this.isClosed()) this.becomeReady();
       },
-      (error: unknown) => this.close(Errors.NETWORK_EXCEPTION, `refuses the login: ${messageOf(error)}`),
+      (error: unknown) => {
+        const hasNoTicket = error instanceof Error && error.cause instanceof NoTicketError;
+        this.close(hasNoTicket ? 'no-ticket' : 'login-refused', `refuses the login: ${messageOf(error)}`);
+      },
     );
   }
 
@@ -381,7 +365,7 @@ export class ClientConnection {
       const reason = messageOf(error);
       const { host, port } = this.to;
       this.logger.warn('a peer sent what is no answer; the connection is closed', { host, port, reason });
-      this.close(Errors.NETWORK_EXCEPTION, `sent what is no answer: ${reason}`);
+      this.close('other', `sent what is no answer: ${reason}`);
     }
   }
 
@@ -447,7 +431,7 @@ export class ClientConnection {
     for (let index = this.head; index < this.inFlight.length; index++) {
       const { deadlineMs, request } = this.inFlight[index]!.pending;
       if (deadlineMs <= now) {
-        this.close(Errors.REQUEST_TIMED_OUT, `did not answer ${request.name} in time`);
+        this.close('silent', `did not answer ${request.name} in time`);
         return;
       }
       nextMs = Math.min(nextMs, deadlineMs);
@@ -457,15 +441,8 @@ export class ClientConnection {
     this.waiting = this.waiting.filter(({ deadlineMs }) => deadlineMs > now);
     for (const { deadlineMs } of this.waiting) nextMs = Math.min(nextMs, deadlineMs);
     if (nextMs < Number.POSITIVE_INFINITY) this.armTimer(nextMs);
-    for (const { request, reject } of late) {
-      const { host, port } = this.to;
-      reject(
-        new KafkaError(
-          Errors.REQUEST_TIMED_OUT,
-          `${host}:${port} was not connected in time for ${request.name}`,
-        ),
-      );
-    }
+    for (const { request, reject } of late)
+      reject(this.errorOf('silent', `was not connected in time for ${request.name}`));
   }
 }
 

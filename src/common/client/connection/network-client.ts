@@ -6,15 +6,12 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { encodeStamp, type Leadership } from '../../protocol/request-stamp.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import {
-  ClientConnection,
-  type ClientConnectionOptions,
-  TlsFailedError,
-  type VersionRange,
-} from './client-connection.ts';
+import { ClientConnection, type ClientConnectionOptions, type VersionRange } from './client-connection.ts';
+import { isOfCertificate } from './connection-error.ts';
 
 export type { HostAndPort } from '../../config/listeners.ts';
-export { ConnectionRefusedError, type VersionRange } from './client-connection.ts';
+export type { VersionRange } from './client-connection.ts';
+export { ConnectionRefusedError } from './connection-error.ts';
 
 /** The request and the response of one API, from `src/common/protocol/messages/`. */
 export interface Api<Req extends Message, Res extends Message> {
@@ -73,9 +70,10 @@ export class NetworkClient {
    * rejects the promise. Rejects with `KafkaError`:
    *
    * - NETWORK_EXCEPTION: no connection, or it closed before the answer, which may or may not have taken effect.
-   *   {@link ConnectionRefusedError} if the peer's host refuses the connection.
    * - REQUEST_TIMED_OUT: no answer in time. The connection is closed, so later requests on it fail too.
    * - UNSUPPORTED_VERSION: the peer does not serve the API in any version that we support. Nothing was sent.
+   *
+   * The first two are a `ConnectionError` with the cause, unless this client was closed before.
    *
    * Bytes and records of the answer are views of its own frame, which they keep alive.
    */
@@ -120,14 +118,14 @@ export class NetworkClient {
 
   /** Closes the connection to an address, if there is one. Its requests are rejected with NETWORK_EXCEPTION. */
   disconnect(to: HostAndPort): void {
-    this.connections.get(addressKey(to))?.close(Errors.NETWORK_EXCEPTION, 'was disconnected by this node');
+    this.connections.get(addressKey(to))?.close('other', 'was disconnected by this node');
   }
 
   /** Closes all connections; later requests are rejected. */
   close(): void {
     this.closed = true;
     for (const connection of [...this.connections.values()]) {
-      connection.close(Errors.NETWORK_EXCEPTION, 'was disconnected by this node, which closes its client');
+      connection.close('other', 'was disconnected by this node, which closes its client');
     }
   }
 
@@ -150,7 +148,7 @@ export class NetworkClient {
         (gone, error) => {
           if (this.connections.get(key) === gone) this.connections.delete(key);
           // Callers retry a failed connection quietly, but this kind of failure does not pass by itself.
-          if (error instanceof TlsFailedError)
+          if (error.failure === 'tls' || isOfCertificate(error.failure))
             this.limitedLogger.warn(key, 'a TLS connection to another node fails', { reason: error.message });
         },
       );

@@ -103,7 +103,7 @@ export class SaslLogin {
       });
       throw error instanceof KafkaError
         ? error
-        : new KafkaError(Errors.SASL_AUTHENTICATION_FAILED, error.message);
+        : Object.assign(new KafkaError(Errors.SASL_AUTHENTICATION_FAILED, error.message), { cause: error });
     }
   }
 

@@ -36,6 +36,8 @@ const VOTER = struct('VoterReport', {
   errorMessage: f('string', '0+', { nullable: '0+', default: null }),
   certificates: CERTIFICATES,
   uncleanElectionAgeMs: AGE_MS,
+  /** The `ConnectionFailure` behind the error. Empty if there is none, or if the broker is too old to tell. */
+  failure: f('string', '0+', { tag: 0, tagged: '0+', ignorable: true }),
 });
 export type VoterReport = Infer<typeof VOTER>;
 

@@ -3,7 +3,7 @@ import type { KerberosLogin } from '../../config/login/kerberos-config.ts';
 import { KerberosError, type ServiceTicket, type TicketSource } from '../../runtime/kerberos.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { within } from '../../runtime/waits.ts';
-import { SaslError } from '../sasl/sasl-mechanism.ts';
+import { NoTicketError } from '../sasl/sasl-mechanism.ts';
 import { GssapiClient, kerberosOf } from './gssapi.ts';
 import { keyVersionsOf } from './keytab.ts';
 
@@ -51,7 +51,7 @@ export class ServiceTickets {
     this.host = host;
   }
 
-  /** Begins a login. Rejects with {@link SaslError} if there is no ticket. */
+  /** Begins a login. Rejects with {@link NoTicketError} if there is no ticket. */
   async createClient(): Promise<GssapiClient> {
     const { clock, timers } = this.runtime;
     const valid = (): ServiceTicket | undefined =>
@@ -81,8 +81,10 @@ export class ServiceTickets {
     if (this.held !== undefined) void this.fetch();
   }
 
-  private lack(reason: string): SaslError {
-    return new SaslError(`there is no Kerberos ticket for ${this.login.serviceName}/${this.host}: ${reason}`);
+  private lack(reason: string): NoTicketError {
+    return new NoTicketError(
+      `there is no Kerberos ticket for ${this.login.serviceName}/${this.host}: ${reason}`,
+    );
   }
 
   /** Never rejects. */

@@ -35,6 +35,9 @@ export class SaslError extends Error {
   }
 }
 
+/** A Kerberos login cannot begin, because this side has no ticket for the peer. */
+export class NoTicketError extends SaslError {}
+
 /** {@link SaslError} with one text for the log and the client. */
 export function toldSaslError(message: string): SaslError {
   return new SaslError(message, message);
