@@ -1,5 +1,6 @@
 import { hasCode } from '../../common/client/cluster/cluster-client.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import { failureOf, isOfCertificate } from '../../common/client/connection/connection-error.ts';
 
 const REFUSALS: ReadonlySet<number> = new Set([
   Errors.CLUSTER_AUTHORIZATION_FAILED,
@@ -8,10 +9,12 @@ const REFUSALS: ReadonlySet<number> = new Set([
 
 /** Whether waiting cannot help, because a certificate, the login or a right is refused. */
 export function isRefusal(error: unknown): boolean {
-  // A connection reports a failed handshake or login as a network error.
+  const failure = failureOf(error);
   return (
     hasCode(error, REFUSALS) ||
-    (error instanceof KafkaError && /certificate|refuses the login/.test(error.message))
+    isOfCertificate(failure) ||
+    failure === 'login-refused' ||
+    failure === 'no-ticket'
   );
 }
 
