@@ -15,6 +15,7 @@ import {
   describeCluster,
 } from '../../../common/client/cluster/cluster-nodes.ts';
 import { RetryTimer } from '../../../common/client/cluster/retry-timer.ts';
+import { ConnectionError } from '../../../common/client/connection/connection-error.ts';
 import {
   addressKey,
   ConnectionRefusedError,
@@ -294,5 +295,5 @@ export function isPassing({ code }: KafkaError): boolean {
 }
 
 function silenceOf(address: HostAndPort): KafkaError {
-  return new KafkaError(Errors.REQUEST_TIMED_OUT, `${addressKey(address)} does not answer in time`);
+  return ConnectionError.of('silent', addressKey(address), 'does not answer in time');
 }
