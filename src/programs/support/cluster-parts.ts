@@ -64,7 +64,7 @@ export async function collectCluster(
   if (survey === undefined) bundle.lacks(BROKERS_PARTS, 'the brokers could not be listed');
   else if ('failures' in survey) {
     const messages = survey.failures.map(({ message }) => message);
-    const problems = problemsOfUnreached(messages);
+    const problems = problemsOfUnreached(survey.failures);
     bundle.add('verdict.json', { json: { status: statusOf(problems), problems } });
     bundle.lacks(BROKERS_PARTS, messages.join('; '));
   } else {

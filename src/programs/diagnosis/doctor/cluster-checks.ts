@@ -1,5 +1,6 @@
 import { silentLogger } from '../../../common/base/logger.ts';
 import type { HostAndPort, VersionRange } from '../../../common/client/connection/network-client.ts';
+import { ConnectionError } from '../../../common/client/connection/connection-error.ts';
 import type { ConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
 import type { DescribeCausesResponse } from '../../../common/protocol/messages/30000-describe-causes.ts';
@@ -60,8 +61,12 @@ export async function examineCluster(
     ofBootstrap,
   ]);
   if (entry !== undefined) return { ...entry, findings: [...findings, ...entry.findings] };
-  const failures = findings.filter(({ result }) => result === 'failed');
-  return { findings, problems: problemsOfUnreached(failures.map(each => `${each.target}: ${each.detail}`)) };
+  const failures = findings
+    .filter(({ result }) => result === 'failed')
+    .map(({ failure = 'other', target, detail }) =>
+      ConnectionError.of(failure, target, `cannot be used: ${detail}`),
+    );
+  return { findings, problems: problemsOfUnreached(failures) };
 
   async function examineFrom(from: HostAndPort): Promise<Diagnosis> {
     // Ask only one address: the other addresses may belong to another cluster.
@@ -74,9 +79,7 @@ export async function examineCluster(
         surveyCluster(surveyor),
       ]);
       const problems =
-        'failures' in survey
-          ? problemsOfUnreached(survey.failures.map(({ message }) => message))
-          : problemsOf(survey, suggest);
+        'failures' in survey ? problemsOfUnreached(survey.failures) : problemsOf(survey, suggest);
       return { findings, problems };
     } finally {
       client.close();

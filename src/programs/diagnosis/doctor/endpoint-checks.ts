@@ -6,9 +6,14 @@ import {
   NetworkClient,
   type VersionRange,
 } from '../../../common/client/connection/network-client.ts';
+import {
+  type ConnectionFailure,
+  failureOf,
+  isOfCertificate,
+} from '../../../common/client/connection/connection-error.ts';
 import type { ConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors } from '../../../common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
 import {
   SaslHandshakeRequest,
@@ -110,7 +115,13 @@ const checkReachable: Step = async ({ network, clock }, { host, port }) => {
     return { check: 'reachable', result: 'ok', detail };
   } catch (error) {
     const advice = NETWORK_ADVICE.get((error as { readonly code?: unknown }).code);
-    return { check: 'reachable', result: 'failed', detail: messageOf(error), advice };
+    return {
+      check: 'reachable',
+      result: 'failed',
+      detail: messageOf(error),
+      failure: failureOf(error),
+      advice,
+    };
   }
 };
 
@@ -122,18 +133,20 @@ const checkTls: Step = async ({ network }, { host, port }, { tls }) => {
     socket.destroy();
     return { check: 'tls', result: 'ok', detail: 'the certificate is trusted, and is for this name' };
   } catch (error) {
-    if (error instanceof UntrustedPeerError)
-      return { check: 'tls', result: 'failed', detail: error.fault, advice: `${error.advice}.` };
-    const detail = messageOf(error);
-    return { check: 'tls', result: 'failed', detail, advice: tlsAdvice(detail, host) };
+    const failure = failureOf(error);
+    const [detail, advice] =
+      error instanceof UntrustedPeerError
+        ? [error.fault, `${error.advice}.`]
+        : [messageOf(error), tlsAdvice(failure, host)];
+    return { check: 'tls', result: 'failed', detail, failure, advice };
   }
 };
 
-function tlsAdvice(problem: string, host: string): string {
-  if (/altnames/.test(problem)) {
+function tlsAdvice(failure: ConnectionFailure, host: string): string {
+  if (failure === 'certificate-for-other-name') {
     return `Connect by a name that the certificate is for, or issue one for ${host} (subjectAltName).`;
   }
-  if (/alert (certificate|unknown ca|bad certificate)|certificate required/.test(problem)) {
+  if (failure === 'own-certificate-refused') {
     return 'The broker wants a certificate from clients that it trusts: set ssl.keystore.location.';
   }
   return 'If the listener has no TLS, set security.protocol to PLAINTEXT or SASL_PLAINTEXT.';
@@ -152,10 +165,9 @@ const checkProtocol: Step = async (runtime, address, { tls }) => {
       advice: "Use the port of a broker's listener, not of one in controller.listener.names.",
     };
   } catch (error) {
-    const detail = messageOf(error);
+    const failure = failureOf(error);
     // A listener with TLS ends a plain connection at once, so a second wait for a silent one would tell nothing.
-    const isSilent = error instanceof KafkaError && /in time/.test(detail);
-    if (tls === undefined && !isSilent && (await speaksTls(runtime, address))) {
+    if (tls === undefined && failure !== 'silent' && (await speaksTls(runtime, address))) {
       return {
         check: 'protocol',
         result: 'failed',
@@ -165,10 +177,11 @@ const checkProtocol: Step = async (runtime, address, { tls }) => {
       };
     }
     // With TLS 1.3 a listener refuses a client without a certificate only after the handshake.
-    const advice = /alert/.test(detail)
-      ? tlsAdvice(detail, address.host)
-      : "What listens there does not speak Kafka's protocol, or is not ready yet.";
-    return { check: 'protocol', result: 'failed', detail, advice };
+    const advice =
+      failure === 'own-certificate-refused'
+        ? tlsAdvice(failure, address.host)
+        : "What listens there does not speak Kafka's protocol, or is not ready yet.";
+    return { check: 'protocol', result: 'failed', detail: messageOf(error), failure, advice };
   }
 };
 
@@ -180,7 +193,7 @@ async function speaksTls({ network }: Runtime, { host, port }: HostAndPort): Pro
     return true;
   } catch (error) {
     // An untrusted certificate still shows that the listener uses TLS.
-    return /certificate/.test(messageOf(error));
+    return isOfCertificate(failureOf(error));
   }
 }
 
@@ -195,12 +208,13 @@ const checkLogin: Step = async (runtime, address, security) => {
   } catch (error) {
     const mechanisms = sasl === undefined ? await mechanismsOf(runtime, address, tls) : undefined;
     if (mechanisms === undefined) {
-      const detail = messageOf(error);
+      const failure = failureOf(error);
       return {
         check: 'login',
         result: 'failed',
-        detail,
-        advice: sasl && loginAdvice(sasl.mechanism, detail),
+        detail: messageOf(error),
+        failure,
+        advice: sasl && loginAdvice(sasl.mechanism, failure),
       };
     }
     const protocol = tls === undefined ? 'SASL_PLAINTEXT' : 'SASL_SSL';
@@ -215,14 +229,13 @@ const checkLogin: Step = async (runtime, address, security) => {
   }
 };
 
-function loginAdvice(mechanism: string, problem: string): string {
+function loginAdvice(mechanism: string, failure: ConnectionFailure): string {
   if (mechanism !== 'GSSAPI') {
     return 'Check sasl.mechanism, the user and the password in sasl.jaas.config. The log of the broker says more.';
   }
-  if (/no Kerberos ticket/.test(problem))
-    return 'The cause is on this machine or at the KDC, and not at the broker.';
+  if (failure === 'no-ticket') return 'The cause is on this machine or at the KDC, and not at the broker.';
   const check = "`odradek config check` on the broker's machine tests its principal, key version and clock.";
-  return /closed the connection/.test(problem)
+  return failure === 'closed'
     ? `A broker closes the connection if a ticket is not valid yet: is its clock behind that of the KDC? ${check}`
     : check;
 }

@@ -1,3 +1,5 @@
+import type { ConnectionFailure } from '../../../common/client/connection/connection-error.ts';
+
 /** The result of one check. */
 export interface Finding {
   readonly check:
@@ -15,6 +17,8 @@ export interface Finding {
   readonly target: string;
   readonly result: 'ok' | 'warning' | 'failed';
   readonly detail: string;
+  /** The cause, if the check has failed with the error of a connection. */
+  readonly failure?: ConnectionFailure;
   /** How to fix the problem. */
   readonly advice?: string | undefined;
 }

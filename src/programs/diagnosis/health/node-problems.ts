@@ -1,5 +1,6 @@
 import { durationText } from '../../../common/base/text/time-text.ts';
 import { isSilent } from '../../../common/client/admin/quorum-health.ts';
+import { ConnectionError, failureOf } from '../../../common/client/connection/connection-error.ts';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { VoterReport } from '../../../common/protocol/messages/30005-describe-health.ts';
@@ -16,8 +17,6 @@ const CERTIFICATE_NOTICE_MS = 14 * 86_400_000;
 const UNCLEAN_NOTICE_MS = 600_000;
 /** A voter that has lacked records of the leader for this long is catching up. */
 const BEHIND_MS = 5_000;
-/** The words of a client that refuses the certificate of its peer. */
-export const EXPIRED = /CERT_HAS_EXPIRED|certificate.* has expired/;
 const RENEW =
   "Replace each node's certificate; that needs no restart. For those that odradek made, run where the folder secure/ " +
   'is: odradek security renew';
@@ -72,8 +71,9 @@ export function* brokerProblems(
         `Ask again: ${suggest('odradek cluster status', [])}`,
       );
     } else if (report.silence !== undefined) {
-      const reason = report.silence.message.replace(/^cannot [^:]*: /, '').replace(`${host}:${port} `, 'it ');
-      yield EXPIRED.test(reason)
+      const { silence } = report;
+      const reason = silence instanceof ConnectionError ? `it ${silence.reason}` : silence.message;
+      yield failureOf(silence) === 'certificate-expired'
         ? expiredCertificates(`${name} has an expired certificate`)
         : problem(
             'broker-silent',
@@ -85,10 +85,13 @@ export function* brokerProblems(
   }
 }
 
-/** The voters as the brokers see them. Of several reports on one voter, an answer counts before a failure. */
+/**
+ * The voters as the brokers see them. Of several reports on one voter, an answer counts before a failure, and a failure
+ * with a cause before one without.
+ */
 export function votersOf({ reports }: Survey): VoterReport[] {
   const rank = (voter: VoterReport): number =>
-    voter.errorCode === Errors.NONE ? 2 : Number(!isAbsent(voter));
+    voter.errorCode === Errors.NONE ? 3 : isAbsent(voter) ? Number(voter.failure !== '') : 2;
   const all = reports.flatMap(({ health }) => given(health)?.voters ?? []).sort((a, b) => rank(a) - rank(b));
   return [...new Map(all.map(voter => [voter.nodeId, voter])).values()].sort((a, b) => a.nodeId - b.nodeId);
 }
@@ -201,7 +204,7 @@ export function* certificateProblems(survey: Survey): Iterable<Problem> {
   const names = (some: typeof all): string[] => [...new Set(some.map(({ name }) => name))];
   const expired = [
     ...names(all.filter(({ leftMs }) => leftMs <= 0)),
-    ...voters.filter(each => EXPIRED.test(each.errorMessage ?? '')).map(each => `controller ${each.nodeId}`),
+    ...voters.filter(each => each.failure === 'certificate-expired').map(each => `controller ${each.nodeId}`),
   ];
   if (expired.length > 0) yield expiredCertificates(`Certificates have expired: ${someOf(expired)}`);
   const soon = all.filter(({ leftMs }) => leftMs > 0 && leftMs < CERTIFICATE_NOTICE_MS);

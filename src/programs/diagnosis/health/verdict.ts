@@ -1,3 +1,8 @@
+import {
+  ConnectionError,
+  type ConnectionFailure,
+  failureOf,
+} from '../../../common/client/connection/connection-error.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import { counted } from '../counted.ts';
 import { someOf } from '../some-of.ts';
@@ -7,7 +12,6 @@ import { mirrorProblems } from './mirror-problems.ts';
 import {
   brokerProblems,
   certificateProblems,
-  EXPIRED,
   electionProblems,
   expiredCertificates,
   isAbsent,
@@ -19,8 +23,8 @@ import { notChecked, type Problem, problem, type Severity, worstFirst } from './
 import { diskProblems, healingProblems, tierProblems } from './storage-problems.ts';
 import { given, isPassing, type Survey } from './survey.ts';
 
-/** The errors of an address at which nothing runs, as opposed to those of a client with wrong settings. */
-const NOBODY_THERE = /ECONNREFUSED|ETIMEDOUT|EHOSTUNREACH|ENETUNREACH|EHOSTDOWN|in time|timed out/;
+/** The failures of an address at which nothing runs, as opposed to those of a client with wrong settings. */
+const NOBODY_THERE: ReadonlySet<ConnectionFailure> = new Set(['refused', 'unreachable', 'silent']);
 
 /** The one verdict on a cluster's health, which `cluster status`, `doctor` and the console show. Worst first. */
 export function problemsOf(survey: Survey, suggest: Suggest): Problem[] {
@@ -41,20 +45,19 @@ export function problemsOf(survey: Survey, suggest: Suggest): Problem[] {
   ]);
 }
 
-/**
- * The verdict if no address can be used. `failures` has the error message of each, with the address in it. `odradek
- * doctor` passes no `doctorCommand`.
- */
-export function problemsOfUnreached(failures: readonly string[], doctorCommand?: string): Problem[] {
-  const reasons = (some: readonly string[]): string =>
-    some.map(each => each.replace(/^cannot [^:]*: /, '')).join('; ');
-  const expired = failures.filter(each => EXPIRED.test(each));
+/** The verdict if no address can be used. `failures` has the error of each. `odradek doctor` passes no `doctorCommand`. */
+export function problemsOfUnreached(failures: readonly KafkaError[], doctorCommand?: string): Problem[] {
+  const reasons = (some: readonly KafkaError[]): string =>
+    some
+      .map(each => (each instanceof ConnectionError ? `${each.address} ${each.reason}` : each.message))
+      .join('; ');
+  const expired = failures.filter(each => failureOf(each) === 'certificate-expired');
   if (expired.length > 0) return [expiredCertificates(`Certificates have expired: ${reasons(expired)}`)];
   const next =
     doctorCommand === undefined
       ? 'Follow the advice for the check that has failed.'
       : `To find the step that fails, run: ${doctorCommand}`;
-  if (!failures.every(each => NOBODY_THERE.test(each)))
+  if (!failures.every(each => NOBODY_THERE.has(failureOf(each))))
     return [notChecked(`The cluster was not checked: ${reasons(failures)}`, next)];
   return [
     problem(

@@ -241,6 +241,42 @@ test('certificates are a warning before their expiry, and critical after it', as
   expect(await secure.doctor()).toMatchObject(renew);
 });
 
+test("a controller's expired certificate is named, although only the brokers can see it", async () => {
+  const folder = temporaryFolder('verdict');
+  onTestFinished(() => folder.remove());
+  const authority = new CertificateAuthority();
+  // The nodes are a day behind, so that the third one starts with its certificate.
+  const { wallMs } = NodeClock.prototype;
+  NodeClock.prototype.wallMs = () => Date.now() - DAY_MS;
+  onTestFinished(() => void Object.assign(NodeClock.prototype, { wallMs }));
+  const cluster = await TestCluster.create({
+    roles: ['broker,controller', 'controller', 'controller'],
+    propertiesOf(id) {
+      const { certificate, privateKey } = authority.issue({
+        subject: [['CN', 'node']],
+        hosts: ['127.0.0.1'],
+        notBefore: new Date(Date.now() - 2 * DAY_MS),
+        notAfter: new Date(Date.now() + (id === 3 ? -60_000 : 100 * DAY_MS)),
+      });
+      return {
+        'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SSL',
+        'ssl.keystore.type': 'PEM',
+        'ssl.keystore.certificate.chain': certificate,
+        'ssl.keystore.key': privateKey,
+        'ssl.truststore.type': 'PEM',
+        'ssl.truststore.certificates': authority.certificate,
+      };
+    },
+  });
+  onTestFinished(() => cluster.close());
+  await Promise.all([1, 2].map(id => cluster.node(id).server.start()));
+  await cluster.node(3).server.start();
+  const { check } = toolsAt(cluster.node(1).bootstrap);
+  await expect
+    .poll(async () => (await check()).problems[0]?.message, PATIENCE)
+    .toBe('Certificates have expired: controller 3.');
+});
+
 test('a login without rights gets unknown, and the advice leads to a verdict', async () => {
   withFreeSpace();
   const login = 'org.apache.kafka.common.security.plain.PlainLoginModule required';

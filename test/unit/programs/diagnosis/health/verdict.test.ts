@@ -1,9 +1,17 @@
 import { expect, test } from 'vitest';
 import type { MirrorStatus } from '../../../../../src/common/client/admin/mirrors.ts';
+import {
+  ConnectionError,
+  type ConnectionFailure,
+} from '../../../../../src/common/client/connection/connection-error.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import type { CopyProgress } from '../../../../../src/common/protocol/mirror-structs.ts';
 import type { BrokerReport, Survey } from '../../../../../src/programs/diagnosis/health/survey.ts';
-import { problemsOf, statusOf } from '../../../../../src/programs/diagnosis/health/verdict.ts';
+import {
+  problemsOf,
+  problemsOfUnreached,
+  statusOf,
+} from '../../../../../src/programs/diagnosis/health/verdict.ts';
 import { suggestFor } from '../../../../../src/programs/diagnosis/suggest.ts';
 
 /* The verdict on what the brokers of Apache Kafka tell. */
@@ -130,6 +138,19 @@ test.each<[string, ReturnType<typeof voter>, number[][], string[]]>([
 ])('the verdict on an observer that is %s', (_, observer, lists, kinds) => {
   const voterLists = new Map(lists.map((ids, index) => [index + 1, ids]));
   expect(kindsOf({ quorum: withObserver([1, 2, 4].map(voter), observer), voterLists })).toEqual(kinds);
+});
+
+test.each<[ConnectionFailure, string, string]>([
+  ['refused', 'says no', 'unreachable'],
+  ['unreachable', 'is far away', 'unreachable'],
+  ['silent', 'is mute', 'unreachable'],
+  ['certificate-expired', 'is too old', 'certificate-expired'],
+  ['login-refused', 'refuses the login: the directory has timed out', 'not-checked'],
+  ['login-refused', 'refuses the login: the certificate of the directory has expired', 'not-checked'],
+])('an address that fails as %s is judged by that, and not by the words "%s"', (failure, reason, kind) => {
+  expect(problemsOfUnreached([ConnectionError.of(failure, 'kafka-1:9092', reason, 'ask')])).toMatchObject([
+    { kind, message: expect.stringMatching(`^[^:]+: kafka-1:9092 ${reason}.$`) },
+  ]);
 });
 
 const HOUR_MS = 3_600_000;
