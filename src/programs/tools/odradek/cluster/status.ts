@@ -58,8 +58,8 @@ async function examine(
     });
     const survey = await surveyCluster(client);
     if ('failures' in survey) {
-      const messages = survey.failures.map(({ message }) => message);
-      return { problems: problemsOfUnreached(messages, doctorCommandFor(args)), failure: survey.failures[0] };
+      const { failures } = survey;
+      return { problems: problemsOfUnreached(failures, doctorCommandFor(args)), failure: failures[0] };
     }
     const failure = [survey.quorum, survey.partitions].find(each => each instanceof KafkaError);
     return { survey, problems: problemsOf(survey, suggestFor(args)), failure };
