@@ -7,6 +7,15 @@ import {
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
 
 /**
+ * How far a broker's clock is ahead of this machine's; negative if it is behind. The broker has read its clock at some
+ * time between the request and the response, so only a range is known.
+ */
+export interface ClockOffset {
+  readonly minMs: number;
+  readonly maxMs: number;
+}
+
+/**
  * Asks a broker for its version and its time. Returns `undefined` if it does not tell them: it is down, it is Apache
  * Kafka, or the client lacks the right to describe the cluster.
  */
@@ -14,11 +23,15 @@ export async function describeBroker(
   client: ClusterClient,
   id: number,
   { host, port }: HostAndPort,
-): Promise<DescribeCausesResponse | undefined> {
+): Promise<(DescribeCausesResponse & { readonly clock: ClockOffset }) | undefined> {
   const api = { request: DescribeCausesRequest, response: DescribeCausesResponse };
   const body = { subjectType: 'broker', subjectName: String(id) };
+  const { clock } = client.runtime;
+  const askedMs = clock.wallMs();
   try {
-    return await client.askAt({ host, port }, `describe broker ${id}`, api, body, topLevel);
+    const answer = await client.askAt({ host, port }, `describe broker ${id}`, api, body, topLevel);
+    const toldMs = Number(answer.brokerTimestamp);
+    return { ...answer, clock: { minMs: toldMs - clock.wallMs(), maxMs: toldMs - askedMs } };
   } catch (error) {
     if (error instanceof KafkaError) return undefined;
     throw error;
