@@ -1,6 +1,6 @@
 import { compare64 } from '../../../common/base/int64.ts';
 import { ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
-import { describeBroker } from '../../../common/client/admin/describe-broker.ts';
+import { type ClockOffset, describeBroker } from '../../../common/client/admin/describe-broker.ts';
 import { askApiVersions } from '../../../common/client/admin/features.ts';
 import { describeLogDirs, type LogDirDescription } from '../../../common/client/admin/log-dirs.ts';
 import { type MirrorStatus, mergeReports } from '../../../common/client/admin/mirrors.ts';
@@ -73,6 +73,8 @@ export interface BrokerReport {
   readonly version: string | null;
   /** `undefined` if unknown. */
   readonly uptimeMs: number | undefined;
+  /** `undefined` if unknown. */
+  readonly clock?: ClockOffset | undefined;
   readonly directories: readonly LogDirDescription[] | KafkaError;
   readonly fullDirectories: readonly string[];
   readonly health: DescribeHealthResponse | KafkaError;
@@ -201,6 +203,7 @@ async function reportOf(client: ClusterClient, broker: BrokerDescription): Promi
     silence: presence instanceof KafkaError ? presence : answeringId === id ? undefined : stranger,
     version: about?.softwareVersion || null,
     uptimeMs: about && Number(about.brokerTimestamp) - Number(about.sinceTimestamp),
+    clock: about?.clock,
     directories,
     fullDirectories: given(full) ?? [],
     health,
