@@ -3,12 +3,11 @@ import type { HostAndPort, VersionRange } from '../../../common/client/connectio
 import { ConnectionError } from '../../../common/client/connection/connection-error.ts';
 import type { ConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
-import type { DescribeCausesResponse } from '../../../common/protocol/messages/30000-describe-causes.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
-import { describeBroker } from '../../../common/client/admin/describe-broker.ts';
+import { type ClockOffset, describeBroker } from '../../../common/client/admin/describe-broker.ts';
 import { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
-import { durationText } from '../../../common/base/text/time-text.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { CLOCK_ADVICE, differenceFromHere } from '../health/clock-problems.ts';
 import { firstAnswer } from '../health/first-answer.ts';
 import type { Problem } from '../health/problem.ts';
 import { HELD_APIS, surveyCluster } from '../health/survey.ts';
@@ -19,8 +18,6 @@ import { type Examination, examine } from './endpoint-checks.ts';
 import type { Finding } from './finding.ts';
 import { checkMirroring } from './mirror-checks.ts';
 
-/** A larger clock difference makes logs hard to compare, and upsets the validity of tokens and certificates. */
-const CLOCK_DIFFERENCE_MS = 5_000;
 /** Longer than all steps of an examination, which have their own limits. */
 const ENTRY_MS = 120_000;
 
@@ -94,17 +91,14 @@ async function checkBrokers(
   examined: ReadonlyMap<string, Promise<Examination>>,
 ): Promise<Finding[]> {
   const { client } = origin;
-  const { clock } = client.runtime;
   const brokers = [...(await client.brokers())].sort(([a], [b]) => a - b);
   const results = await Promise.all(
     brokers.map(async ([id, address]) => {
       const known = await examined.get(formatHostAndPort(address));
       const { findings, versions: apis } = await checkAdvertised(origin, id, address, known);
       if (apis === undefined) return { findings, reached: [], own: [] };
-      const beforeMs = clock.wallMs();
       const answer = await describeBroker(client, id, address);
-      const own =
-        answer === undefined ? [] : [checkClock(id, address, answer, (beforeMs + clock.wallMs()) / 2)];
+      const own = answer === undefined ? [] : [checkClock(id, address, answer.clock)];
       if (answer?.codecs) own.push(describeCodecs(address, answer.codecs));
       return { findings, reached: [{ id, apis, version: answer?.softwareVersion ?? '' }], own };
     }),
@@ -148,24 +142,15 @@ function describeCodecs(address: HostAndPort, codecs: string): Finding {
   return { check: 'codecs', target: formatHostAndPort(address), result: 'ok', detail };
 }
 
-/** `ownMs`: the time of this machine when the broker answered. */
-function checkClock(
-  id: number,
-  address: HostAndPort,
-  answer: DescribeCausesResponse,
-  ownMs: number,
-): Finding {
-  const differenceMs = Math.round(Number(answer.brokerTimestamp) - ownMs);
-  const target = formatHostAndPort(address);
-  const isRight = Math.abs(differenceMs) <= CLOCK_DIFFERENCE_MS;
-  const words = `${durationText(Math.abs(differenceMs))} ${differenceMs < 0 ? 'behind' : 'ahead of'} that of this machine`;
-  if (isRight) return { check: 'clock', target, result: 'ok', detail: 'agrees with that of this machine' };
-  return {
-    check: 'clock',
-    target,
-    result: 'warning',
-    detail: `the clock of broker ${id} is ${words}`,
-    advice:
-      'Let both machines take their time from a server (NTP): retention, tokens and certificates depend on it.',
-  };
+function checkClock(id: number, address: HostAndPort, clock: ClockOffset): Finding {
+  const about = { check: 'clock', target: formatHostAndPort(address) } as const;
+  const difference = differenceFromHere(clock);
+  return difference === undefined
+    ? { ...about, result: 'ok', detail: 'agrees with that of this machine' }
+    : {
+        ...about,
+        result: 'warning',
+        detail: `the clock of broker ${id} is ${difference}`,
+        advice: CLOCK_ADVICE,
+      };
 }

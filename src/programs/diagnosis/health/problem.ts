@@ -40,6 +40,7 @@ export const PROBLEM_KINDS = {
   healing: ['warning', null],
   'disk-nearly-full': ['warning', 'KafkaDiskNearlyFull'],
   'certificate-expires': ['warning', 'KafkaCertificateExpires'],
+  'clock-wrong': ['warning', null],
   'tier-partitions-failing': ['warning', 'KafkaTierPartitionsFailing'],
   'mirror-blocked': ['warning', 'KafkaMirrorBlocked'],
   'mirror-behind': ['warning', 'KafkaMirrorBehind'],

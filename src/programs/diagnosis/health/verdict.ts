@@ -8,6 +8,7 @@ import { counted } from '../counted.ts';
 import { someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
 import { drainProblems } from './drain-problems.ts';
+import { clockProblems } from './clock-problems.ts';
 import { mirrorProblems } from './mirror-problems.ts';
 import {
   brokerProblems,
@@ -35,6 +36,7 @@ export function problemsOf(survey: Survey, suggest: Suggest): Problem[] {
     ...quorumProblems(answered, suggest),
     ...drainProblems(answered, suggest),
     ...certificateProblems(answered),
+    ...clockProblems(answered),
     ...electionProblems(answered),
     ...partitionProblems(answered, suggest),
     ...diskProblems(answered, suggest),

@@ -187,6 +187,17 @@ test('partitions are judged by their worst state, and a topic that cannot lose a
   ]);
 });
 
+test('a node whose clock is an hour ahead is named, until its clock is right', async () => {
+  const { cluster, check, doctor, awaitVerdict } = await start({ roles: COMBINED });
+  const { clock } = cluster.node(3).server.services!.runtime;
+  const wallMs = vi.spyOn(clock, 'wallMs').mockImplementation(() => Date.now() + 3_600_000);
+  await awaitVerdict(1, ['clock-wrong']);
+  const problems = [{ message: 'Clocks differ: that of broker 3 is 60 min ahead of the others.' }];
+  expect([(await check()).problems, await doctor()]).toMatchObject([problems, problems]);
+  wallMs.mockRestore();
+  await awaitVerdict(0, []);
+});
+
 test('a disk that has vanished is critical', async () => {
   const { cluster, awaitVerdict } = await start({ roles: ['broker,controller'], logDirs: 2 }, 'orders');
   const { directory } = cluster.node(1);

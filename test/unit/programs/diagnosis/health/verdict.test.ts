@@ -29,7 +29,7 @@ const quorumOf = (voters: ReturnType<typeof voter>[]) => ({
 });
 const orders = { topic: 'orders', partition: 0, leader: 1, replicas: [1, 2, 3], isr: [1, 2, 3] };
 
-function verdictOn(changes: Partial<Survey>) {
+function verdictOn(changes: Partial<Survey>, reportOf = (_id: number): Partial<BrokerReport> => ({})) {
   const reports = (changes.brokers ?? brokers).map(
     (broker): BrokerReport => ({
       ...{
@@ -41,6 +41,7 @@ function verdictOn(changes: Partial<Survey>) {
         fullDirectories: [],
       },
       ...{ health: UNSUPPORTED, tier: UNSUPPORTED, healing: UNSUPPORTED, mirrors: UNSUPPORTED },
+      ...reportOf(broker.id),
     }),
   );
   const survey: Survey = {
@@ -154,6 +155,39 @@ test.each<[ConnectionFailure, string, string]>([
 });
 
 const HOUR_MS = 3_600_000;
+
+test.each<[string, number[], string | undefined]>([
+  ['agree', [0, 900, -900], undefined],
+  ['differ by 3 s', [0, -3_000, 0], 'that of broker 2 is 3 s behind the others'],
+  [
+    'are each near that of this machine, but not near each other',
+    [1_900, -1_900, -1_900],
+    'that of broker 1 is 4 s ahead of the others',
+  ],
+  ['are wrong on one of two brokers', [-HOUR_MS, 0], 'that of broker 1 is 60 min behind the others'],
+  [
+    'differ, and so does that of this machine',
+    [HOUR_MS, HOUR_MS, 0],
+    'that of broker 3 is 60 min behind the others',
+  ],
+  ['agree, but not with this machine', [HOUR_MS], 'that of broker 1 is 60 min ahead of that of this machine'],
+])('the verdict on clocks that %s', (_, offsets, text) => {
+  const clockAt = (ms: number | undefined) => (ms === undefined ? undefined : { minMs: ms, maxMs: ms + 5 });
+  const problems = verdictOn({}, id => ({ clock: clockAt(offsets[id - 1]) }));
+  expect(problems.find(({ kind }) => kind === 'clock-wrong')?.message).toBe(
+    text && `Clocks differ: ${text}.`,
+  );
+});
+
+test('a slow answer is not taken for a wrong clock', () => {
+  const clocks = [
+    { minMs: -9_000, maxMs: 1 },
+    { minMs: -1, maxMs: 9_000 },
+    { minMs: -1, maxMs: 1 },
+  ];
+  expect(verdictOn({}, id => ({ clock: clocks[id - 1] }))).toMatchObject([{ kind: 'not-checked' }]);
+});
+
 const FIRST_COPY = { isFirstCopy: true, lagMs: HOUR_MS };
 const withAges = (ages: Record<string, number>) => ({
   checkpointAgeMs: HOUR_MS,
