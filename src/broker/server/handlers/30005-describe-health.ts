@@ -46,6 +46,7 @@ export const describeHealthOfController = defineControllerHandler({
   handle: (_context, _request, node) => ({
     certificates: certificatesOf(node),
     uncleanElectionAgeMs: ageOf(node, node.controller.activity.lastUncleanElectionMs),
+    rack: node.config.optionalString('broker.rack') ?? null,
   }),
 });
 
@@ -64,14 +65,10 @@ function ageOf({ runtime }: NodeServices, atMs: number | undefined): number {
 async function askVoter({ controllerQueries }: BrokerServices, { id, host, port }: ControllerEndpoint) {
   const voter = { nodeId: id, host, port };
   try {
-    const { errorCode, errorMessage, certificates, uncleanElectionAgeMs } = await controllerQueries.sendTo(
-      { host, port },
-      API,
-      {},
-      VOTER_TIMEOUT_MS,
-    );
+    const { errorCode, errorMessage, certificates, uncleanElectionAgeMs, rack } =
+      await controllerQueries.sendTo({ host, port }, API, {}, VOTER_TIMEOUT_MS);
     return errorCode === Errors.NONE
-      ? { ...voter, certificates, uncleanElectionAgeMs }
+      ? { ...voter, certificates, uncleanElectionAgeMs, rack }
       : { ...voter, errorCode, errorMessage };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;

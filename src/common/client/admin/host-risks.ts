@@ -21,21 +21,23 @@ export function hostRisks(
   const hostOf = new Map(brokers.map(({ id, host }) => [id, host.toLowerCase()]));
   const atRisk = new Map<string, string[]>();
   for (const { topic, partition, replicas } of partitions) {
-    if (replicas.length < 2) continue;
-    const onHost = new Map<string, number>();
-    for (const id of replicas) {
-      const host = hostOf.get(id);
-      if (host !== undefined) onHost.set(host, (onHost.get(host) ?? 0) + 1);
-    }
-    // The effective `min.insync.replicas` is at most the replication factor.
-    const needed = Math.min(minInsyncReplicas.get(topic) ?? 1, replicas.length);
-    for (const [host, count] of onHost) {
-      // Losing a single replica is the risk of any broker, not of the host.
-      if (count < 2 || replicas.length - count >= needed) continue;
+    const hosts = replicas.map(id => hostOf.get(id));
+    for (const host of placesThatAreNeeded(hosts, minInsyncReplicas.get(topic) ?? 1)) {
       const names = atRisk.get(host);
       if (names === undefined) atRisk.set(host, [partitionKey(topic, partition)]);
       else names.push(partitionKey(topic, partition));
     }
   }
   return [...atRisk].map(([host, names]) => ({ host, partitions: names }));
+}
+
+/**
+ * The zones or hosts without which a partition has fewer than `minimum` replicas. `places` has the place of each
+ * replica, if it is known. Losing a single replica is the risk of any broker, and does not count.
+ */
+export function placesThatAreNeeded(places: readonly (string | undefined)[], minimum: number): string[] {
+  const shared = places.filter(
+    (place, index): place is string => place !== undefined && places.indexOf(place) < index,
+  );
+  return [...new Set(shared)].filter(place => places.filter(each => each !== place).length < minimum);
 }

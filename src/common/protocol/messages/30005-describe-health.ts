@@ -26,6 +26,8 @@ const CERTIFICATES = f(
 );
 /** The time since an event; -1 if there was none since the node's start. */
 const AGE_MS = f('int64', '0+', { default: -1 });
+/** The `broker.rack` of a controller. Null if it has none, or if a node is too old to tell. */
+const RACK = f('string', '0+', { tag: 1, tagged: '0+', nullable: '0+', default: null, ignorable: true });
 
 const VOTER = struct('VoterReport', {
   nodeId: f('int32', '0+'),
@@ -38,6 +40,7 @@ const VOTER = struct('VoterReport', {
   uncleanElectionAgeMs: AGE_MS,
   /** The `ConnectionFailure` behind the error. Empty if there is none, or if the broker is too old to tell. */
   failure: f('string', '0+', { tag: 0, tagged: '0+', ignorable: true }),
+  rack: RACK,
 });
 export type VoterReport = Infer<typeof VOTER>;
 
@@ -59,7 +62,8 @@ export const DescribeHealthResponse = message(
     keptBackupStates: f('int32', '0+'),
     failedTierReadAgeMs: AGE_MS,
     voters: f(array(VOTER), '0+'),
-    drainedNodes: f(array('int32'), '0+', { tag: 20, tagged: '0+' }),
+    rack: RACK,
+    drainedNodes: f(array('int32'), '0+', { tag: 2, tagged: '0+' }),
   },
 );
 export type DescribeHealthResponse = Infer<typeof DescribeHealthResponse>;

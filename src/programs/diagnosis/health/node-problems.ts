@@ -10,6 +10,7 @@ import { keepsMajority } from '../../../broker/metadata/stop-rule.ts';
 import type { Suggest } from '../suggest.ts';
 import { hasNewDisk, newDiskAdvice, unlistedVoters } from './observing-voters.ts';
 import { notChecked, type Problem, problem } from './problem.ts';
+import { quorumSpreadProblems } from './quorum-spread.ts';
 import { given, isPassing, type Survey } from './survey.ts';
 
 /** KafkaCertificateExpires and KafkaUncleanElection have the same limits. */
@@ -143,6 +144,8 @@ export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Prob
     }
   }
   yield* unlistedVoters(quorum, survey, suggest);
+  // Its advice removes a voter, which is safe only while all of them run.
+  if (missing.length === 0) yield* quorumSpreadProblems(quorum, brokers, probed, suggest);
   // All nodes of a cluster on one machine fail together anyway.
   const isSpread = new Set(brokers.map(({ host }) => host.toLowerCase())).size > 1;
   if (count === 2 || (count === 1 && isSpread)) {

@@ -72,14 +72,6 @@ export function* partitionProblems(survey: Survey, suggest: Suggest): Iterable<P
     ({ topic }) =>
       `Give the topics more replicas than their min.insync.replicas. To see both, run: ${suggest('odradek topic describe', [topic])}`,
   );
-  for (const { host, partitions } of hostRisksOf(survey)) {
-    yield problem(
-      'no-redundancy',
-      `If host ${host} fails, ${counted(partitions.length, 'partition')} have fewer replicas than min.insync.replicas: ${someOf(partitions)}`,
-      'Clients are served, but writes with acks=all fail whenever that host stops.',
-      `Spread the replicas: ${suggest('odradek cluster rebalance', [])}`,
-    );
-  }
 }
 
 function keyOf({ topic, partition }: { readonly topic: string; readonly partition: number }): string {

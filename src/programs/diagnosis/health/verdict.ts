@@ -21,6 +21,7 @@ import {
 } from './node-problems.ts';
 import { partitionProblems } from './partition-problems.ts';
 import { notChecked, type Problem, problem, type Severity, worstFirst } from './problem.ts';
+import { spreadProblems } from './spread-problems.ts';
 import { diskProblems, healingProblems, tierProblems } from './storage-problems.ts';
 import { given, isPassing, type Survey } from './survey.ts';
 
@@ -39,6 +40,7 @@ export function problemsOf(survey: Survey, suggest: Suggest): Problem[] {
     ...clockProblems(answered),
     ...electionProblems(answered),
     ...partitionProblems(answered, suggest),
+    ...spreadProblems(answered, suggest),
     ...diskProblems(answered, suggest),
     ...healingProblems(answered, suggest),
     ...tierProblems(answered, suggest),

@@ -187,6 +187,32 @@ test('partitions are judged by their worst state, and a topic that cannot lose a
   ]);
 });
 
+test('a quorum that cannot lose a zone is named, and the advice spreads it', async () => {
+  withFreeSpace();
+  // The controllers run no broker, so only their own answers tell their zones. The fourth is the one to be added.
+  const cluster = await TestCluster.start({
+    roles: ['controller', 'controller', 'controller', 'controller', 'broker'],
+    propertiesOf: id => ({ 'broker.rack': 'aabcc'[id - 1]! }),
+  });
+  onTestFinished(() => cluster.close());
+  const { run, check } = toolsAt(cluster.node(5).bootstrap);
+  const succeed = (line: string) => expect.poll(() => run(line), PATIENCE).toMatchObject({ exitCode: 0 });
+  const advice = async () =>
+    (await check()).problems.find(({ message }) => message.startsWith('The quorum cannot lose zone a'))?.next;
+  await expect.poll(advice, PATIENCE).toContain('make the voters dynamic');
+  await succeed('feature set kraft.version=1');
+  await succeed('quorum remove 4');
+  await expect
+    .poll(advice, PATIENCE)
+    .toContain('describes, add a controller in zone c, then remove controller');
+  await succeed('quorum add 4');
+  await expect.poll(advice, PATIENCE).toContain('describes, remove controller');
+  const words = await wordsOfAdvice((await advice())!);
+  expect((await runTool(words)).stdout).toMatch(/^Removed [12] from the voters/);
+  await cluster.node(Number(words[2])).server.stop();
+  await expect.poll(check, PATIENCE).toMatchObject({ exitCode: 0 });
+});
+
 test('a node whose clock is an hour ahead is named, until its clock is right', async () => {
   const { cluster, check, doctor, awaitVerdict } = await start({ roles: COMBINED });
   const { clock } = cluster.node(3).server.services!.runtime;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { LogDirDescription } from '../../../../../src/common/client/admin/log-dirs.ts';
 import type { MirrorStatus } from '../../../../../src/common/client/admin/mirrors.ts';
 import {
   ConnectionError,
@@ -30,7 +31,8 @@ const quorumOf = (voters: ReturnType<typeof voter>[]) => ({
 const orders = { topic: 'orders', partition: 0, leader: 1, replicas: [1, 2, 3], isr: [1, 2, 3] };
 
 function verdictOn(changes: Partial<Survey>, reportOf = (_id: number): Partial<BrokerReport> => ({})) {
-  const reports = (changes.brokers ?? brokers).map(
+  const running = (changes.brokers ?? brokers).filter(({ fenced }) => !fenced);
+  const reports = running.map(
     (broker): BrokerReport => ({
       ...{
         broker,
@@ -139,6 +141,89 @@ test.each<[string, ReturnType<typeof voter>, number[][], string[]]>([
 ])('the verdict on an observer that is %s', (_, observer, lists, kinds) => {
   const voterLists = new Map(lists.map((ids, index) => [index + 1, ids]));
   expect(kindsOf({ quorum: withObserver([1, 2, 4].map(voter), observer), voterLists })).toEqual(kinds);
+});
+
+/** `a1 b2` are broker 1 on host 1 of zone a, and broker 2 on host 2 of zone b. `-` is no zone, and `!` a fenced broker. */
+const brokersAt = (places: string) =>
+  places.split(' ').map(([zone, host, mark], index) => ({
+    ...{ id: index + 1, host: `kafka-${host}`, port: 9092 + index },
+    ...{ rack: zone === '-' ? null : zone!, fenced: mark === '!' },
+  }));
+const spreadOf = (...args: Parameters<typeof verdictOn>) =>
+  verdictOn(...args).filter(({ message }) => message.includes('cannot lose'));
+const ordersOn = (replicas: number[]) => [{ ...orders, replicas, isr: replicas }];
+const NO_QUORUM = { quorum: UNSUPPORTED };
+
+test.each<[string, number[], string | undefined]>([
+  ['a1 a2 b3 c4', [1, 2, 3], 'zone a'],
+  ['a1 a1 b2 c3', [1, 2, 3], 'zone a'],
+  ['a1 a2 b3 c4', [1, 3, 4], undefined],
+  ['a1 a2 b3 c4!', [1, 2, 3], undefined],
+  ['a1 a2 b3 b4', [1, 2, 3], undefined],
+  ['a1 a2 a3 b4', [1, 2, 3], 'zone a'],
+  ['a1 a2 b3', [1, 2], 'zone a'],
+  ['a1 a1 a2 b3', [1, 2, 4], 'host kafka-1'],
+  ['a1 a2 a3 a4 b5 c6', [1, 2, 3, 4, 5], 'zone a'],
+  ['a1 a2 a3 b4 c5 c6', [1, 2, 3, 4, 5], undefined],
+  ['-1 -1 -2 -3', [1, 2, 3], 'host kafka-1'],
+  ['-1 -1 -2 -2', [1, 2, 3], undefined],
+  ['-1 -1 -1 -1', [1, 2, 3], undefined],
+  ['a1 a2 b3 c4', [1], undefined],
+])('among the brokers %s, a topic on %j needlessly depends on %s', (places, replicas, place) => {
+  const problems = spreadOf({ ...NO_QUORUM, brokers: brokersAt(places), partitions: ordersOn(replicas) });
+  const expected = {
+    ...{ severity: 'warning', alert: null, next: expect.stringMatching(/: odradek cluster rebalance$/) },
+    message: `1 partition of 1 topic cannot lose ${place}, although the cluster allows a better spread: orders.`,
+  };
+  expect(problems).toMatchObject(place === undefined ? [] : [expected]);
+});
+
+test('a cordoned broker counts for a better spread only with the replica that it has', () => {
+  const cordoned = (cordonedId: number) =>
+    spreadOf({ ...NO_QUORUM, brokers: brokersAt('a1 a2 b3 c4') }, id => ({
+      directories: [{ path: '/data', errorCode: 0, isCordoned: id === cordonedId } as LogDirDescription],
+    }));
+  expect([cordoned(3).length, cordoned(4).length]).toEqual([1, 0]);
+});
+
+test('a partition that is being moved is judged by its target', () => {
+  const moving = (removed: number) =>
+    spreadOf({
+      ...{ ...NO_QUORUM, brokers: brokersAt('a1 a2 b3 c4'), partitions: ordersOn([1, 2, 3, 4]) },
+      reassigning: [{ ...orders, adding: [], removing: [removed] }],
+    });
+  expect([moving(2).length, moving(4).length]).toEqual([0, 1]);
+});
+
+test.each<[string, number[], RegExp | undefined]>([
+  [
+    'a1 a2 b3 c4',
+    [1, 2, 3],
+    /^As ZONES.md describes, make .* dynamic, then add a controller in zone c, then remove controller 2/,
+  ],
+  ['a1 a2 b3 c4', [1, 2, 3, 4], /dynamic, then remove controller 2/],
+  ['a1 a2 b3 c4', [1, 3, 4], undefined],
+  ['a1 a2 b3 b4', [1, 2, 3], undefined],
+  ['a1 a2 b3 b4 c5', [1, 2, 3, 4, 5], undefined],
+  ['-1 -1 -2 -3', [1, 2, 3], /add a controller on host kafka-3, then remove controller 2/],
+  ['-1 -1 -2', [1, 2, 3], undefined],
+  ['-1 -1 -1', [1, 2, 3], undefined],
+])('among the brokers %s, the advice for the voters %j is %s', (places, ids, advice) => {
+  const problems = spreadOf({ brokers: brokersAt(places), partitions: [], quorum: quorumOf(ids.map(voter)) });
+  expect(problems.map(({ next }) => next)).toEqual(
+    advice === undefined ? [] : [expect.stringMatching(advice)],
+  );
+});
+
+test('a controller without a broker is in the zone of the brokers on its host', () => {
+  const voters = [1, 2, 3].map(id => ({
+    ...voter(10 + id),
+    addresses: [{ host: `kafka-${id}`, port: 9093 }],
+  }));
+  const quorum = { ...quorumOf([]), voters };
+  expect(spreadOf({ brokers: brokersAt('a1 a2 b3 c4'), partitions: [], quorum })).toMatchObject([
+    { message: 'The quorum cannot lose zone a, which has 2 of its 3 controllers: 11, 12.' },
+  ]);
 });
 
 test.each<[ConnectionFailure, string, string]>([

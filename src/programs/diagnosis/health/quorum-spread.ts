@@ -1,0 +1,71 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
+import type { QuorumHealth } from '../../../common/client/admin/quorum-health.ts';
+import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
+import type { VoterReport } from '../../../common/protocol/messages/30005-describe-health.ts';
+import { keepsMajority } from '../../../broker/metadata/stop-rule.ts';
+import type { Suggest } from '../suggest.ts';
+import { type Problem, problem } from './problem.ts';
+
+/** With fewer zones or hosts, one of them always has half of the voters. */
+const PLACES_MIN = 3;
+
+/** The place of a node; `undefined` where it is not known. */
+interface Place {
+  readonly id: number;
+  readonly zone: string | undefined;
+  readonly host: string | undefined;
+}
+
+/**
+ * A quorum that cannot lose a zone or a host, although the cluster has nodes in three. The advice is the next step
+ * towards an odd number of voters that are evenly spread. `probed` has the voters as the brokers see them.
+ */
+export function* quorumSpreadProblems(
+  quorum: QuorumHealth,
+  brokers: readonly BrokerDescription[],
+  probed: readonly VoterReport[],
+  suggest: Suggest,
+): Iterable<Problem> {
+  const count = quorum.voters.length;
+  if (count < PLACES_MIN) return;
+  const ofBrokers = brokers.map(({ id, rack, host }) => ({
+    id,
+    zone: rack ?? undefined,
+    host: host.toLowerCase(),
+  }));
+  const voters = quorum.voters.map(({ id, addresses }): Place => {
+    const probe = probed.find(({ nodeId }) => nodeId === id);
+    const host = (probe ?? addresses[0])?.host.toLowerCase();
+    // A controller without `broker.rack` is in the zone of the brokers on its host.
+    const zones = new Set(ofBrokers.filter(each => each.host === host).map(({ zone }) => zone));
+    const zone = probe?.rack ?? (zones.size === 1 ? [...zones][0] : undefined);
+    return ofBrokers.find(each => each.id === id) ?? { id, zone, host };
+  });
+  const running = ofBrokers.filter((_, index) => !brokers[index]!.fenced);
+  for (const noun of ['zone', 'host'] as const) {
+    const votersAt = groupBy(
+      voters,
+      voter => voter[noun],
+      ({ id }) => id,
+    );
+    const sizeOf = (place: string): number => votersAt.get(place)?.length ?? 0;
+    const places = [...new Set([...voters, ...running].flatMap(node => node[noun] ?? []))];
+    if (places.length < PLACES_MIN) continue;
+    const [emptiest, fullest] = [places.sort((a, b) => sizeOf(a) - sizeOf(b))[0]!, places.at(-1)!];
+    if (keepsMajority(count, sizeOf(fullest))) continue;
+    const crowd = votersAt.get(fullest)!;
+    const surplus = crowd.findLast(id => id !== quorum.leaderId)!;
+    const steps = [
+      ...(quorum.isDynamic ? [] : ['make the voters dynamic']),
+      ...(count % 2 === 1 ? [`add a controller ${noun === 'zone' ? 'in' : 'on'} ${noun} ${emptiest}`] : []),
+      `remove controller ${surplus}: ${suggest('odradek quorum remove', [surplus])}`,
+    ];
+    yield problem(
+      'no-redundancy',
+      `The quorum cannot lose ${noun} ${fullest}, which has ${crowd.length} of its ${count} controllers: ${crowd.join(', ')}`,
+      `Clients are served, but the quorum is lost whenever that ${noun} stops.`,
+      `As ZONES.md describes, ${steps.join(', then ')}`,
+    );
+    return;
+  }
+}

@@ -1,0 +1,102 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
+import { placesThatAreNeeded } from '../../../common/client/admin/host-risks.ts';
+import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
+import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import { Errors } from '../../../common/protocol/errors.ts';
+import { counted } from '../counted.ts';
+import { someOf } from '../some-of.ts';
+import type { Suggest } from '../suggest.ts';
+import { minimumOf } from './partition-problems.ts';
+import { type Problem, problem } from './problem.ts';
+import { given, type Survey } from './survey.ts';
+
+/** The things that fail as a whole, the larger one first. Brokers without a rack form one zone, as for new topics. */
+const DOMAINS = [
+  { noun: 'zone', placeOf: ({ rack }: BrokerDescription): string => rack ?? '(no rack)' },
+  { noun: 'host', placeOf: ({ host }: BrokerDescription): string => host.toLowerCase() },
+] as const;
+
+/**
+ * Topics that cannot lose a zone or a host, although the most even spread of their replicas could. A loss is too much if
+ * it leaves fewer replicas than `min.insync.replicas`. Where no spread avoids that, it is too much if it leaves none.
+ */
+export function* spreadProblems(survey: Survey, suggest: Suggest): Iterable<Problem> {
+  const risks = [...risksOf(survey)].sort((a, b) => isInternal(a.topic) - isInternal(b.topic));
+  for (const [noun, all] of groupBy(risks, ({ noun }) => noun)) {
+    const topics = [...new Set(all.map(({ topic }) => topic))];
+    const places = [...new Set(all.flatMap(({ places }) => places))].sort();
+    const where = places.length === 1 ? `${noun} ${places[0]}` : `one of the ${noun}s ${someOf(places)}`;
+    const message =
+      `${counted(all.length, 'partition')} of ${counted(topics.length, 'topic')} cannot lose ${where}, ` +
+      `although the cluster allows a better spread: ${someOf(topics)}`;
+    const effect = `Clients are served, but writes with acks=all fail whenever that ${noun} stops.`;
+    const next = `Spread the replicas. To see the plan, which --execute carries out, run: ${suggest('odradek cluster rebalance', [])}`;
+    yield { ...problem('no-redundancy', message, effect, next), topic: topics[0]! };
+  }
+}
+
+function isInternal(topic: string): number {
+  return Number(topic.startsWith('__'));
+}
+
+/** A partition that is being moved is judged by its target, and one that cannot lose a zone is not named for a host too. */
+function* risksOf(survey: Survey): Iterable<{ topic: string; noun: string; places: string[] }> {
+  const brokers = new Map(survey.brokers.map(each => [each.id, each]));
+  const removing = new Map(
+    survey.reassigning?.map(each => [partitionKey(each.topic, each.partition), each.removing]),
+  );
+  const receivers = new Set(receiversOf(survey));
+  const spreads = new Map<string, BrokerDescription[]>();
+  /** A broker that takes no new replicas can still keep the one that it has. */
+  const bestFor = (holders: readonly BrokerDescription[]): BrokerDescription[] => {
+    const keepers = holders.filter(each => !receivers.has(each));
+    const key = `${holders.length} ${keepers.map(({ id }) => id)}`;
+    if (!spreads.has(key)) spreads.set(key, evenSpread([...receivers, ...keepers], holders.length));
+    return spreads.get(key)!;
+  };
+  for (const each of given(survey.partitions) ?? []) {
+    const { topic, partition } = each;
+    const leaving = removing.get(partitionKey(topic, partition)) ?? [];
+    const replicas = each.replicas.filter(id => !leaving.includes(id));
+    const holders = replicas.flatMap(id => brokers.get(id) ?? []);
+    // The place of a broker that is not registered is unknown.
+    if (holders.length < replicas.length) continue;
+    const minimums = [minimumOf(survey, { ...each, replicas }), 1];
+    const [risk] = DOMAINS.flatMap(({ noun, placeOf }) =>
+      minimums.flatMap(minimum => {
+        const needs = (some: readonly BrokerDescription[]) => placesThatAreNeeded(some.map(placeOf), minimum);
+        const places = needs(holders);
+        const isAvoidable =
+          places.length > 0 && minimum < holders.length && needs(bestFor(holders)).length === 0;
+        return isAvoidable ? [{ topic, noun, places }] : [];
+      }),
+    );
+    if (risk !== undefined) yield risk;
+  }
+}
+
+/** The running brokers with a log directory that takes new replicas, or with unknown directories. */
+function receiversOf({ brokers, reports }: Survey): BrokerDescription[] {
+  const open = reports.filter(({ directories, fullDirectories }) => {
+    const known = given(directories) ?? [];
+    const usable = known.filter(({ errorCode, isCordoned }) => errorCode === Errors.NONE && !isCordoned);
+    return known.length === 0 || usable.some(({ path }) => !fullDirectories.includes(path));
+  });
+  const ids = new Set(open.map(({ broker }) => broker.id));
+  return brokers.filter(({ id }) => ids.has(id));
+}
+
+/** Chooses `count` brokers, each from the zone with the fewest so far, and then from the host with the fewest. */
+function evenSpread(candidates: readonly BrokerDescription[], count: number): BrokerDescription[] {
+  const chosen: BrokerDescription[] = [];
+  const crowdAt = (broker: BrokerDescription): number =>
+    DOMAINS.reduce(
+      (crowd, { placeOf }) => crowd * count + chosen.filter(each => placeOf(each) === placeOf(broker)).length,
+      0,
+    );
+  while (chosen.length < count) {
+    const rest = candidates.filter(each => !chosen.includes(each));
+    chosen.push(rest.reduce((best, each) => (crowdAt(each) < crowdAt(best) ? each : best)));
+  }
+  return chosen;
+}
