@@ -6,7 +6,8 @@ import { createTopic, leadersOf } from '../../support/cluster-process-admin.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand, startCommand } from '../../support/run-command.ts';
 import type { Fault } from './faults.ts';
-import { type Testbed, VOTERS } from './testbed.ts';
+import { VOTERS } from './layouts.ts';
+import type { Testbed } from './testbed.ts';
 import { holdsWithin } from './wait-until.ts';
 
 const READ_LIMIT_MS = 30_000;

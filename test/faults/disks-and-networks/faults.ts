@@ -2,12 +2,14 @@ import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { readReplica } from '../killed-brokers/replicas.ts';
 import type { ClusterNode } from '../../support/cluster-process.ts';
 import { bitRot } from './bit-rot.ts';
+import { FOUR_NODES } from './layouts.ts';
 import { LEDGER_TOPIC } from './ledger.ts';
 import { longAbsence } from './long-absence.ts';
 import { addressSet, Cut } from './network.ts';
 import { setConfig } from './set-config.ts';
-import { NODES, type Testbed, type TestbedOptions } from './testbed.ts';
+import type { Testbed, TestbedOptions } from './testbed.ts';
 import { waitUntil } from './wait-until.ts';
+import { ZONE_FAULTS } from './zone-faults.ts';
 
 /** Ends a fault. Throws if the fault had no effect: the case would prove nothing. */
 type Heal = () => Promise<void>;
@@ -24,7 +26,7 @@ const LOSS = 'numgen random mod 100 < 30';
 const FULL = /is full|ENOSPC|No space left/;
 const SKEW_SECONDS = 30 * 60;
 
-const othersOf = (victim: ClusterNode) => NODES.filter(id => id !== victim.id);
+const othersOf = (victim: ClusterNode) => FOUR_NODES.nodes.filter(id => id !== victim.id);
 
 /** Drops packets at the victim. `match` gets the victim's listening ports and the other nodes, as sets of nftables. */
 function partition(
@@ -154,6 +156,7 @@ export const FAULTS: readonly Fault[] = [
       };
     },
   },
+  ...ZONE_FAULTS,
 ];
 
 function newestMs(node: ClusterNode, partition: string): number {

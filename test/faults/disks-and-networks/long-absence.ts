@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Absence, QUICK_CLEANER, RIGHT_ANSWER, SHORT_WAIT } from '../killed-brokers/absence.ts';
 import type { Fault } from './faults.ts';
-import { SPARE_BROKER } from './testbed.ts';
+import { SPARE_BROKER } from './layouts.ts';
 
 /**
  * The victim is dead until the other replicas of a compacted partition have removed a tombstone and the marker of an

@@ -2,7 +2,7 @@ import { readReplica } from '../killed-brokers/replicas.ts';
 import type { ClusterNode } from '../../support/cluster-process.ts';
 import { reassign, waitForReassignment } from '../../support/cluster-process-admin.ts';
 import { setConfig } from './set-config.ts';
-import { ASSIGNMENTS, SPARE_BROKER, type Testbed } from './testbed.ts';
+import type { Testbed } from './testbed.ts';
 import { waitUntil } from './wait-until.ts';
 
 /** The work that the cluster is doing when a fault strikes. */
@@ -19,23 +19,25 @@ const THROTTLED_REPLICAS = 'follower.replication.throttled.replicas';
 
 export const load: Phase = { name: 'load', begin: async () => async () => {} };
 
-/** Every partition of the clients moves from its leader to the spare broker. */
+/** Every partition of the clients moves from its leader to a broker that is no voter. */
 const reassignment: Phase = {
   name: 'reassignment',
-  async begin({ cluster, topics }) {
-    const target = new Map(ASSIGNMENTS.map(([, ...rest], index) => [index, [SPARE_BROKER, ...rest]]));
+  async begin({ cluster, topics, layout: { assignments, receivers } }) {
+    const target = new Map(assignments.map(([, ...rest], index) => [index, [receivers[index]!, ...rest]]));
     const throttle = async (replicas: string) => {
       for (const topic of topics) await setConfig(cluster, 'TOPIC', topic, THROTTLED_REPLICAS, replicas);
     };
     await setConfig(cluster, 'BROKER', '', 'follower.replication.throttled.rate', '1');
-    await throttle([...target.keys()].map(partition => `${partition}:${SPARE_BROKER}`).join(','));
+    await throttle(receivers.map((id, partition) => `${partition}:${id}`).join(','));
     for (const topic of topics) await reassign(cluster, topic, target);
-    const copies = topics.flatMap(topic => [...target.keys()].map(partition => `${topic}-${partition}`));
+    const copies = topics.flatMap(topic =>
+      receivers.map((id, partition) => ({ id, name: `${topic}-${partition}` })),
+    );
     await waitUntil('the first copied bytes', () =>
-      copies.some(name => (readReplica(cluster.node(SPARE_BROKER), name)?.bytes.length ?? 0) > 0),
+      copies.some(({ id, name }) => (readReplica(cluster.node(id), name)?.bytes.length ?? 0) > 0),
     );
     const moving = (await cluster.metadata(topics)).topics.flatMap(({ partitions }) => partitions);
-    if (moving.every(({ isrNodes }) => isrNodes.includes(SPARE_BROKER))) {
+    if (moving.every(({ isrNodes, partitionIndex }) => isrNodes.includes(receivers[partitionIndex]!))) {
       throw new Error('the reassignment has ended before the fault');
     }
     return async healed => {

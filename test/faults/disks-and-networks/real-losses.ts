@@ -7,7 +7,8 @@ import type { ClusterNode } from '../../support/cluster-process.ts';
 import { flipBit } from './bit-rot.ts';
 import { LEDGER_TOPIC } from './ledger.ts';
 import type { Outcome } from './sandbox-main.ts';
-import { ASSIGNMENTS, Testbed, VOTERS } from './testbed.ts';
+import { VOTERS } from './layouts.ts';
+import { Testbed } from './testbed.ts';
 import { holdsWithin } from './wait-until.ts';
 
 const SEGMENT = '00000000000000000000.log';
@@ -33,7 +34,7 @@ export async function checkRealLosses(): Promise<Outcome> {
   flipBit(folderOf(cluster.node(2), `${traffic.topic}-2`));
   const differences = await waitForEqualReplicas(
     cluster.nodes,
-    new Map([[`${traffic.topic}-2`, ASSIGNMENTS[2]!]]),
+    new Map([[`${traffic.topic}-2`, bed.layout.assignments[2]!]]),
     0,
   );
   problems.push(...differences.filter(text => text.startsWith(`${traffic.topic}-2`)));

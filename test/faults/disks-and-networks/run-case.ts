@@ -4,9 +4,10 @@ import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import { askMetadata, type ClusterNode } from '../../support/cluster-process.ts';
 import { activeController, electPreferredLeaders } from '../../support/cluster-process-admin.ts';
 import type { Fault } from './faults.ts';
+import { SPARE_BROKER, VOTERS } from './layouts.ts';
 import { load, type Phase } from './phases.ts';
 import type { Outcome } from './sandbox-main.ts';
-import { SPARE_BROKER, Testbed, VOTERS } from './testbed.ts';
+import { Testbed } from './testbed.ts';
 import { holdsWithin } from './wait-until.ts';
 
 /** The promises of docs/operators/RELIABILITY.md. */

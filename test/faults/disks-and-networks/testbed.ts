@@ -8,20 +8,10 @@ import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { launchOf, targetName } from '../../support/broker-target.ts';
 import type { ClusterNode, ClusterProcess, NodeOptions } from '../../support/cluster-process.ts';
 import { Disk, type DiskKind } from './disk.ts';
+import { FOUR_NODES, type Layout, VOTERS } from './layouts.ts';
 import { LEDGER_TOPIC, Ledger } from './ledger.ts';
 import { addressOf, createNetwork, onHostOf } from './network.ts';
 import { holdsWithin, waitUntil } from './wait-until.ts';
-
-export const VOTERS = [1, 2, 3];
-/** A broker that is no controller, and has no replicas of the clients' topics until a reassignment. */
-export const SPARE_BROKER = 4;
-export const NODES = [...VOTERS, SPARE_BROKER];
-/** Each voter leads one partition of each topic of the clients. */
-export const ASSIGNMENTS = [
-  [1, 2, 3],
-  [2, 3, 1],
-  [3, 1, 2],
-];
 
 /** One of these runs beside franz-go. */
 export const SECOND_CLIENTS = ['java', 'librdkafka'] as const;
@@ -36,6 +26,8 @@ const PROPERTIES = {
 const SMALL_FETCHES = { 'replica.fetch.max.bytes': '2048' };
 
 export interface TestbedOptions {
+  /** Default: {@link FOUR_NODES}. */
+  readonly layout?: Layout;
   /** Keeps the metadata log off the disk with the partitions. */
   readonly hasMetadataDisk?: boolean;
   readonly disks?: DiskKind;
@@ -46,7 +38,7 @@ export interface TestbedOptions {
 }
 
 /**
- * Four nodes in a sandbox, each with a network namespace and a disk of its own, under the load of an idempotent
+ * Nodes in a sandbox, each with a network namespace and a disk of its own, under the load of an idempotent
  * producer, a consumer group and transactions.
  */
 export class Testbed {
@@ -55,33 +47,38 @@ export class Testbed {
   /** That of franz-go. */
   readonly traffic: Traffic;
   readonly ledger: Ledger;
+  readonly layout: Layout;
   private readonly disks: ReadonlyMap<number, Disk>;
 
-  private constructor(arena: Arena, ledger: Ledger, disks: ReadonlyMap<number, Disk>) {
+  private constructor(arena: Arena, ledger: Ledger, layout: Layout, disks: ReadonlyMap<number, Disk>) {
     this.arena = arena;
     this.cluster = arena.cluster;
     this.traffic = arena.traffics[0]!;
     this.ledger = ledger;
+    this.layout = layout;
     this.disks = disks;
   }
 
   static async start(options: TestbedOptions, secondClient?: ClientName): Promise<Testbed> {
     const launch = await launchOf(targetName());
-    await createNetwork(NODES);
+    const { layout = FOUR_NODES } = options;
+    const { assignments, receivers, zoneOf } = layout;
+    await createNetwork(layout.nodes);
     const disks = new Map<number, Disk>();
     const nodes: NodeOptions[] = [];
-    for (const id of NODES) {
+    for (const id of layout.nodes) {
       const disk = await Disk.create(join(tmpdir(), `disk-${id}`), options.disks ?? 'plain');
       disks.set(id, disk);
       nodes.push({
         id,
-        roles: id === SPARE_BROKER ? ['broker'] : ['broker', 'controller'],
+        roles: VOTERS.includes(id) ? ['broker', 'controller'] : ['broker'],
         launch: inSandbox(launch, id, options),
         host: addressOf(id),
         dataDirectory: join(disk.mountPoint, 'data'),
         properties: {
           ...PROPERTIES,
-          ...(id === SPARE_BROKER ? SMALL_FETCHES : {}),
+          ...(receivers.includes(id) ? SMALL_FETCHES : {}),
+          ...(zoneOf && { 'broker.rack': zoneOf(id) }),
           ...(options.hasMetadataDisk ? { 'metadata.log.dir': join(tmpdir(), `metadata-${id}`) } : {}),
           ...options.properties,
         },
@@ -90,10 +87,10 @@ export class Testbed {
     const arena = await Arena.start({
       nodes,
       clients: secondClient === undefined ? ['franz-go'] : ['franz-go', secondClient],
-      assignments: ASSIGNMENTS,
+      assignments,
       strictCommits: targetName() === 'odradek',
     });
-    return new Testbed(arena, await Ledger.start(arena.cluster, ASSIGNMENTS), disks);
+    return new Testbed(arena, await Ledger.start(arena.cluster, assignments), layout, disks);
   }
 
   /** The topics of the clients. */
