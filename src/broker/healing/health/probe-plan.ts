@@ -7,8 +7,8 @@ import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
  * Says which active brokers probe each other. Brokers and the controller compute it from the same metadata.
  *
  * A probe within a machine says nothing about its network. So a broker spreads its probes evenly over the other hosts,
- * and only the rest goes to its own. The hosts form a ring in which the racks alternate, and in a large cluster a broker
- * probes the nearest hosts on both sides. With up to 17 brokers, each probes all others.
+ * and only the rest goes to its own. The hosts form a ring in which the racks alternate, and in a large cluster a
+ * broker probes the nearest hosts on both sides. With up to 17 brokers, each probes all others.
  */
 export class ProbePlan {
   /** The ids of each host's brokers, in the order of the ring. */
