@@ -17,8 +17,8 @@ const DOMAINS = [
 ] as const;
 
 /**
- * Topics that cannot lose a zone or a host, although the most even spread of their replicas could. A loss is too much if
- * it leaves fewer replicas than `min.insync.replicas`. Where no spread avoids that, it is too much if it leaves none.
+ * Topics that cannot lose a zone or a host, although the most even spread of their replicas could. A loss is too much
+ * if it leaves fewer replicas than `min.insync.replicas`. Where no spread avoids that, it is too much if none is left.
  */
 export function* spreadProblems(survey: Survey, suggest: Suggest): Iterable<Problem> {
   const risks = [...risksOf(survey)].sort((a, b) => isInternal(a.topic) - isInternal(b.topic));
@@ -39,15 +39,16 @@ function isInternal(topic: string): number {
   return Number(topic.startsWith('__'));
 }
 
-/** A partition that is being moved is judged by its target, and one that cannot lose a zone is not named for a host too. */
+/** A moving partition is judged by its target. One that cannot lose a zone is not named for a host too. */
 function* risksOf(survey: Survey): Iterable<{ topic: string; noun: string; places: string[] }> {
   const brokers = new Map(survey.brokers.map(each => [each.id, each]));
   const removing = new Map(
     survey.reassigning?.map(each => [partitionKey(each.topic, each.partition), each.removing]),
   );
   const receivers = new Set(receiversOf(survey));
+  const cordoned = cordonedOf(survey);
   const spreads = new Map<string, BrokerDescription[]>();
-  /** A broker that takes no new replicas can still keep the one that it has. */
+  /** A broker that is down or full can still keep the one that it has. */
   const bestFor = (holders: readonly BrokerDescription[]): BrokerDescription[] => {
     const keepers = holders.filter(each => !receivers.has(each));
     const key = `${holders.length} ${keepers.map(({ id }) => id)}`;
@@ -59,8 +60,8 @@ function* risksOf(survey: Survey): Iterable<{ topic: string; noun: string; place
     const leaving = removing.get(partitionKey(topic, partition)) ?? [];
     const replicas = each.replicas.filter(id => !leaving.includes(id));
     const holders = replicas.flatMap(id => brokers.get(id) ?? []);
-    // The place of a broker that is not registered is unknown.
-    if (holders.length < replicas.length) continue;
+    // A controller refuses every reassignment that names a broker that is cordoned or not registered.
+    if (holders.length < replicas.length || replicas.some(id => cordoned.has(id))) continue;
     const minimums = [minimumOf(survey, { ...each, replicas }), 1];
     const [risk] = DOMAINS.flatMap(({ noun, placeOf }) =>
       minimums.flatMap(minimum => {
@@ -84,6 +85,14 @@ function receiversOf({ brokers, reports }: Survey): BrokerDescription[] {
   });
   const ids = new Set(open.map(({ broker }) => broker.id));
   return brokers.filter(({ id }) => ids.has(id));
+}
+
+function cordonedOf({ reports }: Survey): Set<number> {
+  const cordoned = reports.filter(({ directories }) => {
+    const known = given(directories) ?? [];
+    return known.length > 0 && known.every(({ isCordoned }) => isCordoned);
+  });
+  return new Set(cordoned.map(({ broker }) => broker.id));
 }
 
 /** Chooses `count` brokers, each from the zone with the fewest so far, and then from the host with the fewest. */

@@ -178,12 +178,16 @@ test.each<[string, number[], string | undefined]>([
   expect(problems).toMatchObject(place === undefined ? [] : [expected]);
 });
 
-test('a cordoned broker counts for a better spread only with the replica that it has', () => {
-  const cordoned = (cordonedId: number) =>
+test('a full broker can keep its replica in a better spread, and a cordoned one allows none', () => {
+  const countWith = (isCordoned: boolean) => (closedId: number) =>
     spreadOf({ ...NO_QUORUM, brokers: brokersAt('a1 a2 b3 c4') }, id => ({
-      directories: [{ path: '/data', errorCode: 0, isCordoned: id === cordonedId } as LogDirDescription],
-    }));
-  expect([cordoned(3).length, cordoned(4).length]).toEqual([1, 0]);
+      directories: [
+        { path: '/data', errorCode: 0, isCordoned: isCordoned && id === closedId } as LogDirDescription,
+      ],
+      fullDirectories: !isCordoned && id === closedId ? ['/data'] : [],
+    })).length;
+  expect([3, 4].map(countWith(false))).toEqual([1, 0]);
+  expect([3, 4].map(countWith(true))).toEqual([0, 0]);
 });
 
 test('a partition that is being moved is judged by its target', () => {
