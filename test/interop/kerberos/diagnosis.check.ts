@@ -64,8 +64,8 @@ describe('a wrong principal', () => {
   });
 
   test('of the client is named by doctor', async () => {
-    expect(await doctor(realm.clientFile('gone/localhost'))).toContain(
-      'does not know the principal gone/localhost@',
+    expect(await doctor(realm.clientFile('gone/localhost'))).toMatch(
+      /does not know the principal gone\/localhost@.*The cause is on this machine or at the KDC/,
     );
   });
 
