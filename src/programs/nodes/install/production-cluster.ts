@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { REPLICATION_FACTOR_KEYS } from '../../../broker/controller/topics/internal-topics.ts';
+import { RACK_AWARE_REPLICA_SELECTOR } from '../../../broker/replication/fetch/replica-selector.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { formatEndPoint } from '../../../common/config/listeners.ts';
 import { parsePropertiesFile, propertyLine } from '../../../common/config/properties/properties-file.ts';
@@ -11,11 +12,13 @@ import { type NewFile, writeNewFiles } from '../security/secured-files.ts';
 import { checkedConfiguration, hostsOf, secureNodes } from '../security/security-init.ts';
 import { AUTO_JOIN, PORTS, STATE_DIRECTORY } from './layout.ts';
 import { writePrometheusFiles } from './prometheus-files.ts';
+import { controllerIndexes } from './racks.ts';
 
 const CONTROLLERS = 3;
 /** The distance between the ids of two machines. The brokers of `odradek host` take the ids in between. */
 const ID_STEP = 100;
 const BACKUP_KEY_BYTES = 32;
+const SELECTOR = 'replica.selector.class';
 const HOST_NAME = /^(?=.{1,240}$)\w([\w-]*\w)?(\.\w([\w-]*\w)?)*$/;
 const LOOPBACK = /^(localhost|127\.[\d.]+|0\.0\.0\.0)$/;
 /** Keys that differ between the nodes, or that the certificates and the first voters are made from. */
@@ -54,16 +57,17 @@ export function initCluster(context: NodeContext, options: ClusterOptions): void
         "yourself, and run 'odradek security init' and 'odradek cluster bundle'",
     );
   }
-  const controllers = hosts.slice(0, CONTROLLERS);
+  const controllers = controllerIndexes(hosts.length, racks, CONTROLLERS).map(index => hosts[index]!);
   const replicas = `${controllers.length}`;
   const backup = backupOf(context, options);
   const sources = hosts.map((host, index) => {
-    const isController = index < CONTROLLERS;
+    const isController = controllers.includes(host);
     const listenersAt = (address: string): string =>
       `PLAINTEXT://${address}:${PORTS.clients}${isController ? `,CONTROLLER://${address}:${PORTS.controllers}` : ''}`;
     const values = new Map<string, string | undefined>([
       ['node.id', `${(index + 1) * ID_STEP}`],
       ['broker.rack', racks[index]],
+      [SELECTOR, racks.length > 0 ? RACK_AWARE_REPLICA_SELECTOR : undefined],
       ['process.roles', isController ? 'broker,controller' : 'broker'],
       ['listeners', listenersAt('')],
       ['advertised.listeners', listenersAt(host)],
@@ -80,6 +84,8 @@ export function initCluster(context: NodeContext, options: ClusterOptions): void
       ...backup.values(replicas),
       ...overrides,
     ]);
+    // The key has no value that stands for the leader, so an empty override removes it.
+    if (values.get(SELECTOR) === '') values.delete(SELECTOR);
     const lines = [...values].flatMap(([key, value]) =>
       value === undefined ? [] : propertyLine(key, value),
     );
@@ -133,11 +139,12 @@ export function addMachines(context: NodeContext, list: MachineList): void {
   const model = nodes.findLast(({ config }) => config.processRoles.has('broker'));
   if (model === undefined)
     throw new ToolError(`${directory}: there is no broker in it to take the settings from`);
-  if (model.config.isSet('broker.rack') !== racks.length > 0) {
+  const known = new Set(nodes.flatMap(({ config }) => config.optionalString('broker.rack') ?? []));
+  if (known.size > 0 !== racks.length > 0) {
     throw new ToolError(
       racks.length > 0
         ? '--racks: the other brokers have no broker.rack. Give one to all of them first'
-        : 'the other brokers have a broker.rack: name the racks of the new machines with --racks',
+        : `the other brokers are in the racks ${[...known].join(', ')}: name the rack of each new machine with --racks`,
     );
   }
   const text = readTextFile(context, model.configuration).replace(/^# The node on .*\r?\n/, '');

@@ -3,6 +3,7 @@ import { hasBackupKey } from '../../../../broker/backup/format/backup-key.ts';
 import { formatHostAndPort } from '../../../../common/config/listeners.ts';
 import { shellWord } from '../../../../common/runtime/shell-word.ts';
 import { PROMETHEUS_FILE, RULES_FILE } from '../../../nodes/install/prometheus-files.ts';
+import { twoRackNotes } from '../../../nodes/install/racks.ts';
 import { bundlePathOf, hostOf } from '../../../nodes/security/bundle.ts';
 import { SecuredDirectory } from '../../../nodes/security/secured-directory.ts';
 import { ADMIN_FILE } from '../../../nodes/security/secured-files.ts';
@@ -37,8 +38,9 @@ export function reportMachines(context: ToolContext, { directory, json, step, ho
     join(directory, name),
   );
   const hasBackup = nodes.some(({ config }) => hasBackupKey(config));
+  const notes = step === 'bundle' ? [] : twoRackNotes(nodes.map(({ config }) => config));
   if (json) {
-    printJson(context, { directory, machines, admin, prometheus, rules, hasBackup });
+    printJson(context, { directory, machines, admin, prometheus, rules, hasBackup, notes });
     return;
   }
   printTable(
@@ -58,6 +60,7 @@ export function reportMachines(context: ToolContext, { directory, json, step, ho
   }[step];
   printLines(context, [
     '',
+    ...notes,
     ...(step === 'init'
       ? [`Keep a copy of ${directory} in a safe place: it has the only keys of the cluster.`]
       : []),

@@ -66,6 +66,31 @@ test('a new cluster has the defaults of production, and each bundle has only the
   expect(here.read('secure/prometheus-rules.yml')).toContain('alert: KafkaNodeDown');
 });
 
+test('racks switch follower fetching on, and each gets a controller', async () => {
+  const here = workstation();
+  const selectorIn = (folder: string) =>
+    machine(here, 'kafka-1', folder).config.text('replica.selector.class');
+  const text = await here.odradek(`${INIT} kafka-4 kafka-5 kafka-6 --racks a,a,b,b,c,c`);
+  expect(text.match(/^\S+(?= .*controller)/gm)).toEqual(['kafka-1', 'kafka-3', 'kafka-5']);
+  expect(text).not.toContain('two zones');
+  expect(selectorIn('secure')).toBe('org.apache.kafka.common.replica.RackAwareReplicaSelector');
+  await here.odradek(`${INIT} --racks a,b,c --override replica.selector.class= -d leaders`);
+  await here.odradek(`${INIT} -d plain`);
+  expect(['leaders', 'plain'].map(selectorIn)).toEqual([null, null]);
+});
+
+test('two zones are told their limits, and a further machine needs its rack', async () => {
+  const here = workstation();
+  expect(await here.odradek(`${INIT} --racks a,b,b`)).toMatch(
+    /two zones.*\nWithout b, the controllers have no majority.*\n.*min.insync.replicas/,
+  );
+  await expect(here.odradek('cluster add kafka-4')).rejects.toThrow('in the racks a, b: name the rack');
+  const { notes } = JSON.parse(await here.odradek('cluster add kafka-4 --racks a --json'));
+  expect(notes).toHaveLength(3);
+  const { config } = machine(here, 'kafka-4');
+  expect([config.text('broker.rack'), config.isSet('replica.selector.class')]).toEqual(['a', true]);
+});
+
 test('the admin file works without its folder, and follows a change of the authority', async () => {
   const here = workstation();
   await here.odradek(INIT);
