@@ -52,7 +52,7 @@ export function protocolDocument(
     '`RestorePartition`, with the key 30003, installs batches with their offsets in a topic that is being restored. It needs',
     'Alter on the cluster and Write on the topic, and Read on a share group whose state it sets.',
     '`RemoveKeptFiles`, with the key 30004, removes stray replicas and set-aside files. It needs Alter on the cluster.',
-    '`DescribeHealth`, with the key 30005, tells of full disks, certificates and voters. It needs Describe on the cluster.',
+    '`DescribeHealth`, with the key 30005, tells of full disks, certificates, voters and drains. It needs Describe on the cluster.',
     '`ReadReplica`, with the key 30006, gives records of any replica to a broker that repairs its own. It needs ClusterAction.',
     'The keys 30007 to 30011 serve mirrors. `AlterMirror` and `CheckMirror` need Alter on the cluster, and `DescribeMirrors`',
     'needs Describe or ClusterAction. Brokers send `UpdateMirror` and `CommitMirrorOffsets`, which need ClusterAction.',
