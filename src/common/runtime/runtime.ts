@@ -145,6 +145,8 @@ export interface DiskStat {
 export interface DiskSpace {
   readonly totalBytes: number;
   readonly usableBytes: number;
+  /** The number of the file system on this machine, if it is known. */
+  readonly device?: number | undefined;
 }
 
 /** A held directory lock. */

@@ -16,6 +16,8 @@ export interface LogDirDescription {
   /** The size of the file system; -1 if the log directory is offline. */
   readonly totalBytes: number;
   readonly usableBytes: number;
+  /** The number of the file system on this machine, if it is known. */
+  readonly device?: number | undefined;
   readonly logs: readonly LogDescription[];
 }
 
@@ -41,13 +43,14 @@ export function describeLogDir(
 ): LogDirDescription {
   if (!state.isOffline) {
     try {
-      const { totalBytes, usableBytes } = disk.spaceSync(path);
+      const { totalBytes, usableBytes, device } = disk.spaceSync(path);
       return {
         logDir: path,
         directoryId,
         errorCode: Errors.NONE,
         totalBytes,
         usableBytes,
+        device,
         logs,
       };
     } catch (error) {

@@ -190,8 +190,8 @@ export class DirectoryLanes implements Disk {
     }
     if (!known.isQueried) void this.querySpace(path, known);
     if (known.answer instanceof Error) throw known.answer;
-    const { totalBytes, usableBytes } = known.answer;
-    return { totalBytes, usableBytes: Math.max(0, usableBytes - (lane.writtenBytes - known.writtenBytes)) };
+    const usableBytes = known.answer.usableBytes - (lane.writtenBytes - known.writtenBytes);
+    return { ...known.answer, usableBytes: Math.max(0, usableBytes) };
   }
 
   private async querySpace(path: string, known: KnownSpace): Promise<void> {

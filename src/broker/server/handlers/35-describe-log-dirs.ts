@@ -34,6 +34,7 @@ export const describeLogDirs = defineHandler({
       topics: directory.errorCode === Errors.NONE ? topicsOf(directory, reasons) : [],
       totalBytes: directory.totalBytes,
       usableBytes: directory.usableBytes,
+      device: directory.device ?? -1,
       isCordoned: directory.directoryId !== undefined && cordoned.includes(directory.directoryId),
       kept: kept?.get(directory.logDir) ?? null,
     }));

@@ -87,6 +87,8 @@ export const DescribeLogDirsResponse = message(
           totalBytes: f('int64', '4+', { default: -1, ignorable: true }),
           usableBytes: f('int64', '4+', { default: -1, ignorable: true }),
           isCordoned: f('bool', '5+', { ignorable: true }),
+          /** Odradek's own field: the number of the file system on its machine; -1 if it is unknown. */
+          device: f('int64', '2+', { tag: 30_001, tagged: '2+', default: -1, ignorable: true }),
           /** Odradek's own field, for `withKept`; null if the broker has not looked. */
           kept: f(array(Kept), '2+', {
             tag: 30_000,

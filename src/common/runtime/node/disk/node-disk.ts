@@ -223,11 +223,12 @@ export class NodeDisk implements Disk {
   }
 
   spaceSync(path: string): DiskSpace {
-    return this.meter.spaceOf(path, fs.statfsSync(path));
+    return { ...this.meter.spaceOf(path, fs.statfsSync(path)), device: deviceOf(fs.statSync(path)) };
   }
 
   async space(path: string): Promise<DiskSpace> {
-    return this.meter.spaceOf(path, await fs.promises.statfs(path));
+    const space = this.meter.spaceOf(path, await fs.promises.statfs(path));
+    return { ...space, device: deviceOf(await fs.promises.stat(path)) };
   }
 
   lockSync(path: string): DiskLock {
@@ -256,4 +257,8 @@ function statOf(stat: fs.Stats): DiskStat {
 export function poolThreads(setting: string | undefined): number {
   const threads = Number.parseInt(setting ?? '', 10);
   return threads > 0 ? Math.min(threads, POOL_THREADS_MAX) : POOL_THREADS;
+}
+
+function deviceOf({ dev }: fs.Stats): number | undefined {
+  return Number.isSafeInteger(dev) && dev >= 0 ? dev : undefined;
 }

@@ -14,7 +14,16 @@ function explained(holdReasons: string[] | null, ofTopics: Holds[], errorCode = 
   const partition = { partitionIndex: 0, partitionSize: 1_000, offsetLag: 0, isFutureKey: false };
   const topics = ofTopics.map((holds, at) => ({ name: `t${at}`, partitions: [{ ...partition, holds }] }));
   const results = [
-    { errorCode, logDir: '/a', topics, totalBytes: 1, usableBytes: 1, isCordoned: false, kept: null },
+    {
+      errorCode,
+      logDir: '/a',
+      topics,
+      totalBytes: 1,
+      usableBytes: 1,
+      isCordoned: false,
+      device: -1,
+      kept: null,
+    },
   ];
   const answer = {
     throttleTimeMs: 0,
