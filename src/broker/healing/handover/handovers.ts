@@ -124,9 +124,12 @@ export class Handovers {
   private *open(): Iterable<OpenHealing> {
     const image = this.parts.writer.active?.image;
     if (image === undefined) return;
+    const failing = this.parts.health.failing(image);
     for (const [brokerId, findings] of this.parts.health.findings(image.cluster)) {
       const subject = { type: 'broker', name: String(brokerId) } as const;
-      const evidence = { brokerId, reasons: findings.map(({ reason }) => reason) };
+      // The commands give a failing broker no replicas.
+      const mark = failing.includes(brokerId) ? { isFailing: true } : {};
+      const evidence = { brokerId, reasons: findings.map(({ reason }) => reason), ...mark };
       const partitions = this.manager.stuck.get(brokerId);
       if (partitions === undefined) {
         const message =
