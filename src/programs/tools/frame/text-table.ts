@@ -9,7 +9,7 @@ export function textTable(
 ): string[] {
   const rows = given.map(row => row.map(cell => (typeof cell === 'string' ? escapeControl(cell) : cell)));
   const widths = head.map((title, column) =>
-    Math.max(widthOf(title), ...rows.map(row => widthOf(String(row[column])))),
+    rows.reduce((width, row) => Math.max(width, widthOf(String(row[column]))), widthOf(title)),
   );
   const line = (cells: readonly (string | number)[]): string =>
     cells
