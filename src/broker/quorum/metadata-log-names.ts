@@ -8,6 +8,8 @@ export const METADATA_PARTITION: TopicPartition = { topic: InternalTopic.CLUSTER
 export const METADATA_DIRECTORY = logDirectoryName(METADATA_PARTITION);
 /** The name of the file with the election state, in the metadata log's directory. */
 export const QUORUM_STATE_FILE = 'quorum-state';
+/** A file in the metadata log's directory with the directory id under which the node has been a voter. */
+export const VOTER_MARKER = 'has-been-voter';
 /** A file in `metadata.log.dir` that exists while `odradek quorum recover` changes the node. */
 export const RECOVERY_MARKER = 'quorum-recovery-unfinished';
 /** A file in `metadata.log.dir` that exists while `odradek cluster restore` builds the node. */

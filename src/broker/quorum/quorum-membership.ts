@@ -31,6 +31,7 @@ import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import { sleep } from '../../common/runtime/waits.ts';
 import type { ControllerEndpoint } from './quorum-access.ts';
 import type { QuorumMembers } from './quorum-members.ts';
+import { VoterPast } from './voter-past.ts';
 
 type Answer<Response> = Promise<Input<Response>>;
 
@@ -47,7 +48,7 @@ const KRAFT_VERSION_WITH_VOTERS = 1;
  * Manages the membership of the metadata quorum. Answers DescribeQuorum, AddRaftVoter, RemoveRaftVoter and
  * UpdateRaftVoter (KIP-853). It also checks this node's own entry periodically, once per
  * `controller.quorum.fetch.timeout.ms`: corrects it in the voter set, adds this node if
- * `controller.quorum.auto.join.enable` is set, and logs a missing leader.
+ * `controller.quorum.auto.join.enable` is set and its disk has never been a voter, and logs a missing leader.
  */
 export class QuorumMembership {
   private readonly runtime: Runtime;
@@ -56,6 +57,8 @@ export class QuorumMembership {
   private readonly client: NetworkClient;
   private readonly isController: boolean;
   private readonly joins: boolean;
+  private readonly past: VoterPast;
+  private hasLoggedRemoval = false;
   private readonly periodMs: number;
   private readonly requestTimeoutMs: number;
   private timer: Timer | undefined;
@@ -79,6 +82,7 @@ export class QuorumMembership {
     this.client = client;
     this.isController = config.processRoles.has('controller');
     this.joins = this.isController && config.boolean('controller.quorum.auto.join.enable');
+    this.past = new VoterPast(runtime.disk, config.metadataLogDir, members.self.directoryId);
     this.periodMs = config.int('controller.quorum.fetch.timeout.ms');
     this.requestTimeoutMs = config.int('controller.quorum.request.timeout.ms');
   }
@@ -147,14 +151,35 @@ export class QuorumMembership {
       if (!driver.isVoter || this.reportedEpoch === epoch || leads) return undefined;
       return () => this.reportOwnVoter(epoch);
     }
+    const mayJoin = this.joins && !this.hasBeenVoter(driver);
     if (driver.isVoter) {
       if (listed === undefined || sameVoter(listed, ownVoter)) return undefined;
       if (!leads) return () => this.reportOwnVoter(epoch);
       return () => driver.updateVoter(ownVoter, { timeoutMs: this.requestTimeoutMs, ackWhenCommitted: true });
     }
-    if (!this.joins || leads) return undefined;
+    if (!mayJoin || leads) return undefined;
     // An entry with this node's id and another directory id is from before its disk was replaced. Remove it first.
     return listed === undefined ? () => this.join(ownVoter) : () => this.leave(listed);
+  }
+
+  /** Only a committed voter set counts: a new leader may undo an addition, and the node must then join again. */
+  private hasBeenVoter(driver: RaftDriver): boolean {
+    try {
+      if (driver.hasCommittedVoter(this.members.self)) this.past.noteVoter();
+      if (!this.past.hasBeenVoter()) return false;
+    } catch (error) {
+      this.logger.warn('past', 'could not read or store whether this node has been a voter', {
+        reason: String(error),
+      });
+      return true;
+    }
+    if (!driver.isVoter && !this.hasLoggedRemoval) {
+      const text =
+        "this node was removed from the voters, and does not join by itself: 'odradek quorum add' adds it";
+      this.logger.warn('removed', text, {});
+    }
+    this.hasLoggedRemoval = !driver.isVoter;
+    return true;
   }
 
   private async reportOwnVoter(epoch: number): Promise<void> {

@@ -2,7 +2,7 @@ import { invariant } from '../../../common/base/assert.ts';
 import { add64, compare64, type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
 import type { ControlRecord } from '../control-record.ts';
 import type { OffsetAndEpoch } from '../raft-client.ts';
-import type { VoterSet } from '../voter-set.ts';
+import type { ReplicaKey, VoterSet } from '../voter-set.ts';
 
 /** A batch of the log, as the core sees it: the core does not look into the data records. */
 export interface LogEntry {
@@ -96,6 +96,11 @@ export class LogSummary {
   /** The newest voter set, committed or not. */
   get voters(): VoterSetAtOffset {
     return this.voterSets.at(-1)!;
+  }
+
+  /** Whether a record below `offset` names the replica as a voter. Those before the log's start are forgotten. */
+  hadVoterBelow(replica: ReplicaKey, offset: Offset): boolean {
+    return this.voterSets.some(set => set.offset >= 0 && set.offset < offset && set.voters.has(replica));
   }
 
   /** The voter set that the records below `offset` define. */

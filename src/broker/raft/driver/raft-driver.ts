@@ -285,6 +285,11 @@ export class RaftDriver implements RaftClient {
     return this.core.isVoter;
   }
 
+  /** Whether a committed voter set that the log still has names the replica. */
+  hasCommittedVoter(replica: ReplicaKey): boolean {
+    return this.core.log.hadVoterBelow(replica, this.core.highWatermark ?? 0);
+  }
+
   /** The level of `kraft.version`. From level 1 on the voters are records in the log and may change. */
   get kraftVersion(): number {
     return this.core.log.voters.kraftVersion;

@@ -74,7 +74,7 @@ export const NODE_KEYS = [
     'controller.quorum.auto.join.enable',
     false,
     'LOW',
-    'Whether a controller adds itself to the voters when it starts.',
+    'Whether a controller adds itself to the voters. One that was removed from them does so only with a new disk.',
   ),
   int(
     'controller.quorum.append.linger.ms',

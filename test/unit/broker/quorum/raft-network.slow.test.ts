@@ -332,6 +332,27 @@ describe('a quorum whose voters are records', () => {
     expect(first.driver.voters.get(3)?.directoryId).toBe(again.directoryId);
   });
 
+  it('does not take a removed voter again by itself, also not after its restart', {
+    timeout: 60_000,
+  }, async () => {
+    const { first, bootstrap } = await dynamicQuorum();
+    const joins = { ...bootstrap, 'controller.quorum.auto.join.enable': 'true' };
+    const second = await addObserver(2, joins);
+    await quorum.until('two voters', () => first.driver.voters.size === 2);
+    await quorum.replicate('a');
+    const change = { timeoutMs: 10_000, ackWhenCommitted: true };
+    await first.driver.removeVoter({ id: 2, directoryId: second.directoryId }, change);
+    // A node that comes later has had its turn to join only after the removed one.
+    for (const id of [3, 4]) {
+      await addObserver(id, joins);
+      await quorum.until(`voter ${id}`, () => first.driver.voters.get(id) !== undefined);
+      await quorum.replicate(`with ${id}`);
+      expect(first.driver.voters.get(2)).toBeUndefined();
+      await second.stop();
+      await second.start();
+    }
+  });
+
   it.each([
     ['shorter', 0],
     ['longer', 10],
