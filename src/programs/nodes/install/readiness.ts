@@ -1,3 +1,4 @@
+import { VoterPast } from '../../../broker/quorum/voter-past.ts';
 import { readMetaProperties } from '../../../broker/log/directories/meta-properties.ts';
 import { silentLogger } from '../../../common/base/logger.ts';
 import { describeQuorum } from '../../../common/client/admin/quorum.ts';
@@ -84,7 +85,10 @@ async function lackInCluster(installation: Installation, isNew: boolean): Promis
   );
   try {
     const { voters } = await describeQuorum(client);
-    if (config.boolean(AUTO_JOIN) && !voters.some(({ replicaDirectoryId }) => replicaDirectoryId === own))
+    // A node that was removed from the voters does not join them again.
+    const past = own === undefined ? undefined : new VoterPast(runtime.disk, config.metadataLogDir, own);
+    const joins = config.boolean(AUTO_JOIN) && past?.hasBeenVoter() !== true;
+    if (joins && !voters.some(({ replicaDirectoryId }) => replicaDirectoryId === own))
       return 'the node is no voter yet';
     const needed = isNew ? Math.min(voters.length, config.int('default.replication.factor')) : 0;
     const { brokers } = await describeCluster(client);
