@@ -27,7 +27,13 @@ test('a broker is decommissioned through Apache Kafka', async () => {
     await run(`produce ${name} a=1 b=1 a=2 -K = -z zstd`);
   }
 
+  await run('config set broker 1 follower.replication.throttled.rate=12345');
+  const rates = async () => (await run('config show broker 1')).stdout.match(/throttled\.rate\W+\d+/g);
+  await expect.poll(rates).toEqual([expect.stringContaining('12345')]);
+
   expect((await run('cluster decommission 2')).stdout).toContain('Broker 2 holds nothing');
+  expect(await rates()).toEqual([expect.stringContaining('12345')]);
+  expect((await run('quota list')).stdout).not.toContain('odradek-throttle');
 
   await cluster.node(2).process.kill();
   for (const name of policies) expect(await endOffset(cluster, name, 0, 'read_uncommitted')).toBe(3);

@@ -38,7 +38,8 @@ export const OPEN_REPLACEMENTS = {
     advice:
       'Start the broker, or add one. A broker takes a replica only if it has none of that partition, is not ' +
       'cordoned or unhealthy, has enough free space (healing.replacement.min.free.percent), and runs a version of ' +
-      'Odradek with this feature.',
+      'Odradek with this feature. A replica waits for such a broker rather than share a zone or a host with another ' +
+      "one; 'odradek cluster decommission --accept-crowding' moves it all the same.",
   },
   slowMove: {
     state: 'blocked',

@@ -2,13 +2,11 @@ import { planFill } from '../../../common/client/reassignment/fill-planner.ts';
 import {
   Placement,
   type PlannedBroker,
+  type PlannedChange,
   type PlannedPartition,
 } from '../../../common/client/reassignment/placement.ts';
-import {
-  bestTarget,
-  changes,
-  type PlannedChange,
-} from '../../../common/client/reassignment/reassignment-planner.ts';
+import { mayLeave, refusalOf, sitesOf } from '../../../common/client/reassignment/placement-rule.ts';
+import { evict } from '../../../common/client/reassignment/goals.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import {
   LeaderRecoveryState,
@@ -17,7 +15,7 @@ import {
 } from '../../metadata/image/partition-registration.ts';
 import type { ReplacementMove } from '../../metadata/replacement-marks.ts';
 import { isReassigning, type PartitionLookup } from '../../controller/partitions/partition-index.ts';
-import { hostOf } from '../../controller/partitions/replica-placer.ts';
+import { hasUncordonedDirectory, hostOf } from '../../controller/partitions/replica-placer.ts';
 
 /*
  * Chooses the next moves with the planner of `odradek cluster`. A plan covers only a few partitions, so that it holds
@@ -33,23 +31,32 @@ export interface PlanInput {
   /** The moves in progress. */
   readonly moving: readonly ReplacementMove[];
   readonly movesMax: number;
+  /** The brokers whose links or disks are failing, or that do not tell their free space. */
+  readonly unhealthy: ReadonlySet<number>;
+  hasRoom(brokerId: number): boolean;
 }
 
 export interface EvacuationPlan {
   readonly moves: readonly ReplacementMove[];
   /** The partitions that have no leader to copy from. The broker that is away may have their only complete copy. */
   readonly leaderless: readonly string[];
-  /** The partitions that every destination has already. */
+  /** The partitions whose replica has no place. */
   readonly unplaced: readonly string[];
+  /** The brokers that take replicas. */
+  readonly destinations: readonly number[];
 }
 
-/** Plans moves from the broker `away` to `destinations`. The partitions with the fewest in-sync replicas go first. */
-export function planEvacuation(
-  input: PlanInput,
-  away: number,
-  destinations: readonly number[],
-): EvacuationPlan {
+/** Plans moves from the broker `away`. The partitions with the fewest in-sync replicas go first. */
+export function planEvacuation(input: PlanInput, away: number): EvacuationPlan {
   const { image, index, movesMax } = input;
+  const sites = sitesOf(plannedBrokers(input, [], away));
+  const siteOf = new Map(sites.map(site => [site.broker.id, site]));
+  const hasPlace = (replicas: readonly number[]): boolean =>
+    mayLeave(
+      sites,
+      replicas.map(id => siteOf.get(id)!),
+      siteOf.get(away)!,
+    );
   const leaderless: string[] = [];
   const unplaced: string[] = [];
   const movable: (PlannedPartition & { readonly inSync: number })[] = [];
@@ -60,17 +67,25 @@ export function planEvacuation(
       const { replicas, isr } = state;
       if (!hasSource(state) || isr.includes(away)) leaderless.push(`${topic}-${partition}`);
       else if (isReassigning(state)) continue;
-      else if (destinations.every(id => replicas.includes(id))) unplaced.push(`${topic}-${partition}`);
+      else if (!hasPlace(replicas)) unplaced.push(`${topic}-${partition}`);
       else movable.push({ topic, partition, replicas, bytes: 0, inSync: isr.length });
     }
   }
   const chosen = movable.sort((a, b) => a.inSync - b.inSync).slice(0, movesMax);
-  const placement = new Placement(plannedBrokers(input, chosen), chosen);
-  const from = placement.brokers.findIndex(({ id }) => id === away);
-  const eligible = new Set(destinations);
-  for (const partition of chosen.keys())
-    placement.move(partition, from, bestTarget(placement, partition, from, eligible));
-  return { moves: movesOf(image, changes(placement, chosen), 'away'), leaderless, unplaced };
+  const placement = new Placement({ brokers: plannedBrokers(input, chosen, away), partitions: chosen });
+  for (const partition of placement.partitions)
+    evict(placement, partition, ({ broker }) => broker.id === away);
+  const destinations = sites
+    .filter(({ broker }) => refusalOf(broker) === undefined)
+    .map(({ broker }) => broker.id);
+  return { moves: movesOf(image, placement.changes(), 'away'), leaderless, unplaced, destinations };
+}
+
+/** The brokers that may get replicas if they have room. */
+export function takers(input: PlanInput): number[] {
+  return plannedBrokers(input, [])
+    .filter(broker => refusalOf({ ...broker, isFull: false }) === undefined)
+    .map(({ id }) => id);
 }
 
 /** The number of samples that together have all partitions. */
@@ -97,7 +112,11 @@ export function planFilling(input: PlanInput, targets: readonly number[], turn: 
     }
     partition -= partitions.length;
   }
-  return movesOf(image, planFill(targets, plannedBrokers(input, sample), sample, movesMax), 'fill');
+  return movesOf(
+    image,
+    planFill(targets, { brokers: plannedBrokers(input, sample), partitions: sample }, movesMax),
+    'fill',
+  );
 }
 
 function hasSource({ leader, leaderRecoveryState }: PartitionRegistration): boolean {
@@ -106,8 +125,9 @@ function hasSource({ leader, leaderRecoveryState }: PartitionRegistration): bool
 
 /** All brokers that are registered or have replicas, with the load that they have after the moves in progress. */
 function plannedBrokers(
-  { image, index, moving }: PlanInput,
+  { image, index, moving, unhealthy, hasRoom }: PlanInput,
   planned: readonly PlannedPartition[],
+  leaving?: number,
 ): PlannedBroker[] {
   const { brokers } = image.cluster;
   const counted = new Map<number, number>();
@@ -116,9 +136,18 @@ function plannedBrokers(
   return Array.from(new Set([...brokers.keys(), ...index.brokersWithReplicas()]), id => {
     const broker = brokers.get(id);
     const otherReplicas = index.replicaCount(id) - (counted.get(id) ?? 0);
-    // An unregistered broker gets a rack of its own, so that the racks of the others still count.
-    if (broker === undefined) return { id, rack: '', otherReplicas };
-    return { id, rack: broker.rack, host: hostOf(broker), otherReplicas };
+    if (broker === undefined) return { id, rack: null, isUnregistered: true, otherReplicas };
+    return {
+      id,
+      rack: broker.rack,
+      host: hostOf(broker),
+      isLeaving: id === leaving,
+      isDown: !image.cluster.isActive(id),
+      isCordoned: !hasUncordonedDirectory(broker),
+      isFull: !hasRoom(id),
+      isUnhealthy: unhealthy.has(id),
+      otherReplicas,
+    };
   });
 }
 

@@ -19,7 +19,7 @@ import {
 import { hasUncordonedDirectory } from '../../controller/partitions/replica-placer.ts';
 import { BrokerWatch } from './broker-watch.ts';
 import { ReplacementChanges } from './replacement-changes.ts';
-import { type PlanInput, planEvacuation, planFilling, sampleCount } from './replacement-plans.ts';
+import { type PlanInput, planEvacuation, planFilling, sampleCount, takers } from './replacement-plans.ts';
 import { OPEN_REPLACEMENTS, type OpenReplacement } from './open-replacements.ts';
 
 /** The moves in progress at one time, in the whole cluster. */
@@ -161,7 +161,9 @@ export class ReplicaReplacer {
       this.operatorMs = nowMs;
     // The image does not have the cancellations of this round yet, so a plan must wait for the next round.
     const movesMax = changes.hasCancelled ? 0 : MOVES_MAX - moving.length;
-    const input = { image, index, moving, movesMax };
+    const silent = [...image.cluster.brokers.keys()].filter(id => watch.freePercent(image, id) === undefined);
+    const unhealthy = new Set([...round.sick, ...silent]);
+    const input = { image, index, moving, movesMax, unhealthy, hasRoom: (id: number) => hasRoom(round, id) };
     const [away] = watch.away;
     const waitMs = (id: number): number =>
       delayMs - Math.min(watch.settledForMs(id), nowMs - this.operatorMs);
@@ -179,7 +181,7 @@ export class ReplicaReplacer {
       if (waitMs(away) > 0) wait(away, 'waitsForReturn');
       else this.evacuate(round, input, away);
     } else {
-      const targets = takers(round).filter(id => isToBeFilled(image.configs, id));
+      const targets = takers(input).filter(id => isToBeFilled(image.configs, id));
       for (const id of targets) if (waitMs(id) > 0) wait(id, 'waitsToFill');
       const due = targets.filter(id => waitMs(id) <= 0);
       if (due.length > 0) this.fill(round, input, due);
@@ -215,8 +217,7 @@ export class ReplicaReplacer {
 
   private evacuate(round: Round, input: PlanInput, away: number): void {
     const { watch, changes, index } = round;
-    const destinations = takers(round).filter(id => hasRoom(round, id));
-    const { moves, leaderless, unplaced } = planEvacuation(input, away, destinations);
+    const { moves, leaderless, unplaced, destinations } = planEvacuation(input, away);
     const awaySeconds = Math.round(watch.unchangedForMs(away) / 1000);
     for (const move of moves) changes.start(move, { awaySeconds });
     const moving = input.moving.length + moves.length;
@@ -297,14 +298,6 @@ function foreignReassignment(
     if (id >= 0) return `${name}-${id}`;
   }
   return undefined;
-}
-
-/** The brokers that may get replicas if they have room. */
-function takers({ image, watch, sick }: Round): number[] {
-  return [...image.cluster.brokers.values()]
-    .filter(broker => image.cluster.isActive(broker.id) && hasUncordonedDirectory(broker))
-    .map(({ id }) => id)
-    .filter(id => watch.freePercent(image, id) !== undefined && !sick.includes(id));
 }
 
 function hasRoom({ image, watch, minFreePercent }: Round, brokerId: number): boolean {

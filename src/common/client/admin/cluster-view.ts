@@ -1,8 +1,5 @@
-import { KafkaError } from '../../protocol/errors.ts';
-import { listPartitions, type PartitionDescription } from './topics.ts';
-import { replicaSizes } from './log-dirs.ts';
-import type { ClusterClient } from '../cluster/cluster-client.ts';
-import { type BrokerDescription, describeCluster } from '../cluster/cluster-nodes.ts';
+import type { PartitionDescription } from './topics.ts';
+import type { BrokerDescription } from '../cluster/cluster-nodes.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 /** A snapshot of a cluster's brokers, partitions and replica sizes. */
@@ -12,32 +9,6 @@ export interface ClusterView {
   readonly partitions: readonly PartitionDescription[];
   /** The replica sizes in bytes, by broker id and {@link partitionKey}. Brokers that did not answer are missing. */
   readonly sizes: ReadonlyMap<number, ReadonlyMap<string, number>>;
-}
-
-/** A view without the replica sizes, which cost a request to every broker. */
-export type ClusterOutline = Omit<ClusterView, 'sizes'>;
-
-export async function readOutline(client: ClusterClient): Promise<ClusterOutline> {
-  const { clusterId, brokers } = await describeCluster(client);
-  return { clusterId, brokers, partitions: await listPartitions(client) };
-}
-
-export async function readCluster(client: ClusterClient): Promise<ClusterView> {
-  return await withSizes(client, await readOutline(client));
-}
-
-export async function withSizes(client: ClusterClient, outline: ClusterOutline): Promise<ClusterView> {
-  const sizes = new Map<number, ReadonlyMap<string, number>>();
-  for (const broker of outline.brokers) {
-    if (broker.fenced) continue;
-    try {
-      sizes.set(broker.id, await replicaSizes(client, broker));
-    } catch (error) {
-      // Sizes are optional: a plan uses them only to choose between equally good moves.
-      if (!(error instanceof KafkaError)) throw error;
-    }
-  }
-  return { ...outline, sizes };
 }
 
 export interface SizedPartition extends TopicPartition {

@@ -42,6 +42,8 @@ export interface LogDirDescription {
   /** -1 if the broker does not report it. */
   readonly totalBytes: number | bigint;
   readonly usableBytes: number | bigint;
+  /** The number of the file system on its machine; null if the broker does not report it. */
+  readonly device?: number | bigint | null;
   readonly isCordoned: boolean;
   readonly replicas: readonly ReplicaInfo[];
   /** Null unless it was asked for, and the broker reports it. */
@@ -50,11 +52,11 @@ export interface LogDirDescription {
 
 type Broker = Pick<BrokerDescription, 'id' | 'host' | 'port'>;
 
-/** Sends DescribeLogDirs for all partitions. */
+/** Sends DescribeLogDirs, for all partitions unless `topics` is given. */
 export async function askForLogDirs(
   client: ClusterClient,
   { id, host, port }: Broker,
-  extras: { withDirectories?: boolean; withKept?: boolean; withUnusedDirectories?: boolean } = {},
+  extras: Partial<DescribeLogDirsRequest> = {},
 ): Promise<DescribeLogDirsResponse> {
   const what = `ask broker ${id} for its log directories`;
   const answer = await client.send(
@@ -91,16 +93,24 @@ export async function removeKeptFiles(
   for (const { path } of files) failOn(what, await client.send(what, { host, port }, api, { paths: [path] }));
 }
 
-/** The log directories of one broker. */
+/** The log directories of one broker, with all replicas or with those of `partitions`. */
 export async function describeLogDirs(
   client: ClusterClient,
   broker: Broker,
   withKept = false,
+  partitions?: readonly TopicPartition[],
 ): Promise<LogDirDescription[]> {
-  const answer = await askForLogDirs(client, broker, { withKept });
+  const asked =
+    partitions &&
+    Array.from(byTopic(partitions), ([topic, own]) => ({
+      topic,
+      partitions: own.map(each => each.partition),
+    }));
+  const answer = await askForLogDirs(client, broker, { withKept, topics: asked ?? null });
   return answer.results.map(({ logDir, topics, ...directory }) => ({
     ...directory,
     path: logDir,
+    device: directory.device === -1 ? null : directory.device,
     kept: keptFilesOf(directory),
     replicas: topics.flatMap(({ name, partitions }) =>
       partitions.map(each => ({

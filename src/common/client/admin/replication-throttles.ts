@@ -1,13 +1,12 @@
-import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { describeCluster } from '../cluster/cluster-nodes.ts';
 import type { TopicPartition } from '../cluster/topic-partition.ts';
-import { alterConfigs, applySettings, type ConfigSetting, ConfigType } from './configs.ts';
+import { alterConfigs, ConfigType } from './configs.ts';
 import type { Reassignment } from './reassignments.ts';
 
 export const LEADER_RATE = 'leader.replication.throttled.rate';
 export const FOLLOWER_RATE = 'follower.replication.throttled.rate';
-const DIRECTORY_RATE = 'replica.alter.log.dirs.io.max.bytes.per.second';
+export const DIRECTORY_RATE = 'replica.alter.log.dirs.io.max.bytes.per.second';
 export const LEADER_REPLICAS = 'leader.replication.throttled.replicas';
 export const FOLLOWER_REPLICAS = 'follower.replication.throttled.replicas';
 
@@ -63,26 +62,6 @@ export async function clearBrokerThrottles(client: ClusterClient, brokers: Itera
 export async function clearTopicThrottles(client: ClusterClient, topics: Iterable<string>): Promise<void> {
   const keys = new Map([LEADER_REPLICAS, FOLLOWER_REPLICAS].map(key => [key, null]));
   for (const topic of topics) await alterConfigs(client, ConfigType.topic, topic, keys);
-}
-
-/** Changes throttles in one request. Apache Kafka refuses those of other brokers, so each one then gets its own. */
-export async function applyThrottles(
-  client: ClusterClient,
-  settings: readonly ConfigSetting[],
-): Promise<void> {
-  try {
-    await applySettings(client, settings);
-  } catch (error) {
-    if (!(error instanceof KafkaError) || error.code !== Errors.INVALID_REQUEST) throw error;
-    for (const broker of (await describeCluster(client, { withFenced: false })).brokers) {
-      const own = settings.filter(
-        ({ type, name }) => type === ConfigType.broker && name === String(broker.id),
-      );
-      if (own.length > 0) await applySettings(client, own, broker);
-    }
-    const ofTopics = settings.filter(({ type }) => type === ConfigType.topic);
-    if (ofTopics.length > 0) await applySettings(client, ofTopics);
-  }
 }
 
 async function alterBrokers(

@@ -1,13 +1,14 @@
-import { Placement, type PlannedBroker, type PlannedPartition } from './placement.ts';
-import { changes, type PlannedChange } from './reassignment-planner.ts';
-
-interface FillMove {
-  readonly partition: number;
-  readonly from: number;
-  readonly to: number;
-  /** Compared from the first number on; higher is better. */
-  readonly merit: readonly number[];
-}
+import {
+  type Broker,
+  lowest,
+  type Partition,
+  Placement,
+  type PlannedChange,
+  type PlannedCluster,
+  refusalAt,
+  topicCount,
+} from './placement.ts';
+import { crowding, keepsSpread } from './placement-rule.ts';
 
 /**
  * Plans up to `movesMax` moves to the brokers `targets`, at most one for each partition; no other broker gets a
@@ -16,43 +17,38 @@ interface FillMove {
  */
 export function planFill(
   targets: readonly number[],
-  brokers: readonly PlannedBroker[],
-  partitions: readonly PlannedPartition[],
+  cluster: PlannedCluster,
   movesMax: number,
 ): PlannedChange[] {
-  const placement = new Placement(brokers, partitions);
-  const emptiestFirst = placement.brokers.flatMap(({ id }, broker) => (targets.includes(id) ? [broker] : []));
-  const unmoved = new Set(partitions.keys());
-  while (partitions.length - unmoved.size < movesMax) {
-    emptiestFirst.sort((a, b) => placement.counts[a]! - placement.counts[b]! || a - b);
-    let move: FillMove | undefined;
-    for (const to of emptiestFirst) move ??= bestMoveTo(placement, to, unmoved);
+  const placement = new Placement(cluster);
+  const emptiestFirst = placement.brokers.filter(
+    each => targets.includes(each.broker.id) && refusalAt(each) === undefined,
+  );
+  const unmoved = new Set(placement.partitions);
+  while (placement.partitions.length - unmoved.size < movesMax) {
+    emptiestFirst.sort((a, b) => a.count - b.count || a.broker.id - b.broker.id);
+    let move: ReturnType<typeof bestMoveTo>;
+    for (const to of emptiestFirst) move ??= bestMoveTo(to, unmoved);
     if (move === undefined) break;
     placement.move(move.partition, move.from, move.to);
     unmoved.delete(move.partition);
   }
-  return changes(placement, partitions);
+  return placement.changes();
 }
 
-function bestMoveTo(placement: Placement, to: number, partitions: Iterable<number>): FillMove | undefined {
-  const { counts, leaders } = placement;
-  let best: FillMove | undefined;
-  for (const partition of partitions) {
-    if (placement.holds(to, partition)) continue;
-    for (const [position, from] of placement.replicas[partition]!.entries()) {
-      const spread = placement.compareCrowding(partition, from, to, from);
-      if (spread < 0 || (spread === 0 && counts[from]! - counts[to]! < 2)) continue;
-      // The replica in the first position takes the preferred leadership with it.
-      const evensLeaders = (position === 0) === leaders[to]! < leaders[from]! - 1;
-      const evensTopic = placement.topicCount(partition, from) - placement.topicCount(partition, to);
-      const merit = [Math.sign(spread), counts[from]!, evensTopic, Number(evensLeaders)];
-      if (best === undefined || isHigher(merit, best.merit)) best = { partition, from, to, merit };
-    }
-  }
-  return best;
-}
-
-function isHigher(one: readonly number[], other: readonly number[]): boolean {
-  const at = one.findIndex((value, index) => value !== other[index]);
-  return at >= 0 && one[at]! > other[at]!;
+function bestMoveTo(to: Broker, partitions: ReadonlySet<Partition>) {
+  const moves = [...partitions].flatMap(partition =>
+    partition.replicas
+      .filter(from => keepsSpread(partition.replicas, from, to))
+      .map(from => ({ partition, from, to })),
+  );
+  return lowest(moves, ({ partition, from }) => {
+    const { replicas } = partition;
+    const spreads = crowding(replicas, to, from) < crowding(replicas, from, from);
+    if (!spreads && from.count - to.count < 2) return undefined;
+    // The replica in the first position takes the preferred leadership with it.
+    const evensLeaders = (from === replicas[0]) === to.led.size < from.led.size - 1;
+    const evensTopic = topicCount(from, partition) - topicCount(to, partition);
+    return [Number(!spreads), -from.count, -evensTopic, Number(!evensLeaders)];
+  });
 }

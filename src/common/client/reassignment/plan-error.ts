@@ -1,5 +1,8 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 
+/** A broker is `down`, a disk is `full`, or the copy is too `slow` for the writes. */
+export type StallCause = 'down' | 'full' | 'slow' | 'unknown';
+
 /** Why partitions cannot be moved. A caller chooses its advice by this. */
 export type PlanObstacle =
   /** The cluster has no such broker. */
@@ -20,8 +23,16 @@ export type PlanObstacle =
   | { readonly kind: 'partition-offline' }
   /** Other reassignments are in progress. */
   | { readonly kind: 'already-moving' }
-  /** The moves wait for brokers that are down. They stay in progress, throttled. */
-  | { readonly kind: 'stalled' }
+  /** The brokers that could hold a replica are down, cordoned, short of space or unhealthy. */
+  | { readonly kind: 'no-place' }
+  /** The brokers that could keep a partition's zones and hosts apart are down, cordoned, short of space or unhealthy. */
+  | { readonly kind: 'crowded' }
+  /** The cluster has refused to start or to throttle a move. */
+  | { readonly kind: 'refused' }
+  /** A move cannot end. Unless it is cancelled, it stays in progress. */
+  | { readonly kind: 'stalled'; readonly cause: StallCause; readonly isCancelled: boolean }
+  /** A voter that was removed has added itself again. */
+  | { readonly kind: 'voter-rejoined' }
   /** Another client has changed or cancelled the moves. */
   | { readonly kind: 'overridden' };
 

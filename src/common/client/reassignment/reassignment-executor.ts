@@ -1,23 +1,18 @@
-import { KafkaError } from '../../protocol/errors.ts';
-import type { Runtime } from '../../runtime/runtime.ts';
-import type { PlannedChange } from './reassignment-planner.ts';
-import { PlanError } from './plan-error.ts';
-import {
-  applyThrottles,
-  FOLLOWER_RATE,
-  FOLLOWER_REPLICAS,
-  LEADER_RATE,
-  LEADER_REPLICAS,
-} from '../admin/replication-throttles.ts';
-import { type ConfigResource, type ConfigSetting, ConfigType, ownSettings } from '../admin/configs.ts';
-import { replicaSizes } from '../admin/log-dirs.ts';
-import { listReassignments, reassign, type Reassignment } from '../admin/reassignments.ts';
-import { listPartitions } from '../admin/topics.ts';
+import { groupBy, sameList } from '../../base/collections/lists.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ElectionType, electLeaders } from '../admin/elections.ts';
+import { moveReplicas } from '../admin/log-dirs.ts';
+import { alterReassignments, listReassignments, reassign } from '../admin/reassignments.ts';
+import { listPartitions, type PartitionDescription } from '../admin/topics.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { type BrokerDescription, describeCluster } from '../cluster/cluster-nodes.ts';
-import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import { RetryTimer } from '../cluster/retry-timer.ts';
+import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
+import { movedWithin, restoreThrottles, throttleChanges, throttledAmong } from './move-throttles.ts';
+import { logsOf, MoveWatch, type Stall, STALLED_MS } from './move-watch.ts';
+import { type PlannedChange, sumOf } from './placement.ts';
+import { PlanError } from './plan-error.ts';
+import { type DiskReading, ifAnswered, readDisks, reserveOf } from './settled-cluster.ts';
 
 /** Limits on how fast partitions are moved. */
 export interface MoveLimits {
@@ -38,260 +33,282 @@ export interface Progress {
 
 export interface ExecutionOptions extends MoveLimits {
   onProgress(progress: Progress): void;
-}
-
-/** The options of operations that first wait for the reassignments in progress. */
-export interface TakeOverOptions extends ExecutionOptions {
-  /** Called before the wait, if reassignments are in progress. */
-  onWaiting(ongoing: readonly Reassignment[]): void;
+  /** Called with a sentence about a wait, or about a part of the plan that has not worked. */
+  onNotice(text: string): void;
 }
 
 const POLL_MS = 500;
-/** After this long without progress, the executor looks for the cause, and gives up if it finds one. */
-const STALLED_MS = 30_000;
+/** The time between two searches for the causes of stalled moves. */
+const DIAGNOSIS_MS = 2_000;
 const SETTLE_MS = 15_000;
-const RATES = [LEADER_RATE, FOLLOWER_RATE];
-const REPLICAS = [LEADER_REPLICAS, FOLLOWER_REPLICAS];
+/** The number of moves that are throttled in advance. The lists of a topic have a limited length. */
+const THROTTLED_AHEAD = 500;
 
 /**
- * Runs a plan: reassigns a few partitions at a time, throttled, and waits for them. The cluster does the moving, so
- * started moves go on, throttled, if this process ends. A later executor resumes with {@link takeOver}.
+ * Runs a plan: moves a few partitions at a time, throttled, and waits for them. The cluster does the moving, so started
+ * moves go on, throttled, if this process ends. A later executor resumes with {@link takeOver}.
+ *
+ * If a move is refused or cannot end, the executor cancels it, starts no further one, lets the others end, puts the
+ * throttles back, and rejects with a {@link PlanError}.
  */
 export class ReassignmentExecutor {
   private readonly client: ClusterClient;
-  private readonly brokers: readonly BrokerDescription[];
   private readonly options: ExecutionOptions;
-  private readonly throttles = new Map<string, ConfigSetting>();
+  private readonly watch = new MoveWatch();
+  /** The moves that others have started. They are neither throttled nor cancelled. */
+  private foreign: ReadonlySet<PlannedChange> = new Set();
+  private readonly reported = new Set<PlannedChange>();
+  private failure: PlanError | undefined;
+  private endedMs = 0;
+  private diagnosedMs = 0;
 
-  constructor(client: ClusterClient, brokers: readonly BrokerDescription[], options: ExecutionOptions) {
+  constructor(client: ClusterClient, options: ExecutionOptions) {
     this.client = client;
-    this.brokers = brokers;
     this.options = options;
   }
 
-  /**
-   * Moves the partitions, removes the throttles and elects the preferred leaders. If it rejects, the throttles stay in
-   * place for the moves in progress.
-   */
-  async execute(plan: readonly PlannedChange[]): Promise<void> {
-    // A change that keeps the replica list needs only an election.
-    const waiting = plan.filter(({ from, to }) => from.join() !== to.join());
-    const moving = new Map<string, PlannedChange>();
-    await this.throttle(plan);
-    const progress = new ProgressWatch(this.client.runtime);
-    while (waiting.length > 0 || moving.size > 0) {
-      const next = waiting.splice(0, this.options.concurrency - moving.size);
-      if (next.length > 0) {
-        await reassign(
-          this.client,
-          next.map(({ topic, partition, to }) => ({ topic, partition, replicas: to })),
-        );
-        for (const change of next) moving.set(nameOf(change), change);
+  /** Moves the partitions, and elects their preferred leaders. Resolves with whether these all lead. */
+  async execute(plan: readonly PlannedChange[]): Promise<boolean> {
+    // A change that keeps the replicas and their directories needs only an election.
+    const moves = plan.filter(({ from, to, directories }) => !sameList(from, to) || directories.length > 0);
+    await this.run(plan, moves);
+    return await this.settle(plan);
+  }
+
+  /** Clears the way for a new plan: waits for the moves in progress, and undoes the throttles of earlier commands. */
+  async takeOver(): Promise<void> {
+    const { client, options } = this;
+    // The controller's automatic replacement gives way to this request, and so starts no move while the caller plans.
+    await reassign(client, []);
+    const ongoing = await movesInProgress(client);
+    if (ongoing.length === 0) return await this.restore();
+    options.onNotice(`Waiting for ${ongoing.length} partitions that are being moved already`);
+    const own = await throttledAmong(client, ongoing);
+    this.foreign = new Set(ongoing.filter(change => !own.includes(change)));
+    if (options.throttle === 0) await this.restore();
+    else await throttleChanges(client, own, options.throttle);
+    for (const change of ongoing) this.watch.add(change, this.nowMs);
+    await this.run(ongoing, []);
+    await this.elect(own);
+  }
+
+  private get nowMs(): number {
+    return this.client.runtime.clock.monotonicMs();
+  }
+
+  private async run(plan: readonly PlannedChange[], waiting: PlannedChange[]): Promise<void> {
+    const { client, options, watch } = this;
+    const totalBytes = sumOf(plan, ({ bytes }) => bytes);
+    let throttled = new Set<PlannedChange>();
+    while (watch.changes.length > 0 || (waiting.length > 0 && this.failure === undefined)) {
+      const next =
+        this.failure === undefined ? waiting.splice(0, options.concurrency - watch.changes.length) : [];
+      try {
+        if (options.throttle > 0 && next.some(change => !throttled.has(change))) {
+          throttled = new Set([...watch.changes, ...next, ...waiting.slice(0, THROTTLED_AHEAD)]);
+          await throttleChanges(client, [...throttled], options.throttle);
+        }
+        await this.start(next);
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error;
+        this.failure = new PlanError({ kind: 'refused' }, error.message);
       }
-      await this.client.pause(POLL_MS);
-      const ongoing = new Set((await listReassignments(this.client)).map(nameOf));
-      for (const name of moving.keys()) if (!ongoing.has(name)) moving.delete(name);
-      const copied = await this.report(plan, waiting, moving);
-      if (progress.isStalled(moving.size + waiting.length, copied)) await this.refuseToWait(moving);
+      await client.pause(POLL_MS);
+      await this.poll();
+      if (this.failure !== undefined) continue;
+      const open = [...waiting, ...watch.changes];
+      const copiedBytes = totalBytes - sumOf(open, ({ bytes }) => bytes) + watch.copiedBytes;
+      options.onProgress({ done: plan.length - open.length, total: plan.length, copiedBytes, totalBytes });
     }
-    await this.removeThrottles();
-    await this.settle(plan);
+    await this.restore();
+    if (this.failure !== undefined) throw this.failure;
   }
 
-  /** Clears the way for a new plan: finishes the reassignments in progress, or else removes leftover throttles. */
-  async takeOver(onWaiting: (ongoing: readonly Reassignment[]) => void): Promise<void> {
-    const ongoing = await this.ongoing();
-    if (ongoing.length === 0) return await this.removeThrottles();
-    onWaiting(ongoing);
-    await this.finishOngoing();
+  private async start(changes: readonly PlannedChange[]): Promise<void> {
+    if (changes.length === 0) return;
+    const { client } = this;
+    // A request that fails may have started some of the moves, so all are watched.
+    for (const change of changes) this.watch.add(change, this.nowMs);
+    // A broker remembers the directory of a replica that it does not have yet.
+    await this.moveWithin(changes, change => change.directories);
+    const targets = changes
+      .filter(({ from, to }) => !sameList(from, to))
+      .map(({ topic, partition, to }) => ({ topic, partition, replicas: to }));
+    if (targets.length === 0) return;
+    for (const refusal of (await alterReassignments(client, targets)).values())
+      if (refusal.code !== Errors.UNKNOWN_TOPIC_OR_PARTITION) throw refusal;
   }
 
-  /** Throttles the reassignments in progress, and waits for them. */
-  async finishOngoing(): Promise<void> {
-    const plan = (await this.ongoing()).map(({ topic, partition, replicas, adding, removing }) => ({
-      topic,
-      partition,
+  private async moveWithin(
+    changes: readonly PlannedChange[],
+    placesOf: (change: PlannedChange) => readonly { broker: number; to: string }[],
+  ): Promise<void> {
+    const places = changes.flatMap(change =>
+      placesOf(change).map(({ broker, to }) => ({
+        broker,
+        topic: change.topic,
+        partition: change.partition,
+        directory: to,
+      })),
+    );
+    if (places.length === 0) return;
+    const byBroker = groupBy(places, ({ broker }) => broker);
+    for (const broker of (await describeCluster(this.client)).brokers)
+      if (byBroker.has(broker.id)) await moveReplicas(this.client, broker, byBroker.get(broker.id)!);
+  }
+
+  private async poll(): Promise<void> {
+    const { client, watch } = this;
+    const { changes } = watch;
+    const reassigning = new Set((await listReassignments(client)).map(nameOf));
+    const { brokers } = await describeCluster(client);
+    const involved = new Set(changes.flatMap(({ from, to }) => [...from, ...to]));
+    const disks = await readDisks(
+      client,
+      brokers.filter(({ id }) => involved.has(id)),
+      changes,
+    );
+    for (const change of changes) {
+      if (reassigning.has(nameOf(change)) || !this.hasLeftDirectories(change, disks)) continue;
+      watch.remove(change);
+      this.endedMs = this.nowMs;
+    }
+    watch.read(disks, this.nowMs);
+    if (watch.suspects(this.nowMs).length > 0 && this.nowMs - this.diagnosedMs >= DIAGNOSIS_MS)
+      await this.diagnose(brokers);
+  }
+
+  /** Whether the moves of a partition between directories have ended. One that has ended elsewhere is a failure. */
+  private hasLeftDirectories(change: PlannedChange, disks: DiskReading): boolean {
+    return movedWithin(change).every(({ broker, to }) => {
+      const logs = logsOf(disks, broker, change);
+      if (!disks.has(broker) || logs.some(({ isFuture }) => isFuture)) return false;
+      if (logs.some(({ directory }) => directory.path !== to) && !this.foreign.has(change)) {
+        const text = `the move of ${nameOf(change)} to ${to} of broker ${broker} was cancelled, or that disk has failed`;
+        this.failure ??= new PlanError({ kind: 'overridden' }, text);
+      }
+      return true;
+    });
+  }
+
+  private async diagnose(brokers: readonly BrokerDescription[]): Promise<void> {
+    const { client, watch, options } = this;
+    const partitions = await this.partitionsByName();
+    const targets = new Set(watch.suspects(this.nowMs).flatMap(({ to }) => to));
+    const running = brokers.filter(({ fenced }) => !fenced);
+    const reserves = new Map<number, number>();
+    for (const broker of running)
+      if (targets.has(broker.id)) reserves.set(broker.id, await reserveOf(client, broker));
+    const leaderless = new Set([...partitions.values()].filter(({ leader }) => leader < 0).map(nameOf));
+    this.diagnosedMs = this.nowMs;
+    const circumstances = { running: new Set(running.map(({ id }) => id)), leaderless, reserves };
+    const stalls = watch.stalls(circumstances, this.nowMs, this.endedMs);
+    for (const { change, text } of stalls) {
+      if (!this.reported.has(change)) options.onNotice(`No progress for ${STALLED_MS / 1000} s: ${text}`);
+      this.reported.add(change);
+    }
+    for (const stall of stalls)
+      if (stall.isFinal) await this.giveUp(stall, partitions.get(nameOf(stall.change)));
+  }
+
+  private async giveUp({ change, cause, text }: Stall, now: PartitionDescription | undefined): Promise<void> {
+    const { topic, partition, from, to } = change;
+    // Without an old replica in sync, a cancellation would be an unclean election.
+    let isCancelled = !this.foreign.has(change) && from.some(id => now?.isr.includes(id));
+    if (isCancelled) {
+      if (!sameList(from, to))
+        isCancelled =
+          (await alterReassignments(this.client, [{ topic, partition, replicas: null }])).size === 0;
+      const back = () => movedWithin(change).map(each => ({ broker: each.broker, to: each.from! }));
+      isCancelled &&= (await ifAnswered(this.moveWithin([change], back).then(() => true))) === true;
+    }
+    this.watch.remove(change);
+    if (this.failure?.obstacle.kind === 'stalled' && (isCancelled || !this.failure.obstacle.isCancelled))
+      return;
+    this.failure = new PlanError({ kind: 'stalled', cause, isCancelled }, `a move cannot end: ${text}`);
+  }
+
+  private async restore(): Promise<void> {
+    for (const id of await restoreThrottles(this.client))
+      this.options.onNotice(
+        `Broker ${id} keeps the throttle rates of the moves until it runs, and this is run again.`,
+      );
+  }
+
+  private async partitionsByName(): Promise<Map<string, PartitionDescription>> {
+    return new Map((await listPartitions(this.client)).map(each => [nameOf(each), each]));
+  }
+
+  /** Waits until the metadata shows the whole plan, and elects the preferred leaders. */
+  private async settle(plan: readonly PlannedChange[]): Promise<boolean> {
+    for (const retry = new RetryTimer(this.client.runtime, SETTLE_MS, POLL_MS); ; await retry.pause()) {
+      const now = await this.partitionsByName();
+      const wrong = plan.flatMap(change => {
+        const replicas = now.get(nameOf(change))?.replicas ?? change.to;
+        if (sameList(replicas, change.to)) return [];
+        return [`${nameOf(change)}: replicas ${replicas.join(', ')} instead of ${change.to.join(', ')}`];
+      });
+      if (wrong.length === 0) return await this.elect(plan);
+      if (!retry.isExpired) continue;
+      throw new PlanError(
+        { kind: 'overridden' },
+        `somebody else has moved partitions meanwhile, or has cancelled the move:\n${wrong.join('\n')}`,
+      );
+    }
+  }
+
+  /** Resolves with whether all preferred leaders lead. One that is drained, unhealthy or not in sync is refused. */
+  private async elect(plan: readonly PlannedChange[]): Promise<boolean> {
+    const refused = new Set<string>();
+    for (const retry = new RetryTimer(this.client.runtime, SETTLE_MS, POLL_MS); ; await retry.pause()) {
+      const now = await this.partitionsByName();
+      const others = plan
+        .flatMap(change => now.get(nameOf(change)) ?? [])
+        .filter(each => each.leader !== each.replicas[0]);
+      if (others.length === 0) return true;
+      const due = others.filter(each => !refused.has(nameOf(each)));
+      if (due.length === 0 || retry.isExpired) {
+        const ids = [...new Set(others.map(({ replicas }) => replicas[0]))].join(', ');
+        this.options.onNotice(
+          `${others.length} partitions keep their present leader, because their first replica, on broker ${ids}, is ` +
+            'drained, unhealthy or not in sync. It takes over with a later preferred election.',
+        );
+        return false;
+      }
+      for (const each of await electLeaders(this.client, ElectionType.PREFERRED, due))
+        if (each.error?.code === Errors.PREFERRED_LEADER_NOT_AVAILABLE) refused.add(nameOf(each));
+    }
+  }
+}
+
+/** The partitions that are moving between brokers, or between the log directories of one. */
+export async function movesInProgress(client: ClusterClient): Promise<PlannedChange[]> {
+  const disks = await readDisks(client, (await describeCluster(client)).brokers);
+  const changes: PlannedChange[] = (await listReassignments(client)).map(
+    ({ topic, partition, replicas, adding, removing }) => ({
+      ...{ topic, partition, directories: [], bytes: 0 },
       from: replicas.filter(id => !adding.includes(id)),
       to: replicas.filter(id => !removing.includes(id)),
-      bytes: 0,
-    }));
-    await this.throttle(plan);
-    const moving = new Map(plan.map(change => [nameOf(change), change]));
-    const progress = new ProgressWatch(this.client.runtime);
-    for (;;) {
-      const ongoing = new Set((await listReassignments(this.client)).map(nameOf));
-      for (const name of moving.keys()) if (!ongoing.has(name)) moving.delete(name);
-      if (moving.size === 0) break;
-      await this.report(plan, [], moving);
-      if (progress.isStalled(moving.size, await this.copiedOf(moving))) await this.refuseToWait(moving);
-      await this.client.pause(POLL_MS);
-    }
-    await this.removeThrottles();
-    await this.settle(plan);
-  }
-
-  /**
-   * Lists the reassignments in progress, after an empty request for more. The controller's automatic replacement gives
-   * way to that request, and so starts no move while the caller plans.
-   */
-  private async ongoing(): Promise<Reassignment[]> {
-    await reassign(this.client, []);
-    return await listReassignments(this.client);
-  }
-
-  /** Removes all replication throttles, including throttles that other clients have set. */
-  private async removeThrottles(): Promise<void> {
-    const topics = [...new Set((await listPartitions(this.client)).map(({ topic }) => topic))];
-    const named = topics.map((name): ConfigResource => ({ type: ConfigType.topic, name }));
-    const found = named.length === 0 ? [] : await ownSettings(this.client, named, REPLICAS);
-    for (const broker of this.brokers) found.push(...(await this.ratesOf(broker)));
-    // Include this executor's own throttles: a broker may not report a very recent change yet.
-    const set = new Map(this.throttles);
-    for (const change of found) set.set(settingOf(change), change);
-    const there = Array.from(set.values(), each => ({ ...each, value: null })).filter(
-      ({ type, name }) => type === ConfigType.broker || topics.includes(name),
-    );
-    if (there.length > 0) await applyThrottles(this.client, there);
-    this.throttles.clear();
-  }
-
-  /** The throttle rates that are set on a broker. If the broker does not answer, both are assumed to be set. */
-  private async ratesOf(broker: BrokerDescription): Promise<ConfigSetting[]> {
-    const own: ConfigResource = { type: ConfigType.broker, name: String(broker.id) };
-    try {
-      if (!broker.fenced) return await ownSettings(this.client, [own], RATES, broker);
-    } catch (error) {
-      if (!(error instanceof KafkaError)) throw error;
-    }
-    return RATES.map(key => ({ ...own, key, value: null }));
-  }
-
-  /** Throws {@link PlanError} if a move lacks a leader, or waits for a broker that is down. */
-  private async refuseToWait(moving: ReadonlyMap<string, PlannedChange>): Promise<void> {
-    const { brokers } = await describeCluster(this.client);
-    const running = new Set(brokers.filter(({ fenced }) => !fenced).map(({ id }) => id));
-    const problems = (await listPartitions(this.client)).flatMap(each => {
-      const change = moving.get(nameOf(each));
-      if (change === undefined) return [];
-      if (each.leader < 0) return [`${nameOf(each)} has no leader to copy from`];
-      const down = change.to.filter(id => !running.has(id));
-      return down.length === 0 ? [] : [`${nameOf(each)} waits for broker ${down.join(', ')}`];
-    });
-    if (problems.length === 0) return;
-    throw new PlanError(
-      { kind: 'stalled' },
-      `nothing has moved for ${STALLED_MS / 1000} s: ${problems.join('; ')}`,
-    );
-  }
-
-  /**
-   * Elects the preferred leaders, and waits until the metadata shows the whole plan. If a preferred replica does not
-   * get in sync in time, its partition keeps its current leader.
-   */
-  private async settle(plan: readonly PlannedChange[]): Promise<void> {
-    const retry = new RetryTimer(this.client.runtime, SETTLE_MS, POLL_MS);
-    for (;;) {
-      const now = new Map((await listPartitions(this.client)).map(each => [nameOf(each), each]));
-      const moved = plan.every(change => {
-        const found = now.get(nameOf(change));
-        return found === undefined || found.replicas.join() === change.to.join();
-      });
-      const others = plan.filter(change => {
-        const found = now.get(nameOf(change));
-        return found !== undefined && found.leader !== change.to[0];
-      });
-      if ((moved && others.length === 0) || retry.isExpired) return;
-      if (others.length > 0) await electLeaders(this.client, ElectionType.PREFERRED, others);
-      await retry.pause();
+    }),
+  );
+  for (const [broker, directories] of disks) {
+    for (const { path: to, replicas } of directories) {
+      for (const { topic, partition } of replicas.filter(({ isFuture }) => isFuture)) {
+        const from = logsOf(disks, broker, { topic, partition }).find(({ isFuture }) => !isFuture)?.directory
+          .path;
+        if (from === undefined || from === to) continue;
+        changes.push({
+          topic,
+          partition,
+          from: [broker],
+          to: [broker],
+          directories: [{ broker, from, to }],
+          bytes: 0,
+        });
+      }
     }
   }
-
-  private async report(
-    plan: readonly PlannedChange[],
-    waiting: readonly PlannedChange[],
-    moving: ReadonlyMap<string, PlannedChange>,
-  ): Promise<number> {
-    const open = new Set([...waiting.map(nameOf), ...moving.keys()]);
-    const totalBytes = plan.reduce((sum, { bytes }) => sum + bytes, 0);
-    let copiedBytes = 0;
-    for (const change of plan) if (!open.has(nameOf(change))) copiedBytes += change.bytes;
-    if (totalBytes > 0) copiedBytes += await this.copiedOf(moving);
-    this.options.onProgress({ done: plan.length - open.size, total: plan.length, copiedBytes, totalBytes });
-    return copiedBytes;
-  }
-
-  /** The bytes that the new replicas of `moving` have so far. */
-  private async copiedOf(moving: ReadonlyMap<string, PlannedChange>): Promise<number> {
-    let copied = 0;
-    const added = (id: number): PlannedChange[] =>
-      [...moving.values()].filter(({ from, to }) => to.includes(id) && !from.includes(id));
-    for (const broker of this.brokers) {
-      if (broker.fenced) continue;
-      const changes = added(broker.id);
-      if (changes.length === 0) continue;
-      const sizes = await this.sizesOf(broker);
-      for (const change of changes) copied += sizes.get(nameOf(change)) ?? 0;
-    }
-    return copied;
-  }
-
-  /** Sizes serve only to report progress, so a broker that does not answer is ignored. */
-  private async sizesOf(broker: BrokerDescription): Promise<ReadonlyMap<string, number>> {
-    try {
-      return await replicaSizes(this.client, broker);
-    } catch (error) {
-      if (error instanceof KafkaError) return new Map();
-      throw error;
-    }
-  }
-
-  /** Sets throttles as Apache Kafka does: a rate on each broker, and a list of throttled replicas on each topic. */
-  private async throttle(plan: readonly PlannedChange[]): Promise<void> {
-    const { throttle } = this.options;
-    const copying = plan.filter(({ from, to }) => to.some(id => !from.includes(id)));
-    if (throttle === 0 || copying.length === 0) return;
-    const changes: ConfigSetting[] = this.brokers.flatMap(({ id }) =>
-      RATES.map(
-        (key): ConfigSetting => ({ type: ConfigType.broker, name: String(id), key, value: String(throttle) }),
-      ),
-    );
-    for (const topic of new Set(copying.map(each => each.topic))) {
-      const own = copying.filter(each => each.topic === topic);
-      const sources = own.flatMap(({ partition, from }) => from.map(id => `${partition}:${id}`));
-      const targets = own.flatMap(({ partition, from, to }) =>
-        to.filter(id => !from.includes(id)).map(id => `${partition}:${id}`),
-      );
-      changes.push({ type: ConfigType.topic, name: topic, key: LEADER_REPLICAS, value: sources.join(',') });
-      changes.push({ type: ConfigType.topic, name: topic, key: FOLLOWER_REPLICAS, value: targets.join(',') });
-    }
-    for (const change of changes) this.throttles.set(settingOf(change), change);
-    await applyThrottles(this.client, changes);
-  }
-}
-
-/** Detects that the moves have made no progress for {@link STALLED_MS}. */
-class ProgressWatch {
-  private readonly runtime: Runtime;
-  private seen = '';
-  private sinceMs = 0;
-
-  constructor(runtime: Runtime) {
-    this.runtime = runtime;
-  }
-
-  isStalled(left: number, copiedBytes: number): boolean {
-    const now = this.runtime.clock.monotonicMs();
-    const state = `${left} ${copiedBytes}`;
-    if (state !== this.seen) {
-      this.seen = state;
-      this.sinceMs = now;
-    }
-    return now - this.sinceMs >= STALLED_MS;
-  }
-}
-
-function settingOf({ type, name, key }: ConfigSetting): string {
-  return `${type} ${name} ${key}`;
+  return changes;
 }
 
 function nameOf({ topic, partition }: TopicPartition): string {

@@ -1,243 +1,291 @@
-import { Placement, type PlannedBroker, type PlannedPartition } from './placement.ts';
+import { groupBy } from '../../base/collections/lists.ts';
+import { bytesText } from '../../base/text/bytes-text.ts';
+import { partitionKey } from '../cluster/topic-partition.ts';
+import {
+  ALL_REPLICAS,
+  evenOutBrokers,
+  evenOutDirectories,
+  evenOutLeaders,
+  evict,
+  makeRoom,
+  NEW_REPLICAS,
+  spreadReplicas,
+  TIGHT,
+  TOLERANCE,
+} from './goals.ts';
+import {
+  type Broker,
+  freeAfter,
+  lowest,
+  type Partition,
+  Placement,
+  type PlannedChange,
+  type PlannedCluster,
+  refusalAt,
+  sumOf,
+  topicCount,
+} from './placement.ts';
+import { blocksReassignment, crowding, totalCrowding } from './placement-rule.ts';
+import { type Plan, planOf } from './plan.ts';
 import { PlanError } from './plan-error.ts';
-import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
 /* Pure functions that plan where replicas go. `ReassignmentExecutor` runs the plans. */
 
-/** A change to a partition's replicas, or to their order. */
-export interface PlannedChange extends TopicPartition {
-  /** Broker ids; the first is preferred as leader. */
-  readonly from: readonly number[];
-  readonly to: readonly number[];
-  /** The bytes to copy: the size of one replica for each broker that is new in `to`. */
-  readonly bytes: number;
+export interface PlanOptions {
+  /** Lets a replica share a zone or a host with another one, rather than wait for a broker that takes none now. */
+  readonly acceptCrowding?: boolean | undefined;
 }
 
 /**
- * Evens out a cluster, and moves as few replicas as possible.
- *
- * 1. Each partition is spread over as many racks as possible.
- * 2. Brokers hold equal numbers of replicas, give or take one, as far as racks allow. A replica moves along the
- *    shortest chain of brokers from one that holds too many to one that holds too few.
- * 3. Brokers are the preferred leader of equal numbers of partitions, give or take one, by the order of replicas alone:
- *    nothing is copied for it.
- *
- * All replicas must be on `brokers`, or a {@link PlanError} says which is not.
+ * Evens out a cluster, and copies few bytes for it. The goals, in order: zones and hosts; room on the disks; equal
+ * shares of the disks; equal traffic of the leaders. The plan's notes name the goals that it does not reach.
  */
-export function planRebalance(
-  brokers: readonly PlannedBroker[],
-  partitions: readonly PlannedPartition[],
-): PlannedChange[] {
-  const known = new Set(brokers.map(({ id }) => id));
-  for (const { topic, partition, replicas } of partitions) {
-    const lost = replicas.find(id => !known.has(id));
-    if (lost !== undefined) {
+export function planRebalance(cluster: PlannedCluster): Plan {
+  const placement = new Placement(cluster);
+  const tight = placement.brokers.flatMap(broker =>
+    broker.directories.filter(each => freeAfter(each, 0) < TIGHT).map(directory => ({ broker, directory })),
+  );
+  const waiting = spreadReplicas(placement);
+  makeRoom(placement);
+  if (placement.isChanged) evenOutBrokers(placement, NEW_REPLICAS);
+  evenOutBrokers(placement, ALL_REPLICAS);
+  evenOutDirectories(placement);
+  evenOutLeaders(placement, ALL_REPLICAS);
+  const changes = placement.partitions.flatMap(each => placement.changeOf(each) ?? electionOf(each) ?? []);
+  const notes = [
+    ...Array.from(
+      groupBy(
+        waiting,
+        ([, broker]) => broker,
+        ([partition]) => partition,
+      ),
+      ([broker, all]) =>
+        `${namesOf(all)} could be spread over more zones or hosts, but ${refusalText(broker, all[0]!)}.`,
+    ),
+    ...placement.brokers
+      .filter(({ broker, count }) => (broker.isDown || broker.isUnregistered) && count > 0)
+      .map(each => `The replicas of broker ${each.broker.id} stay, because it is ${refusalAt(each)}.`),
+    ...tight
+      .filter(({ directory }) => freeAfter(directory, 0) < TIGHT)
+      .map(
+        ({ broker, directory }) =>
+          `${directory.path} of broker ${broker.broker.id} stays nearly full: no further replica there can go to a disk with room.`,
+      ),
+    ...unevenShares(placement),
+    ...absentLeaders(placement),
+  ];
+  const relieved = tight
+    .filter(({ directory }) => freeAfter(directory, 0) >= TIGHT)
+    .map(({ broker, directory }) => ({ broker: broker.broker.id, path: directory.path }));
+  return { ...planOf(placement, changes, notes), relieved };
+}
+
+/** An election for a partition whose preferred leader is in sync but does not lead. */
+function electionOf({ planned }: Partition): PlannedChange | undefined {
+  const { topic, partition, replicas, leader = replicas[0], isr = replicas } = planned;
+  if (leader === replicas[0] || leader === -1 || !isr.includes(replicas[0]!)) return undefined;
+  return { topic, partition, from: replicas, to: replicas, directories: [], bytes: 0 };
+}
+
+function absentLeaders({ partitions }: Placement): string[] {
+  const waiting = partitions.filter(
+    ({ replicas: [first], planned }) =>
+      planned.replicas[0] === first!.broker.id && planned.isr?.includes(first!.broker.id) === false,
+  );
+  return waiting.length === 0
+    ? []
+    : [`The first replica of ${namesOf(waiting)} cannot lead until it is in sync.`];
+}
+
+function unevenShares({ brokers, tinyBytes }: Placement): string[] {
+  const takers = brokers.filter(each => refusalAt(each) === undefined);
+  const mean = sumOf(takers, ({ bytes }) => bytes) / sumOf(takers, ({ capacity }) => capacity);
+  const off = takers.filter(({ bytes, capacity }) => Math.abs(bytes / capacity / mean - 1) > TOLERANCE);
+  if (off.length === 0 || tinyBytes === Number.POSITIVE_INFINITY) return [];
+  const ids = off.map(({ broker }) => String(broker.id));
+  return [
+    `The share of the disks stays more than ${100 * TOLERANCE} % from the mean on broker ${firstOf(ids)}: the ` +
+      'partitions are too large for that, or zones, hosts, cordons or room keep them where they are.',
+  ];
+}
+
+/**
+ * Plans to empty the broker `id`, which must be marked as leaving. No other replica moves, except one on a cordoned
+ * broker in a partition that changes anyway. Throws {@link PlanError} if a replica has no place.
+ */
+export function planDecommission(cluster: PlannedCluster, id: number, options: PlanOptions = {}): Plan {
+  const placement = new Placement(cluster);
+  evacuate(placement, ({ broker }) => broker.id === id, options);
+  evenOutBrokers(placement, NEW_REPLICAS);
+  evenOutLeaders(placement, NEW_REPLICAS);
+  const weaker = placement.partitions.filter(
+    ({ replicas, before }) => totalCrowding(replicas) > totalCrowding(before.replicas),
+  );
+  const notes =
+    weaker.length === 0 ? [] : [`${namesOf(weaker)} will have more replicas in one zone or on one host.`];
+  return planOf(placement, placement.changes(), notes);
+}
+
+function evacuate(placement: Placement, isEmptied: (broker: Broker) => boolean, options: PlanOptions): void {
+  const affected = placement.partitions.filter(({ replicas }) => replicas.some(isEmptied));
+  // The largest replicas are the hardest to fit, so they choose first.
+  for (const partition of affected.sort((a, b) => b.bytes - a.bytes)) {
+    const { leader, replicas, isr = replicas } = partition.planned;
+    if (leader === -1) {
       throw new PlanError(
-        { kind: 'broker-down', broker: lost },
-        `${partitionKey(topic, partition)} has a replica on broker ${lost}, which is not running`,
+        { kind: 'partition-offline' },
+        `${nameOf(partition)} cannot be moved off broker ${partition.replicas.find(isEmptied)!.broker.id}: the only ` +
+          `complete replica is on broker ${(isr.length > 0 ? isr : replicas).join(', ')}, which is not running`,
       );
     }
+    for (const mustGo of [isEmptied, blocksReassignment]) evictOrThrow(placement, partition, mustGo, options);
   }
-  const placement = new Placement(brokers, partitions);
-  if (brokers.length < 2) return [];
-  spreadOverRacks(placement);
-  level(placement, placement.counts, replicaEdge(placement));
-  level(placement, placement.leaders, leaderEdge(placement));
-  return changes(placement, partitions);
+}
+
+function evictOrThrow(
+  placement: Placement,
+  partition: Partition,
+  mustGo: (broker: Broker) => boolean,
+  { acceptCrowding }: PlanOptions,
+): void {
+  const stuck = evict(placement, partition, mustGo, acceptCrowding);
+  if (stuck !== undefined) throw noPlace(placement, partition, stuck);
 }
 
 /**
- * Plans to empty a broker. Each of its replicas goes to the least loaded broker that the rack rule allows; nothing
- * else moves. Throws {@link PlanError} if a partition has more replicas than there are other brokers.
- *
- * `brokers` are the brokers that may take replicas, without `leaving`.
+ * Adds or drops replicas of the topics in `minInsyncReplicas` until each partition has `factor`. Throws
+ * {@link PlanError} if that is not possible.
  */
-export function planDecommission(
-  leaving: PlannedBroker,
-  brokers: readonly PlannedBroker[],
-  partitions: readonly PlannedPartition[],
-): PlannedChange[] {
-  const affected = partitions.filter(({ replicas }) => replicas.includes(leaving.id));
-  const factor = Math.max(0, ...affected.map(({ replicas }) => replicas.length));
-  if (factor > brokers.length) {
-    const { topic, partition } = affected.find(({ replicas }) => replicas.length === factor)!;
-    throw new PlanError(
-      { kind: 'too-few-brokers' },
-      `${partitionKey(topic, partition)} has ${factor} replicas and ${brokers.length} other ` +
-        `${brokers.length === 1 ? 'broker is' : 'brokers are'} running: without broker ${leaving.id} its replication ` +
-        'factor cannot be kept',
+export function planReplicationFactor(
+  cluster: PlannedCluster,
+  minInsyncReplicas: ReadonlyMap<string, number>,
+  factor: number,
+  options: PlanOptions = {},
+): Plan {
+  const placement = new Placement(cluster);
+  const affected = placement.partitions.filter(
+    ({ planned, replicas }) => minInsyncReplicas.has(planned.topic) && replicas.length !== factor,
+  );
+  for (const partition of affected.sort((a, b) => b.bytes - a.bytes)) {
+    const { topic, leader } = partition.planned;
+    const minimum = minInsyncReplicas.get(topic)!;
+    if (factor < partition.replicas.length && factor < minimum) {
+      const text = `${topic} has min.insync.replicas=${minimum}, so it cannot have a replication factor of ${factor}`;
+      throw new PlanError({ kind: 'factor-too-low', topic, factor }, text);
+    }
+    if (leader === -1) {
+      const text = `${nameOf(partition)} has no leader, because its last in-sync broker is down`;
+      throw new PlanError({ kind: 'partition-offline' }, text);
+    }
+    dropReplicas(placement, partition, factor);
+    while (partition.replicas.length < factor) {
+      const { best, isAllowed } = placement.placesFor(partition, undefined);
+      if (!isAllowed && !(options.acceptCrowding && best.length > 0))
+        throw noPlace(placement, partition, undefined, factor);
+      placement.move(partition, undefined, placement.emptiest(partition, best));
+    }
+    evictOrThrow(placement, partition, blocksReassignment, options);
+  }
+  evenOutBrokers(placement, NEW_REPLICAS);
+  return planOf(placement, placement.changes(), []);
+}
+
+/**
+ * Drops replicas on the brokers that are leaving until no partition has more than `factorMax`. Throws
+ * {@link PlanError} if these brokers could not be emptied afterwards.
+ */
+export function planFewerReplicas(cluster: PlannedCluster, factorMax: number): Plan {
+  const placement = new Placement(cluster);
+  for (const partition of placement.partitions.filter(({ replicas }) => replicas.length > factorMax)) {
+    dropReplicas(placement, partition, factorMax);
+    evictOrThrow(placement, partition, blocksReassignment, {});
+  }
+  const plan = planOf(placement, placement.changes(), []);
+  evacuate(placement, ({ broker }) => broker.isLeaving === true, {});
+  return plan;
+}
+
+/**
+ * Drops by these rules, in order: the broker leaves; it is down; the replica is not in sync; it shares a zone or a
+ * host; the broker is cordoned or short of space; it is not the preferred leader; it has the most replicas of the
+ * topic; it is the fullest.
+ */
+function dropReplicas(placement: Placement, partition: Partition, factor: number): void {
+  const { replicas, planned } = partition;
+  if (replicas.length <= factor) return;
+  const isAway = ({ broker }: Broker): boolean => broker.isDown === true || broker.isUnregistered === true;
+  const down = replicas.find(isAway)?.broker.id;
+  while (replicas.length > factor) {
+    const next = lowest(replicas, each => [
+      Number(!each.broker.isLeaving),
+      Number(!isAway(each)),
+      Number(planned.isr?.includes(each.broker.id) !== false),
+      -crowding(replicas, each, each),
+      Number(refusalAt(each) === undefined),
+      Number(each === replicas[0]),
+      -topicCount(each, partition),
+      partition.bytes <= placement.tinyBytes ? -each.count : -each.bytes / each.capacity,
+    ]);
+    placement.drop(partition, next!);
+  }
+  // The controller drops replicas only when all that remain are in sync.
+  if (down === undefined || !replicas.some(isAway)) return;
+  const text = `${nameOf(partition)} would keep a replica on broker ${down}, which is not running`;
+  throw new PlanError({ kind: 'broker-down', broker: down }, text);
+}
+
+/** Says why the replica on `from`, or without it a further one for a replication factor of `factor`, has no place. */
+function noPlace(
+  placement: Placement,
+  partition: Partition,
+  from: Broker | undefined,
+  factor?: number,
+): PlanError {
+  const { best, refused } = placement.placesFor(partition, from);
+  const name = nameOf(partition);
+  const running = placement.brokers.filter(
+    ({ broker }) => !broker.isDown && !broker.isLeaving && !broker.isUnregistered,
+  ).length;
+  const reasons = firstOf(refused.map(each => refusalText(each, partition)));
+  const subject =
+    from === undefined
+      ? `a further replica of ${name}`
+      : `the replica of ${name} on broker ${from.broker.id}`;
+  if (best.length > 0) {
+    const text = `${subject} would have to share a zone or a host with another replica, because ${reasons}`;
+    return new PlanError({ kind: 'crowded' }, text);
+  }
+  if (from === undefined) {
+    const text = `${name} cannot have ${factor} replicas: ${running} brokers are running`;
+    return new PlanError(
+      { kind: refused.length > 0 ? 'no-place' : 'factor-too-high' },
+      reasons ? `${text}, and ${reasons}` : text,
     );
   }
-  // Replicas on brokers that are down stay there, and count for the rack rule.
-  const all = new Map([leaving, ...brokers].map(broker => [broker.id, broker]));
-  for (const { replicas } of partitions) {
-    for (const id of replicas) if (!all.has(id)) all.set(id, { id, rack: leaving.rack === null ? null : '' });
+  if (refused.length > 0) {
+    const why = from.broker.isLeaving ? '' : ', which a change of the partition must move too,';
+    const text = `${subject}${why} has no other place (it needs ${bytesText(partition.bytes)}): ${reasons}`;
+    return new PlanError({ kind: 'no-place' }, text);
   }
-  const placement = new Placement([...all.values()], partitions);
-  const from = placement.brokers.findIndex(({ id }) => id === leaving.id);
-  const eligible = new Set(brokers.map(({ id }) => id));
-  for (const partition of [...placement.heldBy(from)]) {
-    placement.move(partition, from, bestTarget(placement, partition, from, eligible));
-  }
-  return changes(placement, partitions);
-}
-
-/** The best broker to take the replica of `partition` from `from`. At least one eligible broker must be free. */
-export function bestTarget(
-  placement: Placement,
-  partition: number,
-  from: number,
-  eligible: ReadonlySet<number>,
-): number {
-  const order = (a: number, b: number): number =>
-    placement.compareCrowding(partition, a, b, from) ||
-    placement.counts[a]! - placement.counts[b]! ||
-    placement.topicCount(partition, a) - placement.topicCount(partition, b) ||
-    placement.bytes[a]! - placement.bytes[b]! ||
-    a - b;
-  const free = placement.brokers.flatMap(({ id }, broker) =>
-    eligible.has(id) && !placement.holds(broker, partition) ? [broker] : [],
+  return new PlanError(
+    { kind: 'too-few-brokers' },
+    `${name} has ${partition.replicas.length} replicas and ${running} other ${running === 1 ? 'broker is' : 'brokers are'} ` +
+      `running: without broker ${from.broker.id} its replication factor cannot be kept`,
   );
-  return free.reduce((best, broker) => (order(broker, best) < 0 ? broker : best));
 }
 
-function spreadOverRacks(placement: Placement): void {
-  for (let partition = 0; partition < placement.partitions.length; partition++) {
-    for (;;) {
-      const violation = placement.rackViolation(partition);
-      if (violation === undefined) break;
-      const { from, targets } = violation;
-      const to = targets.reduce((a, b) => (placement.counts[b]! < placement.counts[a]! ? b : a));
-      placement.move(partition, from, to);
-    }
-  }
+function refusalText(broker: Broker, partition: Partition): string {
+  return `broker ${broker.broker.id} is ${refusalAt(broker, partition) ?? 'short of space'}`;
 }
 
-/** Moves one unit of load, a replica or a leadership, from one broker to another. */
-interface Edge {
-  /** Whether any unit can move from `from` to `to`. */
-  exists(from: number, to: number): boolean;
-  /** Moves the best unit. Returns false if no unit can move. */
-  shift(from: number, to: number): boolean;
+function nameOf({ planned }: Partition): string {
+  return partitionKey(planned.topic, planned.partition);
 }
 
-/**
- * Levels the load. Each pass moves one unit along a shortest chain of brokers, from a loaded broker to one that has at
- * least two units less. A complete chain lowers the sum of squares, so the loop ends. A chain that breaks may not
- * lower it, so the number of passes is limited too.
- */
-function level(placement: Placement, load: readonly number[], edge: Edge): void {
-  const brokers = placement.brokers.map((_, broker) => broker);
-  const passesMax = 2 * load.reduce((sum, units) => sum + units, 0);
-  for (let pass = 0; pass < passesMax; pass++) {
-    const order = [...brokers].sort((a, b) => load[b]! - load[a]! || a - b);
-    const lowest = load[order.at(-1)!]!;
-    const moved = order.some(from => load[from]! - lowest >= 2 && shiftFrom(from, brokers, load, edge));
-    if (!moved) return;
-  }
+function namesOf(partitions: readonly Partition[]): string {
+  return firstOf(partitions.map(nameOf));
 }
 
-/** Moves one unit from `from` to the nearest broker with at least two units less. Ties go to the least loaded. */
-function shiftFrom(from: number, brokers: readonly number[], load: readonly number[], edge: Edge): boolean {
-  const cameFrom = new Map<number, number>([[from, from]]);
-  let ring = [from];
-  while (ring.length > 0) {
-    const next: number[] = [];
-    const unseen = brokers
-      .filter(broker => !cameFrom.has(broker))
-      .sort((a, b) => load[a]! - load[b]! || a - b);
-    for (const to of unseen) {
-      const via = ring.find(broker => edge.exists(broker, to));
-      if (via === undefined) continue;
-      cameFrom.set(to, via);
-      next.push(to);
-      // `unseen` is sorted by load, so the first broker that is reached is the best at this distance.
-      if (load[from]! - load[to]! >= 2) return shiftAlong(to, cameFrom, edge);
-    }
-    ring = next;
-  }
-  return false;
-}
-
-/** Moves one unit along the chain that ends in `end`, last link first. Stops at a link that no longer exists. */
-function shiftAlong(end: number, cameFrom: ReadonlyMap<number, number>, edge: Edge): boolean {
-  let moved = false;
-  for (let to = end; cameFrom.get(to) !== to; to = cameFrom.get(to)!) {
-    if (!edge.shift(cameFrom.get(to)!, to)) break;
-    moved = true;
-  }
-  return moved;
-}
-
-function replicaEdge(placement: Placement): Edge {
-  const can = (partition: number, from: number, to: number): boolean =>
-    !placement.holds(to, partition) && placement.mayMove(partition, from, to);
-  return {
-    exists(from, to) {
-      for (const partition of placement.heldBy(from)) if (can(partition, from, to)) return true;
-      return false;
-    },
-    shift(from, to) {
-      let best: number | undefined;
-      let bestGain = Number.NEGATIVE_INFINITY;
-      for (const partition of placement.heldBy(from)) {
-        // Prefer a topic that has more replicas on `from` than on `to`: the move evens out that topic too.
-        const gain = placement.topicCount(partition, from) - placement.topicCount(partition, to);
-        const better =
-          best === undefined ||
-          gain > bestGain ||
-          (gain === bestGain && placement.partitions[partition]!.bytes < placement.partitions[best]!.bytes);
-        if (!better || !can(partition, from, to)) continue;
-        best = partition;
-        bestGain = gain;
-      }
-      if (best === undefined) return false;
-      placement.move(best, from, to);
-      return true;
-    },
-  };
-}
-
-function leaderEdge(placement: Placement): Edge {
-  const find = (from: number, to: number): number | undefined => {
-    for (const partition of placement.heldBy(from)) {
-      if (placement.replicas[partition]![0] === from && placement.holds(to, partition)) return partition;
-    }
-    return undefined;
-  };
-  return {
-    exists: (from, to) => find(from, to) !== undefined,
-    shift(from, to) {
-      const partition = find(from, to);
-      if (partition === undefined) return false;
-      placement.prefer(partition, to);
-      return true;
-    },
-  };
-}
-
-export function changes(placement: Placement, partitions: readonly PlannedPartition[]): PlannedChange[] {
-  return partitions.flatMap(({ topic, partition, replicas, bytes }, index) => {
-    const to = placement.replicas[index]!.map(broker => placement.brokers[broker]!.id);
-    if (to.join() === replicas.join()) return [];
-    const copies = to.filter(id => !replicas.includes(id)).length;
-    return [{ topic, partition, from: replicas, to, bytes: copies * bytes }];
-  });
-}
-
-/**
- * Drops replicas on `leaving` brokers until no partition has more than `factorMax`. The preferred leader is dropped
- * last.
- */
-export function planFewerReplicas(
-  leaving: readonly number[],
-  factorMax: number,
-  partitions: readonly PlannedPartition[],
-): PlannedChange[] {
-  return partitions
-    .filter(({ replicas }) => replicas.length > factorMax)
-    .map(({ topic, partition, replicas }) => {
-      const dropped = replicas.filter(id => leaving.includes(id)).slice(factorMax - replicas.length);
-      return { topic, partition, from: replicas, to: replicas.filter(id => !dropped.includes(id)), bytes: 0 };
-    });
+function firstOf(names: readonly string[]): string {
+  return names.slice(0, 5).join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '');
 }

@@ -1,83 +1,64 @@
-import { type ClusterView, sizedPartitions } from '../admin/cluster-view.ts';
-import { listReassignments, type Reassignment } from '../admin/reassignments.ts';
-import { listPartitions } from '../admin/topics.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { describeCluster } from '../cluster/cluster-nodes.ts';
+import { RetryTimer } from '../cluster/retry-timer.ts';
 import { partitionKey } from '../cluster/topic-partition.ts';
+import { TIGHT } from './goals.ts';
+import type { Plan } from './plan.ts';
 import { PlanError } from './plan-error.ts';
-import { ReassignmentExecutor, type TakeOverOptions } from './reassignment-executor.ts';
-import { type PlannedChange, planRebalance } from './reassignment-planner.ts';
-import { readSettledCluster, runningBrokers } from './settled-cluster.ts';
+import { type ExecutionOptions, movesInProgress, ReassignmentExecutor } from './reassignment-executor.ts';
+import { planRebalance } from './reassignment-planner.ts';
+import { readDisks, readSettledCluster, reserveOf } from './settled-cluster.ts';
 
-export interface RebalancePlan {
-  /** The cluster before the changes. */
-  readonly view: ClusterView;
-  readonly changes: readonly PlannedChange[];
+/** A broker deletes a replica that has moved after `file.delete.delay.ms`, which is a minute by default. */
+const DELETION_MS = 90_000;
+const POLL_MS = 1_000;
+
+/** Plans an even spread of bytes and leaders, and changes nothing. Rejects while partitions are being moved. */
+export async function previewRebalance(client: ClusterClient): Promise<Plan> {
+  const ongoing = await movesInProgress(client);
+  if (ongoing.length > 0) {
+    const first = partitionKey(ongoing[0]!.topic, ongoing[0]!.partition);
+    const text = `there are ${ongoing.length} partitions that are being moved already, the first is ${first}`;
+    throw new PlanError({ kind: 'already-moving' }, text);
+  }
+  return planRebalance(await readSettledCluster(client, { withTraffic: true }));
 }
 
-/** Plans an even spread of replicas and leaders, and changes nothing. Rejects while reassignments are in progress. */
-export async function previewRebalance(client: ClusterClient): Promise<RebalancePlan> {
-  // The client learns the addresses of all brokers from this request.
-  await describeCluster(client);
-  const ongoing = await listReassignments(client);
-  if (ongoing.length > 0)
-    throw new PlanError({ kind: 'already-moving' }, `there are ${ongoingText(ongoing)}`);
-  return await makePlan(client);
-}
-
-/** Spreads replicas and leaders evenly, after the reassignments in progress. Resolves to the plan that it has run. */
+/**
+ * Spreads bytes and leaders evenly, after the moves in progress. Resolves to the plan that it has run, and to whether
+ * all preferred leaders of that plan lead.
+ */
 export async function rebalanceCluster(
   client: ClusterClient,
-  options: TakeOverOptions & { onPlanned(plan: RebalancePlan): void },
-): Promise<RebalancePlan> {
-  const { brokers } = await describeCluster(client);
-  const executor = new ReassignmentExecutor(client, brokers, options);
-  await executor.takeOver(options.onWaiting);
-  const plan = await makePlan(client);
+  options: ExecutionOptions & { onPlanned(plan: Plan): void },
+): Promise<{ plan: Plan; hasLeaders: boolean }> {
+  const executor = new ReassignmentExecutor(client, options);
+  await executor.takeOver();
+  const plan = planRebalance(await readSettledCluster(client, { withTraffic: true }));
   options.onPlanned(plan);
-  if (plan.changes.length > 0) {
-    await executor.execute(plan.changes);
-    await verify(client, plan.changes);
-  }
-  return plan;
+  const hasLeaders = plan.changes.length === 0 || (await executor.execute(plan.changes));
+  await waitForRoom(client, plan, options);
+  return { plan, hasLeaders };
 }
 
-/** Describes reassignments in progress; there must be at least one. */
-export function ongoingText(ongoing: readonly Reassignment[]): string {
-  const { topic, partition } = ongoing[0]!;
-  return `${ongoing.length} partitions that are being moved already, the first is ${partitionKey(topic, partition)}`;
-}
-
-async function makePlan(client: ClusterClient): Promise<RebalancePlan> {
-  const view = await readSettledCluster(client);
-  const moves = planRebalance(runningBrokers(view), sizedPartitions(view));
-  return { view, changes: [...moves, ...elections(view, moves)] };
-}
-
-/** Elections for the partitions that do not move, and whose preferred leader is in sync but does not lead. */
-function elections({ partitions }: ClusterView, moves: readonly PlannedChange[]): PlannedChange[] {
-  const moved = new Set(moves.map(({ topic, partition }) => partitionKey(topic, partition)));
-  return partitions
-    .filter(({ leader, replicas, isr }) => leader !== replicas[0] && isr.includes(replicas[0]!))
-    .filter(({ topic, partition }) => !moved.has(partitionKey(topic, partition)))
-    .map(({ topic, partition, replicas }) => ({ topic, partition, from: replicas, to: replicas, bytes: 0 }));
-}
-
-/** Rejects unless the partitions have the replicas of the plan. */
-export async function verify(client: ClusterClient, plan: readonly PlannedChange[]): Promise<void> {
-  const now = new Map(
-    (await listPartitions(client)).map(each => [partitionKey(each.topic, each.partition), each]),
-  );
-  const wrong = plan.flatMap(({ topic, partition, to }) => {
-    const name = partitionKey(topic, partition);
-    const found = now.get(name);
-    if (found === undefined || found.replicas.join() === to.join()) return [];
-    return [`${name}: replicas ${found.replicas.join(', ')} instead of ${to.join(', ')}`];
-  });
-  if (wrong.length > 0) {
-    throw new PlanError(
-      { kind: 'overridden' },
-      `somebody else has moved partitions meanwhile, or has cancelled the move:\n${wrong.join('\n')}`,
-    );
+/** Until the moved replicas are deleted, their disk looks as full as before, and the next plan would move more. */
+async function waitForRoom(
+  client: ClusterClient,
+  { relieved }: Plan,
+  { onNotice }: ExecutionOptions,
+): Promise<void> {
+  const retry = new RetryTimer(client.runtime, DELETION_MS, POLL_MS);
+  for (const { broker: id, path } of relieved) {
+    const broker = (await describeCluster(client)).brokers.find(each => each.id === id);
+    if (broker === undefined) continue;
+    const reserveBytes = await reserveOf(client, broker);
+    const isTight = async (): Promise<boolean> => {
+      const found = (await readDisks(client, [broker], [])).get(id)?.find(each => each.path === path);
+      return found !== undefined && found.usableBytes < reserveBytes + TIGHT * Number(found.totalBytes);
+    };
+    if (await isTight()) onNotice(`Waiting for broker ${id} to delete the moved replicas in ${path}`);
+    while (!retry.isExpired && (await isTight())) await retry.pause();
+    if (await isTight())
+      onNotice(`${path} of broker ${id} is still nearly full. 'odradek why disk' shows what it holds.`);
   }
 }

@@ -1,5 +1,5 @@
 import { decommission } from './decommission.ts';
-import { checkLimits, MOVE_OPTIONS } from './move-limits.ts';
+import { checkLimits, CROWDING_OPTION, MOVE_OPTIONS } from './move-limits.ts';
 import { rebalance } from './rebalance.ts';
 import { startCluster } from './cluster-start.ts';
 import { BESIDE_OPTIONS } from '../server/beside-options.ts';
@@ -48,7 +48,7 @@ const status = command({
 
 const rebalanceCommand = command({
   usage: 'rebalance',
-  summary: 'spread replicas and leaders evenly; shows the plan unless --execute is given',
+  summary: 'even out zones, disks and leaders; shows the plan unless --execute is given',
   options: {
     ...ADMIN_OPTIONS,
     execute: {
@@ -73,6 +73,7 @@ const decommissionCommand = command({
   options: {
     ...ADMIN_OPTIONS,
     ...MOVE_OPTIONS,
+    ...CROWDING_OPTION,
     'remove-voter': {
       type: 'boolean',
       default: false,

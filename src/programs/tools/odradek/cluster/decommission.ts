@@ -4,6 +4,8 @@ import { progressPrinter } from './progress-line.ts';
 import { checkEmptiedDisks } from './emptied-disks.ts';
 import { withPlanAdvice } from './plan-advice.ts';
 import type { MoveLimits } from '../../../../common/client/reassignment/reassignment-executor.ts';
+import type { PlanOptions } from '../../../../common/client/reassignment/reassignment-planner.ts';
+import { printBrokers } from './print-plan.ts';
 import {
   emptyBroker,
   leaveQuorum,
@@ -12,7 +14,7 @@ import {
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../../common/client/cluster/cluster-nodes.ts';
 
-export interface DecommissionOptions extends MoveLimits {
+export interface DecommissionOptions extends MoveLimits, PlanOptions {
   /** Whether a controller is also removed from the voters of a dynamic quorum. */
   readonly removeVoter: boolean;
   /** Brokers that get none of the replicas, because they are leaving too. */
@@ -30,7 +32,7 @@ export async function decommission(
   context: ToolContext,
   client: ClusterClient,
   node: number,
-  { throttle, concurrency, removeVoter, avoided, stop }: DecommissionOptions,
+  { throttle, concurrency, removeVoter, avoided, acceptCrowding, stop }: DecommissionOptions,
 ): Promise<boolean> {
   const { clusterId, brokers } = await describeCluster(client);
   const quorum = await quorumHealth(client);
@@ -48,9 +50,12 @@ export async function decommission(
         throttle,
         concurrency,
         avoided,
-        onWaiting: ({ length }) =>
-          context.print(`Waiting for ${length} partitions that are being moved already`),
-        onPlanned: ({ length }) => context.print(`Moving ${length} partitions off broker ${node}`),
+        acceptCrowding,
+        onNotice: text => context.print(text),
+        onPlanned(plan) {
+          context.print(`Moving ${plan.changes.length} partitions off broker ${node}`);
+          printBrokers(context, plan);
+        },
         onProgress: progressPrinter(context),
       }),
     );
@@ -113,7 +118,7 @@ async function removeFromQuorum(
   clusterId: string,
   node: number,
 ): Promise<void> {
-  const rest = await leaveQuorum(client, clusterId, node);
+  const rest = await withPlanAdvice(leaveQuorum(client, clusterId, node));
   if (rest === undefined) return;
   context.print(
     `Node ${node} is no voter of the metadata quorum any more; its voters are ${rest.join(', ')}.`,

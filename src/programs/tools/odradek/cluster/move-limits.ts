@@ -14,6 +14,15 @@ export const MOVE_OPTIONS = {
   },
 } as const;
 
+export const CROWDING_OPTION = {
+  'accept-crowding': {
+    type: 'boolean',
+    default: false,
+    describe:
+      'Let replicas share a zone or a host if the better brokers are down, cordoned, full or unhealthy',
+  },
+} as const;
+
 /** Throws {@link ToolError}. */
 export function checkLimits({ throttle, concurrency }: MoveLimits): true {
   if (!Number.isSafeInteger(throttle) || throttle < 0) {

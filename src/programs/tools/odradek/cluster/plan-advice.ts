@@ -1,5 +1,17 @@
-import { PlanError, type PlanObstacle } from '../../../../common/client/reassignment/plan-error.ts';
+import {
+  PlanError,
+  type PlanObstacle,
+  type StallCause,
+} from '../../../../common/client/reassignment/plan-error.ts';
 import { ToolError } from '../../frame/tool-context.ts';
+
+const MEND = 'Start, uncordon or repair such a broker, or free space on it';
+const STALL_ADVICE: Readonly<Record<StallCause, string>> = {
+  down: 'Run this again: the new plan gives nothing to a broker that is down',
+  full: 'Run this again: the new plan gives nothing to a disk that is short of space',
+  slow: 'Run this again with a --throttle above the write rate, or with a lower --concurrency',
+  unknown: "The log of the broker that gets the replica, or 'odradek why healing', may say why",
+};
 
 /** Waits for work that moves partitions. If it fails with a `PlanError`, throws a {@link ToolError} with advice. */
 export async function withPlanAdvice<T>(work: Promise<T>): Promise<T> {
@@ -33,10 +45,21 @@ function adviceFor(obstacle: PlanObstacle): string {
       );
     case 'already-moving':
       return ': wait for the end of that, then ask again';
+    case 'no-place':
+      return `. ${MEND}, or add a broker. Then run this again`;
+    case 'crowded':
+      return `. ${MEND}, and run this again. To move the replicas all the same, add --accept-crowding`;
+    case 'refused':
+      return '. No further move was started, and the throttles are as before. Run this again for a new plan';
     case 'stalled':
+      return obstacle.isCancelled
+        ? `. It is cancelled, and the throttles are as before. ${STALL_ADVICE[obstacle.cause]}`
+        : '. It is still in progress. Remove the cause, or take the move back with kafka-reassign-partitions.sh ' +
+            '--cancel. Then run this again';
+    case 'voter-rejoined':
       return (
-        '. Start the brokers that are down, then run this again. What was started stays so, throttled, until then; ' +
-        'kafka-reassign-partitions.sh --cancel takes it back'
+        '. It runs Apache Kafka or an earlier release with controller.quorum.auto.join.enable=true. Stop it, or restart ' +
+        'it without that key. Then run this again'
       );
     case 'unknown-broker':
     case 'overridden':

@@ -71,12 +71,13 @@ async function dropReplicas(
   await withPlanAdvice(
     lowerReplicationFactors(client, leaving, {
       ...limits,
-      onPlanned(plan, factorMax) {
-        const topics = [...new Set(plan.map(({ topic }) => topic))].join(', ');
+      onPlanned({ changes }, factorMax) {
+        const topics = [...new Set(changes.map(({ topic }) => topic))].join(', ');
         context.print(
           `Lowering the replication factor to ${factorMax}, the number of brokers that stay: ${topics}`,
         );
       },
+      onNotice: text => context.print(text),
       onProgress: progressPrinter(context),
     }),
   );

@@ -21,7 +21,7 @@ import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { keyValues, OVERRIDE_OPTION } from '../../frame/key-values.ts';
-import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
+import { checkLimits, CROWDING_OPTION, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 import { printTier } from './print-tier.ts';
 import { incompleteTopics } from '../../../diagnosis/incomplete-topics.ts';
 
@@ -213,6 +213,7 @@ const alter = command({
       describe: 'The new replication factor; waits until the replicas are copied',
     },
     ...MOVE_OPTIONS,
+    ...CROWDING_OPTION,
     config: { ...CONFIG_OPTION, alias: 'c' },
     'delete-config': {
       type: 'string',

@@ -128,6 +128,23 @@ describe('the replicas of a broker that is away', () => {
     expect(cluster.replicas).toEqual([[4, 2, 3, 1]]);
   });
 
+  test('wait for the other broker of their rack rather than share a rack with another replica', async () => {
+    const cluster = await ReplacedCluster.start(
+      ['a', 'a', 'b', 'b'].map(rack => ({ rack })),
+      [[1, 3]],
+    );
+    cluster.freePercent.set(2, 19);
+    await cluster.lose(1);
+    await cluster.runToRest();
+    expect([cluster.replicas, cluster.open]).toEqual([
+      [[1, 3]],
+      saying(/^blocked: no other broker can take/),
+    ]);
+    cluster.freePercent.clear();
+    await cluster.pass(4_000);
+    expect(cluster.replicas).toEqual([[2, 3, 1]]);
+  });
+
   test('do not go to a broker that tells no free space, as Apache Kafka does', async () => {
     const cluster = await ReplacedCluster.start(3, [[1, 2, 3]]);
     cluster.freePercent.set(4, -1);

@@ -21,7 +21,7 @@ test('repeated plans end, give replicas only to the targets, and put no partitio
         bytes: 0,
       }));
       for (let round = 0; ; round++) {
-        const plan = planFill(targets, brokers, partitions, 3);
+        const plan = planFill(targets, { brokers, partitions }, 3);
         if (plan.length === 0) return;
         expect(round).toBeLessThan(100);
         for (const { partition, from, to } of plan) {
@@ -39,11 +39,13 @@ test('replicas outside the plan count as load', () => {
   const movesWith = (otherReplicas: number): number =>
     planFill(
       [2],
-      [
-        { id: 1, rack: null },
-        { id: 2, rack: null, otherReplicas },
-      ],
-      partitions,
+      {
+        brokers: [
+          { id: 1, rack: null },
+          { id: 2, rack: null, otherReplicas },
+        ],
+        partitions,
+      },
       10,
     ).length;
   expect([movesWith(0), movesWith(2), movesWith(3)]).toEqual([2, 1, 0]);

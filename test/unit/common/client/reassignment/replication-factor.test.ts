@@ -1,34 +1,32 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { ClusterView } from '../../../../../src/common/client/admin/cluster-view.ts';
-import { planReplicationFactor } from '../../../../../src/common/client/reassignment/replication-factor.ts';
+import type { PlannedCluster } from '../../../../../src/common/client/reassignment/placement.ts';
+import { planReplicationFactor } from '../../../../../src/common/client/reassignment/reassignment-planner.ts';
 
 type Partition = { replicas: number[]; isr?: number[]; topic?: string };
 
 /** Broker n is on the rack `racks[n - 1]`. */
-function viewOf(racks: string, partitions: Partition[], down: number[] = []): ClusterView {
+function viewOf(racks: string, partitions: Partition[], down: number[] = []): PlannedCluster {
   return {
-    clusterId: 'c',
     brokers: [...racks].map((rack, index) => ({
       id: index + 1,
       host: `h${index}`,
-      port: 1,
       rack,
-      fenced: down.includes(index + 1),
+      isDown: down.includes(index + 1),
     })),
     partitions: partitions.map(({ replicas, isr = replicas, topic = 't' }, partition) => ({
       topic,
       partition,
       replicas,
+      bytes: 0,
       isr,
       leader: isr[0] ?? -1,
     })),
-    sizes: new Map(),
   };
 }
 
-const targets = (view: ClusterView, factor: number, minimum = 1) =>
-  planReplicationFactor(view, new Map([['t', minimum]]), factor).map(({ to }) => to);
+const targets = (view: PlannedCluster, factor: number, minimum = 1) =>
+  planReplicationFactor(view, new Map([['t', minimum]]), factor).changes.map(({ to }) => to);
 
 test('new replicas go to other racks, and there to the emptiest running broker', () => {
   const view = viewOf(
@@ -86,4 +84,14 @@ test.each([
   ],
 ])('a factor %s is refused', (_, partitions, down, factor, message) => {
   expect(() => targets(viewOf('abcd', partitions, down), factor, 2)).toThrow(message);
+});
+
+test('a further replica waits for the zone that is down, unless crowding is accepted', () => {
+  const view = viewOf('aabc', [{ replicas: [1, 3] }], [4]);
+  expect(() => targets(view, 3)).toThrow(
+    'share a zone or a host with another replica, because broker 4 is not running',
+  );
+  expect(
+    planReplicationFactor(view, new Map([['t', 1]]), 3, { acceptCrowding: true }).changes[0]!.to,
+  ).toEqual([1, 3, 2]);
 });

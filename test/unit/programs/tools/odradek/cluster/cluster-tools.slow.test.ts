@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { type Admin, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { SPARE_ROOM_FILE } from '../../../../../../src/broker/log/disk/spare-room.ts';
@@ -17,6 +17,7 @@ import {
   ownSettings,
 } from '../../../../../../src/common/client/admin/configs.ts';
 import { describeLogDirs, replicaSizes } from '../../../../../../src/common/client/admin/log-dirs.ts';
+import { describeQuotas } from '../../../../../../src/common/client/admin/quotas.ts';
 import { listReassignments, reassign } from '../../../../../../src/common/client/admin/reassignments.ts';
 import { listPartitions } from '../../../../../../src/common/client/admin/topics.ts';
 import { ClusterClient } from '../../../../../../src/common/client/cluster/cluster-client.ts';
@@ -25,15 +26,19 @@ import { decommission } from '../../../../../../src/programs/tools/odradek/clust
 import { rebalance } from '../../../../../../src/programs/tools/odradek/cluster/rebalance.ts';
 import { printStatus } from '../../../../../../src/programs/tools/odradek/cluster/status.ts';
 import type { ToolContext } from '../../../../../../src/programs/tools/frame/tool-context.ts';
+import { temporaryFolder } from '../../../../../support/broker-target.ts';
 import { createTopicsWithLeaders } from '../../../../../support/kafkajs-topics.ts';
+import { TestBroker } from '../../../../../support/test-broker.ts';
 import { runTool } from '../../../../../support/tool-runner.ts';
 
 const runtime = new NodeRuntime();
 const open: (() => unknown)[] = [];
 
-afterEach(async () => {
-  for (const close of open.splice(0).reverse()) await close();
-});
+async function closeAll(closers: typeof open): Promise<void> {
+  for (const close of closers.splice(0).reverse()) await close();
+}
+
+afterEach(() => closeAll(open));
 
 function status(context: ToolContext, { bootstrapServers }: Cluster, json: boolean): Promise<number> {
   return printStatus(context, {
@@ -44,28 +49,25 @@ function status(context: ToolContext, { bootstrapServers }: Cluster, json: boole
   });
 }
 
-/** A cluster, Kafka's own kind of client to it, and our tools, whose output is in `printed`. */
-async function start(options: ClusterOptions): Promise<{
-  cluster: Cluster;
-  kafka: Kafka;
-  admin: Admin;
-  tool: ClusterClient;
-  context: ToolContext;
-  printed: string[];
-}> {
+async function start(options: ClusterOptions, closers = open) {
   const cluster = await createCluster({ controllers: 1, ...options });
-  open.push(() => cluster.close());
+  closers.push(() => cluster.close());
+  return { cluster, ...(await connect(cluster.brokers, closers)) };
+}
+
+/** Kafka's own kind of client to the brokers, and our tools, whose output is in `printed`. */
+async function connect(brokers: readonly { host: string; port: number }[], closers = open) {
   const kafka = new Kafka({
-    brokers: cluster.bootstrapServers.split(','),
+    brokers: brokers.map(({ host, port }) => `${host}:${port}`),
     logLevel: logLevel.NOTHING,
     retry: { initialRetryTime: 50, maxRetryTime: 500, retries: 40 },
   });
   const admin = kafka.admin();
-  open.push(() => admin.disconnect());
+  closers.push(() => admin.disconnect());
   await admin.connect();
-  const bootstrap = cluster.brokers.map(({ host, port }) => ({ host, port }));
+  const bootstrap = brokers.map(({ host, port }) => ({ host, port }));
   const tool = new ClusterClient(runtime, silentLogger, bootstrap);
-  open.push(() => tool.close());
+  closers.push(() => tool.close());
   const printed: string[] = [];
   const context: ToolContext = {
     runtime,
@@ -76,7 +78,7 @@ async function start(options: ClusterOptions): Promise<{
     print: line => printed.push(line),
     complain: line => printed.push(line),
   };
-  return { cluster, kafka, admin, tool, context, printed };
+  return { kafka, admin, tool, context, printed };
 }
 
 /** A topic whose partitions are where `assignment` has them, with some records in each. */
@@ -98,6 +100,29 @@ async function fill(
   );
   await producer.send({ topic, acks: -1, messages });
   await producer.disconnect();
+}
+
+/** Writes to a partition of `orders`. */
+async function write(kafka: Kafka, megabytes: number, partition = 0): Promise<void> {
+  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
+  await producer.connect();
+  const messages = Array.from({ length: 10 }, () => ({ partition, value: randomBytes(100_000) }));
+  for (let round = 0; round < megabytes; round++)
+    await producer.send({ topic: 'orders', acks: -1, messages });
+  await producer.disconnect();
+}
+
+/** The throttles that are set on `orders` and on the running brokers. */
+async function throttlesOf(tool: ClusterClient) {
+  const keys = ['leader', 'follower'].flatMap(side =>
+    ['rate', 'replicas'].map(kind => `${side}.replication.throttled.${kind}`),
+  );
+  const found = await ownSettings(tool, [{ type: ConfigType.topic, name: 'orders' }], keys);
+  for (const broker of (await describeCluster(tool, { withFenced: false })).brokers)
+    found.push(
+      ...(await ownSettings(tool, [{ type: ConfigType.broker, name: String(broker.id) }], keys, broker)),
+    );
+  return found;
 }
 
 async function endOffsets(admin: Admin, topic: string): Promise<string[]> {
@@ -254,11 +279,7 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
   test('a throttle slows a move to its rate, and an interrupted move leaves none behind when it is run again', async () => {
     const { kafka, admin, tool, context, printed, cluster } = await start({ brokers: 3 });
     await fill(kafka, admin, 'orders', [[1, 2]]);
-    const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
-    await producer.connect();
-    const messages = Array.from({ length: 10 }, () => ({ partition: 0, value: randomBytes(100_000) }));
-    for (let round = 0; round < 6; round++) await producer.send({ topic: 'orders', acks: -1, messages });
-    await producer.disconnect();
+    await write(kafka, 6);
     const bytes = (await replicaSizes(tool, (await describeCluster(tool)).brokers[0]!)).get('orders-0')!;
     const throttle = bytes / 4;
     const limits = { ...LIMITS, throttle: Math.round(throttle) };
@@ -292,16 +313,117 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     expect(seconds).toBeGreaterThan(2);
     await untilSet(orders, keys, 0);
     for (const name of ['1', '3']) await untilSet({ type: ConfigType.broker, name }, rates, 0);
-    // The move was over before anybody looked again: the throttle goes as well.
-    await applySettings(tool, [
-      { type: ConfigType.topic, name: 'orders', key: keys[0]!, value: '0:1' },
-      { type: ConfigType.broker, name: '1', key: rates[0]!, value: '1000' },
+  });
+
+  test("an operator's throttles are back after an interrupted move and a second run, and nothing else is left", async () => {
+    const { kafka, admin, tool, context, cluster } = await start({ brokers: 3 });
+    await fill(kafka, admin, 'orders', [[1, 2]]);
+    await write(kafka, 3);
+    const standing = [
+      {
+        type: ConfigType.topic,
+        name: 'orders',
+        key: 'leader.replication.throttled.replicas',
+        value: '0:1,7:7',
+      },
+      { type: ConfigType.broker, name: '1', key: 'leader.replication.throttled.rate', value: '1000' },
+      { type: ConfigType.broker, name: '1', key: 'follower.replication.throttled.rate', value: '2000' },
+    ];
+    await applySettings(tool, standing);
+    await expect.poll(() => throttlesOf(tool)).toHaveLength(3);
+    const interrupted = new ClusterClient(
+      runtime,
+      silentLogger,
+      cluster.brokers.map(({ host, port }) => ({ host, port })),
+    );
+    const first = decommission(context, interrupted, 2, { ...LIMITS, throttle: 10_000 }).catch(() => {});
+    await expect.poll(() => listReassignments(tool), { timeout: 20_000 }).toHaveLength(1);
+    interrupted.close();
+    await first;
+    expect(await throttlesOf(tool)).toContainEqual({ ...standing[1], value: '10000' });
+    await decommission(context, tool, 2, LIMITS);
+    await expect.poll(async () => new Set(await throttlesOf(tool))).toEqual(new Set(standing));
+    await expect.poll(() => describeQuotas(tool, [])).toEqual([]);
+  });
+
+  test.concurrent.for([
+    [
+      'is slower than the writes',
+      /orders-0 cannot catch up: producers write .* --throttle above the write rate/,
+    ],
+    ['fills its disk', /orders-0 waits for \S+ of broker 3, which is short of space\. It is cancelled/],
+    ['loses its target', /orders-0 waits for broker 3, which is not running\. It is cancelled/],
+  ] as const)(
+    'a move that %s is given up, and leaves nothing behind',
+    { timeout: 150_000 },
+    async ([fault, reason], { expect, onTestFinished }) => {
+      const own: typeof open = [];
+      onTestFinished(() => closeAll(own));
+      const { kafka, admin, tool, context, cluster } = await start({ brokers: 3 }, own);
+      await fill(kafka, admin, 'orders', [[1, 2]]);
+      await write(kafka, 8);
+      let failure: Error | boolean | undefined;
+      const keep = (result: Error | boolean): void => {
+        failure = result;
+      };
+      void decommission(context, tool, 2, { ...LIMITS, throttle: 20_000 }).then(keep, keep);
+      await expect.poll(() => listReassignments(tool), { timeout: 20_000 }).toHaveLength(1);
+      if (fault === 'loses its target') await cluster.brokers[2]!.kill();
+      if (fault === 'fills its disk')
+        await applySettings(tool, [
+          { type: ConfigType.broker, name: '3', key: 'log.dirs.min.free.bytes', value: `${2 ** 52}` },
+        ]);
+      for (; failure === undefined; await tool.pause(1_000))
+        if (fault === 'is slower than the writes') await write(kafka, 1);
+      expect(String(failure)).toMatch(reason);
+      await expect.poll(async () => (await listPartitions(tool))[0]!.replicas.toSorted()).toEqual([1, 2]);
+      await expect.poll(() => throttlesOf(tool)).toEqual([]);
+      await expect.poll(() => describeQuotas(tool, [])).toEqual([]);
+    },
+  );
+
+  test('rebalance evens out the log directories of a broker', async () => {
+    const folder = temporaryFolder('disks');
+    open.push(() => folder.remove());
+    const paths = ['a', 'b'].map(name => `${folder.path}/${name}`);
+    const broker = await TestBroker.start({
+      properties: { 'log.dirs': paths.join(), 'metadata.log.dir': paths[0]! },
+    });
+    open.push(() => broker.close());
+    const { kafka, admin, tool, context, printed } = await connect([broker]);
+    await fill(kafka, admin, 'orders', [[1], [1], [1], [1]]);
+    const directories = async () => describeLogDirs(tool, (await describeCluster(tool)).brokers[0]!);
+    for (const { partition } of (await directories())[0]!.replicas) await write(kafka, 1, partition);
+    await rebalance(context, tool, { execute: true, json: false, ...LIMITS });
+    expect(printed.at(-1)).toMatch(/^Done/);
+    for (const { replicas, device } of await directories()) {
+      expect(replicas.filter(({ size }) => size > 500_000)).toHaveLength(1);
+      expect(device).toBe(statSync(folder.path).dev);
+    }
+    await rebalance(context, tool, { execute: false, json: true, ...LIMITS });
+    expect(JSON.parse(printed.at(-1)!).partitions).toEqual([]);
+  });
+
+  test('rebalance evens out the traffic of leaders whose numbers are even', async () => {
+    const { kafka, admin, tool, context } = await start({ brokers: 2 });
+    await fill(kafka, admin, 'orders', [
+      [1, 2],
+      [1, 2],
+      [2, 1],
+      [2, 1],
     ]);
-    await untilSet(orders, keys, 1);
-    await untilSet({ type: ConfigType.broker, name: '1' }, rates, 1);
-    await rebalance(context, tool, { execute: true, json: true, ...LIMITS });
-    await untilSet(orders, keys, 0);
-    await untilSet({ type: ConfigType.broker, name: '1' }, rates, 0);
+    let isDone = false;
+    const work = rebalance(context, tool, { execute: true, json: true, ...LIMITS }).finally(() => {
+      isDone = true;
+    });
+    for (; !isDone; await tool.pause(100))
+      await Promise.all([0, 1].map(partition => write(kafka, 1, partition)));
+    await work;
+    const leaders = (await listPartitions(tool)).map(({ leader }) => leader);
+    expect([leaders.slice(0, 2).toSorted(), leaders.slice(2).toSorted()]).toEqual([
+      [1, 2],
+      [1, 2],
+    ]);
   });
 
   test('a cluster that does not answer is said to be one soon', async () => {
@@ -333,7 +455,7 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
 
     printed.length = 0;
     await rebalance(context, tool, { execute: true, json: true, ...LIMITS });
-    expect(JSON.parse(printed.join('\n'))).toEqual({ version: 1, partitions: [] });
+    expect(JSON.parse(printed.join('\n'))).toMatchObject({ version: 1, partitions: [], notes: [] });
   });
 
   test('rebalance gives a broker that was away its leaderships back', async () => {
