@@ -15,7 +15,14 @@ import {
   TINY,
   topicCount,
 } from './placement.ts';
-import { blocksReassignment, crowding, keepsSpread, totalCrowding, ZONE_CROWDING } from './placement-rule.ts';
+import {
+  blocksReassignment,
+  crowding,
+  evenSpread,
+  keepsSpread,
+  totalCrowding,
+  ZONE_CROWDING,
+} from './placement-rule.ts';
 
 /* The goals of a plan, in their order. Each changes a placement, and none undoes an earlier one. */
 
@@ -47,12 +54,7 @@ export function spreadReplicas(placement: Placement): Map<Partition, Broker> {
   const waiting = new Map<Partition, Broker>();
   const leastCrowding = memoized((factor: number) => {
     const staying = placement.brokers.filter(({ broker }) => !broker.isUnregistered);
-    const ideal: Broker[] = [];
-    while (ideal.length < Math.min(factor, staying.length))
-      ideal.push(
-        lowest(staying, each => (ideal.includes(each) ? undefined : [crowding(ideal, each, undefined)]))!,
-      );
-    return totalCrowding(ideal);
+    return totalCrowding(evenSpread(staying, factor));
   });
   for (const partition of placement.partitions) {
     const { replicas, planned } = partition;

@@ -87,6 +87,20 @@ export function totalCrowding(replicas: readonly Site[]): number {
   return replicas.reduce((sum, site) => sum + crowding(replicas, site, site), 0) / 2;
 }
 
+/** The most even spread of `count` replicas over `sites`, or over all of them if they are fewer. */
+export function evenSpread<S extends Site>(sites: readonly S[], count: number): S[] {
+  const chosen: S[] = [];
+  const isBetter = (site: S, other: S): boolean =>
+    crowding(chosen, site, undefined) < crowding(chosen, other, undefined);
+  while (chosen.length < Math.min(count, sites.length))
+    chosen.push(
+      sites
+        .filter(site => !chosen.includes(site))
+        .reduce((best, site) => (isBetter(site, best) ? site : best)),
+    );
+  return chosen;
+}
+
 /** Whether the partition is spread at least as well after its replica has moved from `from` to `to`. */
 export function keepsSpread(replicas: readonly Site[], from: Site, to: Site): boolean {
   return !replicas.includes(to) && crowding(replicas, to, from) <= crowding(replicas, from, from);

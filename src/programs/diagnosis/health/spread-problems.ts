@@ -9,6 +9,7 @@ import type { Suggest } from '../suggest.ts';
 import { minimumOf } from './partition-problems.ts';
 import { type Problem, problem } from './problem.ts';
 import { given, type Survey } from './survey.ts';
+import { evenSpread, sitesOf } from '../../../common/client/reassignment/placement-rule.ts';
 
 /** The things that fail as a whole, the larger one first. Brokers without a rack form one zone, as for new topics. */
 const DOMAINS = [
@@ -52,7 +53,11 @@ function* risksOf(survey: Survey): Iterable<{ topic: string; noun: string; place
   const bestFor = (holders: readonly BrokerDescription[]): BrokerDescription[] => {
     const keepers = holders.filter(each => !receivers.has(each));
     const key = `${holders.length} ${keepers.map(({ id }) => id)}`;
-    if (!spreads.has(key)) spreads.set(key, evenSpread([...receivers, ...keepers], holders.length));
+    if (!spreads.has(key))
+      spreads.set(
+        key,
+        evenSpread(sitesOf([...receivers, ...keepers]), holders.length).map(({ broker }) => broker),
+      );
     return spreads.get(key)!;
   };
   for (const each of given(survey.partitions) ?? []) {
@@ -93,19 +98,4 @@ function cordonedOf({ reports }: Survey): Set<number> {
     return known.length > 0 && known.every(({ isCordoned }) => isCordoned);
   });
   return new Set(cordoned.map(({ broker }) => broker.id));
-}
-
-/** Chooses `count` brokers, each from the zone with the fewest so far, and then from the host with the fewest. */
-function evenSpread(candidates: readonly BrokerDescription[], count: number): BrokerDescription[] {
-  const chosen: BrokerDescription[] = [];
-  const crowdAt = (broker: BrokerDescription): number =>
-    DOMAINS.reduce(
-      (crowd, { placeOf }) => crowd * count + chosen.filter(each => placeOf(each) === placeOf(broker)).length,
-      0,
-    );
-  while (chosen.length < count) {
-    const rest = candidates.filter(each => !chosen.includes(each));
-    chosen.push(rest.reduce((best, each) => (crowdAt(each) < crowdAt(best) ? each : best)));
-  }
-  return chosen;
 }

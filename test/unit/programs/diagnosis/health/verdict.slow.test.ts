@@ -187,6 +187,24 @@ test('partitions are judged by their worst state, and a topic that cannot lose a
   ]);
 });
 
+test('a topic that cannot lose a zone is named, and the advised rebalance spreads it', async () => {
+  withFreeSpace();
+  const cluster = await TestCluster.start({
+    roles: ['broker,controller', 'broker', 'broker', 'broker'],
+    propertiesOf: id => ({ 'broker.rack': 'aabc'[id - 1]!, 'min.insync.replicas': '2' }),
+  });
+  onTestFinished(() => cluster.close());
+  const { bootstrap } = cluster.node(1);
+  const { check, awaitVerdict } = toolsAt(bootstrap);
+  const create = 'kafka-topics --create --topic orders --replica-assignment 1:2:3 --bootstrap-server';
+  await runTool([...create.split(' '), bootstrap]);
+  await awaitVerdict(1, ['no-redundancy']);
+  const [{ message, next }] = (await check()).problems as [Problem];
+  expect(message).toContain('cannot lose zone a');
+  expect(await runTool([...(await wordsOfAdvice(next)), '--execute'])).toMatchObject({ exitCode: 0 });
+  await awaitVerdict(0, []);
+});
+
 test('a quorum that cannot lose a zone is named, and the advice spreads it', async () => {
   withFreeSpace();
   // The controllers run no broker, so only their own answers tell their zones. The fourth is the one to be added.
