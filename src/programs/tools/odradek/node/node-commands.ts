@@ -78,7 +78,8 @@ function summaryOf({ nodeId, state, waitsFor, changes, needsRestart }: InstallRe
     started: [`Node ${nodeId} has started.`],
     ready: [`Node ${nodeId} is ready.${changes.length === 0 ? ' Nothing was changed.' : ''}`],
   }[state];
-  const restart = `The new settings apply after a restart, on one machine at a time: sudo systemctl restart ${SERVICE}`;
+  const restart =
+    'The new settings apply after a restart, on one machine at a time: sudo odradek node restart';
   return needsRestart ? [...lines, restart] : lines;
 }
 
