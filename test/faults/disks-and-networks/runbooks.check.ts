@@ -28,7 +28,10 @@ afterEach(async () => {
   folder?.remove();
 });
 
-async function startCluster(quorum: 'static' | 'dynamic', hasSecondDisks = false): Promise<void> {
+async function startCluster(
+  quorum: 'static' | 'dynamic',
+  { hasSecondDisks = false, racks = 'abcd' } = {},
+): Promise<void> {
   folder = temporaryFolder('runbooks');
   const nodes: NodeOptions[] = [];
   for (const id of [1, 2, 3, 4]) {
@@ -41,7 +44,7 @@ async function startCluster(quorum: 'static' | 'dynamic', hasSecondDisks = false
         'metrics.listener': `${await freePort()}`,
         // Otherwise a corrupt replica could be whole before its runbook.
         'healing.repair.enable': 'false',
-        'broker.rack': id <= 2 ? 'a' : `rack-${id}`,
+        'broker.rack': racks[id - 1]!,
         ...(hasSecondDisks ? { 'log.dirs': disks.join(',') } : {}),
       },
     });
@@ -146,7 +149,11 @@ test('static voters are made dynamic, and the verdict leads to a vote for one wi
   await fill('orders', [4, 3, 2]);
   const edit = ({ process }: ClusterNode, change: (text: string) => string) =>
     writeFileSync(process.configFile, change(readFileSync(process.configFile, 'utf8')));
-  const isHealthy = () => expect.poll(() => tool('cluster status --check')).toMatchObject({ exitCode: 0 });
+  const problems = async () => {
+    const { exitCode, stdout, stderr } = await tool('cluster status --check');
+    return exitCode === 0 ? null : stdout + stderr;
+  };
+  const isHealthy = () => expect.poll(problems).toBeNull();
   await expect.poll(() => tool('feature set kraft.version=1')).toMatchObject({ exitCode: 0 });
   for (const node of cluster.nodes) {
     await node.process.stop();
@@ -205,7 +212,7 @@ test('a dynamic voter is replaced, and a dead broker is given up', async () => {
 });
 
 test('a disk of a broker, and one of a dynamic voter, are replaced', async () => {
-  await startCluster('dynamic', true);
+  await startCluster('dynamic', { hasSecondDisks: true });
   await fill('orders', [4, 3, 2], [3, 4, 2], [2, 3, 4], [4, 2, 3]);
   for (const id of [4, 3]) {
     const disks = ['data', 'second'].map(name => besideData(cluster.node(id), name));
@@ -271,7 +278,7 @@ test('a coordinator waits at corruption without a copy, until its records are gi
 });
 
 test('the replication factor is raised and lowered', async () => {
-  await startCluster('static');
+  await startCluster('static', { racks: 'aabc' });
   await fill('orders', [1, 2], [1, 3]);
 
   expect(await run(snippetWith('# Change the replication factor\n'), 1)).toContain('Moved 2 of 2 partitions');
