@@ -71,6 +71,19 @@ export function judgeStop(facts: StopFacts, nodeIds: readonly number[]): StopFin
   return [...ofPartitions, ...judgeQuorum(facts, nodeIds).map(finding => ({ ...finding, topics: [] }))];
 }
 
+/**
+ * Judges the removal of a voter: the others need a majority among themselves. Drains count against it only if the voter
+ * works, because one that is down adds nothing to the quorum that they have left.
+ */
+export function judgeRemoval(voters: StopFacts['voters'], removed: number): StopFinding[] {
+  const troubled = [...voters].flatMap(([nodeId, cause]) =>
+    nodeId === removed || cause === undefined || (cause === 'drained' && voters.get(removed) === 'down')
+      ? []
+      : [{ cause, nodeId, topics: [] }],
+  );
+  return keepsMajority(voters.size - 1, troubled.length) ? [] : troubled;
+}
+
 function judgeQuorum({ voters }: StopFacts, nodeIds: readonly number[]) {
   if (!nodeIds.some(id => voters.has(id) && voters.get(id) !== 'down')) return [];
   return judgeGroup([...voters.keys()], Math.floor(voters.size / 2) + 1, nodeIds, id => voters.get(id));

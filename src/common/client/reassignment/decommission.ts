@@ -33,13 +33,14 @@ export async function emptyBroker(
   options: EmptyingOptions,
 ): Promise<void> {
   const { brokers } = await describeCluster(client);
+  const executor = new ReassignmentExecutor(client, options);
   if (!brokers.some(({ id }) => id === broker)) {
+    await executor.cleanUp();
     throw new PlanError(
       { kind: 'unknown-broker', broker },
       `there is no broker ${broker} in this cluster; its brokers are ${brokers.map(({ id }) => id).join(', ')}`,
     );
   }
-  const executor = new ReassignmentExecutor(client, options);
   await executor.takeOver();
   const leaving = [broker, ...(options.avoided ?? [])];
   for (let round = 0; ; round++) {

@@ -34,7 +34,7 @@ const NOTE_QUOTA = 'controller_mutation_rate';
 const RATES = [LEADER_RATE, FOLLOWER_RATE, DIRECTORY_RATE];
 const VISIBLE_MS = 10_000;
 
-interface RateNote {
+export interface RateNote {
   readonly broker: number;
   readonly key: string;
   readonly set: string;
@@ -52,11 +52,15 @@ export function movedWithin({ directories }: PlannedChange): PlannedChange['dire
   return directories.filter(({ from }) => from !== undefined);
 }
 
-/** Limits each broker that copies for `changes` to `rate` bytes a second. */
+/**
+ * Limits each broker that copies for `changes` to `rate` bytes a second. It adds the notes that it writes to `written`,
+ * because another command that ends at that moment may delete them.
+ */
 export async function throttleChanges(
   client: ClusterClient,
   changes: readonly PlannedChange[],
   rate: number,
+  written: RateNote[],
 ): Promise<void> {
   const copying = changes.filter(each => addedBy(each).length > 0);
   const users = new Map([
@@ -64,10 +68,9 @@ export async function throttleChanges(
     [FOLLOWER_RATE, new Set(copying.flatMap(addedBy))],
     [DIRECTORY_RATE, new Set(changes.flatMap(movedWithin).map(({ broker }) => broker))],
   ]);
-  const notes = await readNotes(client);
   for (const broker of (await describeCluster(client, { withFenced: false })).brokers) {
     const keys = RATES.filter(key => users.get(key)!.has(broker.id));
-    if (keys.length > 0) await setRates(client, broker, keys, String(rate), notes);
+    if (keys.length > 0) await setRates(client, broker, keys, String(rate), written);
   }
   const byTopic = groupBy(copying, ({ topic }) => topic);
   const present = groupBy(await readLists(client, [...byTopic.keys()]), ({ name }) => name);
@@ -113,7 +116,10 @@ export async function throttledAmong(
  * Undoes the throttles of this command and of earlier ones. A rate that somebody has changed since then stays. Resolves
  * to the brokers that could not be given their rates back; their notes stay for the next command.
  */
-export async function restoreThrottles(client: ClusterClient): Promise<number[]> {
+export async function restoreThrottles(
+  client: ClusterClient,
+  written: readonly RateNote[],
+): Promise<number[]> {
   const topics = (await listTopics(client)).map(({ name }) => name);
   const marked = (await readLists(client, topics)).filter(({ value }) => value?.includes(BEGIN));
   await writeLists(
@@ -122,7 +128,8 @@ export async function restoreThrottles(client: ClusterClient): Promise<number[]>
   );
   const { brokers } = await describeCluster(client);
   const failed: number[] = [];
-  for (const [id, notes] of groupBy(await readNotes(client), ({ broker }) => broker)) {
+  const all = new Map([...written, ...(await readNotes(client))].map(note => [nameOf(note), note]));
+  for (const [id, notes] of groupBy([...all.values()], ({ broker }) => broker)) {
     const broker = brokers.find(each => each.id === id);
     const from = broker?.fenced === false ? broker : undefined;
     const present = from && (await ifAnswered(readRates(client, from)));
@@ -142,9 +149,12 @@ async function setRates(
   broker: BrokerDescription,
   keys: readonly string[],
   set: string,
-  notes: readonly RateNote[],
+  written: RateNote[],
 ): Promise<void> {
+  // Another command may set or restore a rate meanwhile. Its note exists before the rate does, and until after it.
+  const earlier = await readNotes(client);
   const present = await readRates(client, broker);
+  const notes = [...written, ...earlier, ...(await readNotes(client))];
   const values = new Map<string, string>();
   const outdated: RateNote[] = [];
   for (const key of keys) {
@@ -154,6 +164,7 @@ async function setRates(
     // Some versions of Apache Kafka hide the value, and then it could not be put back.
     if (valid?.set === set || (value === null && valid === undefined)) continue;
     const note = { broker: broker.id, key, set, was: valid === undefined ? (value ?? null) : valid.was };
+    written.push(note);
     await writeNote(client, note, 1);
     outdated.push(...own.filter(each => nameOf(each) !== nameOf(note)));
     values.set(key, set);

@@ -8,7 +8,13 @@ import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { type BrokerDescription, describeCluster } from '../cluster/cluster-nodes.ts';
 import { RetryTimer } from '../cluster/retry-timer.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
-import { movedWithin, restoreThrottles, throttleChanges, throttledAmong } from './move-throttles.ts';
+import {
+  movedWithin,
+  type RateNote,
+  restoreThrottles,
+  throttleChanges,
+  throttledAmong,
+} from './move-throttles.ts';
 import { logsOf, MoveWatch, type Stall, STALLED_MS } from './move-watch.ts';
 import { type PlannedChange, sumOf } from './placement.ts';
 import { PlanError } from './plan-error.ts';
@@ -58,6 +64,8 @@ export class ReassignmentExecutor {
   /** The moves that others have started. They are neither throttled nor cancelled. */
   private foreign: ReadonlySet<PlannedChange> = new Set();
   private readonly reported = new Set<PlannedChange>();
+  /** The notes about the rates that this executor has changed, and not yet restored. */
+  private readonly notes: RateNote[] = [];
   private failure: PlanError | undefined;
   private endedMs = 0;
   private diagnosedMs = 0;
@@ -86,10 +94,15 @@ export class ReassignmentExecutor {
     const own = await throttledAmong(client, ongoing);
     this.foreign = new Set(ongoing.filter(change => !own.includes(change)));
     if (options.throttle === 0) await this.restore();
-    else await throttleChanges(client, own, options.throttle);
+    else await throttleChanges(client, own, options.throttle, this.notes);
     for (const change of ongoing) this.watch.add(change, this.nowMs);
     await this.run(ongoing, []);
     await this.elect(own);
+  }
+
+  /** Undoes the throttles of an interrupted command whose moves have ended, even if no new plan follows. */
+  async cleanUp(): Promise<void> {
+    if ((await movesInProgress(this.client)).length === 0) await this.restore();
   }
 
   private get nowMs(): number {
@@ -106,7 +119,7 @@ export class ReassignmentExecutor {
       try {
         if (options.throttle > 0 && next.some(change => !throttled.has(change))) {
           throttled = new Set([...watch.changes, ...next, ...waiting.slice(0, THROTTLED_AHEAD)]);
-          await throttleChanges(client, [...throttled], options.throttle);
+          await throttleChanges(client, [...throttled], options.throttle, this.notes);
         }
         await this.start(next);
       } catch (error) {
@@ -229,7 +242,7 @@ export class ReassignmentExecutor {
   }
 
   private async restore(): Promise<void> {
-    for (const id of await restoreThrottles(this.client))
+    for (const id of await restoreThrottles(this.client, this.notes.splice(0)))
       this.options.onNotice(
         `Broker ${id} keeps the throttle rates of the moves until it runs, and this is run again.`,
       );

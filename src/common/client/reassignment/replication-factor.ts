@@ -4,6 +4,7 @@ import type { Plan } from './plan.ts';
 import { type ExecutionOptions, ReassignmentExecutor } from './reassignment-executor.ts';
 import { type PlanOptions, planReplicationFactor } from './reassignment-planner.ts';
 import { readSettledCluster } from './settled-cluster.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
 
 /** Gives each partition of the topics `factor` replicas, after the moves in progress. */
 export async function changeReplicationFactor(
@@ -12,9 +13,13 @@ export async function changeReplicationFactor(
   factor: number,
   options: ExecutionOptions & PlanOptions & { onPlanned(plan: Plan): void },
 ): Promise<void> {
-  // Read once before the wait too: an unknown topic fails at once.
-  await minInsyncReplicasOf(client, topics);
   const executor = new ReassignmentExecutor(client, options);
+  // Read once before the wait too: an unknown topic fails at once. It may have been deleted after an interrupted run.
+  await minInsyncReplicasOf(client, topics).catch(async (error: unknown) => {
+    if (error instanceof KafkaError && error.code === Errors.UNKNOWN_TOPIC_OR_PARTITION)
+      await executor.cleanUp();
+    throw error;
+  });
   await executor.takeOver();
   const cluster = await readSettledCluster(client);
   const plan = planReplicationFactor(cluster, await minInsyncReplicasOf(client, topics), factor, options);

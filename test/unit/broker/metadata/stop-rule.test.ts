@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import { isPause, judgeStop, type StopFacts } from '../../../../src/broker/metadata/stop-rule.ts';
+import {
+  isPause,
+  judgeRemoval,
+  judgeStop,
+  type StopFacts,
+} from '../../../../src/broker/metadata/stop-rule.ts';
 import type { NodeTrouble } from '../../../../src/common/protocol/messages/30012-drain-nodes.ts';
 
 interface Case {
@@ -95,3 +100,21 @@ test('in every small cluster, drains go on exactly until a further one would cos
     }
   }
 });
+
+test.for<[number, Case['troubles'], number[]]>([
+  [3, {}, []],
+  [2, {}, []],
+  [3, { 3: 'down' }, [3]],
+  [3, { 1: 'drained', 3: 'down' }, [3]],
+  [3, { 1: 'down' }, []],
+  [4, { 3: 'down' }, []],
+  [5, { 2: 'drained', 3: 'drained' }, [2, 3]],
+  [5, { 1: 'down', 2: 'drained', 3: 'drained' }, []],
+  [3, { 1: 'down', 2: 'down' }, [2]],
+])(
+  'the removal of the first of %i voters, with the troubles %j, is held by %j',
+  ([count, troubles, holding]) => {
+    const { voters } = factsOf({ voters: [1, 2, 3, 4, 5].slice(0, count), troubles });
+    expect(judgeRemoval(voters, 1).map(({ nodeId }) => nodeId)).toEqual(holding);
+  },
+);

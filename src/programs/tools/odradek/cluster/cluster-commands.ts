@@ -1,4 +1,3 @@
-import { decommission } from './decommission.ts';
 import { checkLimits, CROWDING_OPTION, MOVE_OPTIONS } from './move-limits.ts';
 import { rebalance } from './rebalance.ts';
 import { startCluster } from './cluster-start.ts';
@@ -82,7 +81,9 @@ const decommissionCommand = command({
   },
   async run(context, args) {
     checkLimits(args);
-    const isEmpty = await withCluster(context, args, client =>
+    const { decommission } = await import('./decommission.ts');
+    const { HELD_APIS } = await import('../../../diagnosis/health/survey.ts');
+    const isEmpty = await withCluster(context, { ...args, separateApis: HELD_APIS }, client =>
       decommission(context, client, args.node, args),
     );
     return isEmpty ? 0 : 1;

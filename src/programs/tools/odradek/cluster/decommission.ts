@@ -13,6 +13,9 @@ import {
 } from '../../../../common/client/reassignment/decommission.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../../common/client/cluster/cluster-nodes.ts';
+import { checkVoterRemoval } from '../../../diagnosis/voter-removal.ts';
+
+const STOP_ADVICE = 'Stop its process now: if it starts again with its configuration, it joins again.';
 
 export interface DecommissionOptions extends MoveLimits, PlanOptions {
   /** Whether a controller is also removed from the voters of a dynamic quorum. */
@@ -44,6 +47,7 @@ export async function decommission(
     context.print(`Node ${node} is no registered broker, so its disks were not checked.`);
     return false;
   }
+  if (removeVoter) await checkVoterRemoval(client, node);
   const empty = () =>
     withPlanAdvice(
       emptyBroker(client, node, {
@@ -64,9 +68,7 @@ export async function decommission(
   await stop?.();
   await withPlanAdvice(unregisterEmptyBroker(client, node));
   const isRunning = stop === undefined && leaving?.fenced === false;
-  const advice = isRunning
-    ? ' Stop its process now: if it starts again with its configuration, it joins again.'
-    : '';
+  const advice = isRunning && !isVoter(quorum, node) ? ` ${STOP_ADVICE}` : '';
   for (const each of doubts) context.print(each);
   const result =
     doubts.length === 0
@@ -74,8 +76,10 @@ export async function decommission(
       : 'is unregistered, but its disks may have the only copy of some records: keep them until you ' +
         'know that no record is missing.';
   context.print(`Broker ${node} ${result}${advice}`);
-  if (removeVoter) await removeFromQuorum(context, client, clusterId, node);
-  else if (isVoter(quorum, node)) context.print(voterAdvice(node, quorum));
+  if (removeVoter) {
+    await removeFromQuorum(context, client, clusterId, node);
+    if (isRunning) context.print(STOP_ADVICE);
+  } else if (isVoter(quorum, node)) context.print(voterAdvice(node, quorum));
   return doubts.length === 0;
 }
 
@@ -118,6 +122,8 @@ async function removeFromQuorum(
   clusterId: string,
   node: number,
 ): Promise<void> {
+  // The moves may have taken hours, so the quorum is checked just before the change.
+  await checkVoterRemoval(client, node);
   const rest = await withPlanAdvice(leaveQuorum(client, clusterId, node));
   if (rest === undefined) return;
   context.print(

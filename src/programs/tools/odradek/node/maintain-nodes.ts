@@ -41,8 +41,10 @@ export async function drainNodes(caller: ToolContext, args: MaintenanceArguments
     const { isDrained, pauses } = await maintenance.drain();
     if (args.json) return printJson(caller, { nodeIds, isDrained, pauses });
     const name = nodesText('Node', nodeIds);
-    if (isDrained)
-      return caller.print(`${name} may be stopped, until 'odradek node undrain' ends the drain.`);
+    if (isDrained) {
+      caller.print(`${name} may be stopped now. The drain lasts until 'odradek node undrain'.`);
+      return caller.print('Before any later stop, run this again: it checks the cluster anew.');
+    }
     caller.print(`${name} may be stopped now. The stop itself hands the partitions over.`);
     caller.print(
       'The active controller knows no drains, so nothing keeps others from stopping a second node.',

@@ -111,10 +111,13 @@ const remove = command({
   positionals: { id: { type: 'number', demandOption: true, describe: 'Its node id' } },
   options: ADMIN_OPTIONS,
   async run(context, args) {
-    await withCluster(context, args, async client => {
+    const { HELD_APIS } = await import('../../../diagnosis/health/survey.ts');
+    const { checkVoterRemoval } = await import('../../../diagnosis/voter-removal.ts');
+    await withCluster(context, { ...args, separateApis: HELD_APIS }, async client => {
       const { voters } = await describeQuorum(client);
       const voter = voters.find(({ replicaId }) => replicaId === args.id);
       if (voter === undefined) throw new ToolError(`node ${args.id} is no voter`);
+      await checkVoterRemoval(client, args.id);
       await removeVoter(client, args.id, voter.replicaDirectoryId);
     });
     context.print(`Removed ${args.id} from the voters`);

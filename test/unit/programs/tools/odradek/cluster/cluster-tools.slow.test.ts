@@ -17,7 +17,7 @@ import {
   ownSettings,
 } from '../../../../../../src/common/client/admin/configs.ts';
 import { describeLogDirs, replicaSizes } from '../../../../../../src/common/client/admin/log-dirs.ts';
-import { describeQuotas } from '../../../../../../src/common/client/admin/quotas.ts';
+import { alterQuotas, describeQuotas } from '../../../../../../src/common/client/admin/quotas.ts';
 import { listReassignments, reassign } from '../../../../../../src/common/client/admin/reassignments.ts';
 import { listPartitions } from '../../../../../../src/common/client/admin/topics.ts';
 import { ClusterClient } from '../../../../../../src/common/client/cluster/cluster-client.ts';
@@ -30,6 +30,11 @@ import { temporaryFolder } from '../../../../../support/broker-target.ts';
 import { createTopicsWithLeaders } from '../../../../../support/kafkajs-topics.ts';
 import { TestBroker } from '../../../../../support/test-broker.ts';
 import { runTool } from '../../../../../support/tool-runner.ts';
+import {
+  type RateNote,
+  restoreThrottles,
+  throttleChanges,
+} from '../../../../../../src/common/client/reassignment/move-throttles.ts';
 
 const runtime = new NodeRuntime();
 const open: (() => unknown)[] = [];
@@ -343,6 +348,35 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     expect(await throttlesOf(tool)).toContainEqual({ ...standing[1], value: '10000' });
     await decommission(context, tool, 2, LIMITS);
     await expect.poll(async () => new Set(await throttlesOf(tool))).toEqual(new Set(standing));
+    await expect.poll(() => describeQuotas(tool, [])).toEqual([]);
+  });
+
+  test('a command puts back rates whose notes another command has deleted', async () => {
+    const { kafka, admin, tool } = await start({ brokers: 2 });
+    await fill(kafka, admin, 'orders', [[1]]);
+    const change = { topic: 'orders', partition: 0, from: [1], to: [1, 2], directories: [], bytes: 0 };
+    const written: RateNote[] = [];
+    await throttleChanges(tool, [change], 5_000, written);
+    for (const { entity } of await describeQuotas(tool, []))
+      await alterQuotas(tool, entity, new Map([['controller_mutation_rate', null]]));
+    await expect.poll(() => describeQuotas(tool, [])).toEqual([]);
+    expect(await throttlesOf(tool)).toHaveLength(4);
+    await restoreThrottles(tool, written);
+    await expect.poll(() => throttlesOf(tool)).toEqual([]);
+  });
+
+  test('a second run puts the rates back although its topic has been deleted', async () => {
+    const { kafka, admin, tool, cluster } = await start({ brokers: 2 });
+    await fill(kafka, admin, 'orders', [[1]]);
+    await fill(kafka, admin, 'gone', [[1]]);
+    const change = { topic: 'gone', partition: 0, from: [1], to: [1, 2], directories: [], bytes: 0 };
+    await throttleChanges(tool, [change], 5_000, []);
+    await admin.deleteTopics({ topics: ['gone'] });
+    await expect.poll(() => listPartitions(tool)).toHaveLength(1);
+    expect(await throttlesOf(tool)).toHaveLength(2);
+    const again = await runTool(['topic', 'alter', 'gone', '-r', '2', '-b', cluster.bootstrapServers]);
+    expect(again).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('gone') });
+    await expect.poll(() => throttlesOf(tool)).toEqual([]);
     await expect.poll(() => describeQuotas(tool, [])).toEqual([]);
   });
 

@@ -170,6 +170,31 @@ describe('a drain', PATIENT, () => {
     });
   });
 
+  test('keeps the other voters in the quorum, as a voter that is down does', async () => {
+    await withOrders({ roles: [BOTH, BOTH, BOTH, 'broker'] }, async ({ cluster, tool, json }) => {
+      const voters = async () =>
+        (await json('quorum describe')).nodes.filter(({ role }: { role: string }) => role !== 'observer')
+          .length;
+      const refusals = async (reason: string) => {
+        let advice = '';
+        for (const line of ['cluster decommission 2 --remove-voter', 'quorum remove 2']) {
+          const { exitCode, stdout, stderr } = await tool(line);
+          expect([exitCode, stdout, stderr]).toEqual([1, '', expect.stringContaining(reason)]);
+          advice = /: odradek (.*)$/.exec(stderr.trim())![1]!;
+        }
+        expect(await voters()).toBe(3);
+        return advice;
+      };
+      await expect.poll(() => tool('feature set kraft.version=1'), POLL).toMatchObject({ exitCode: 0 });
+      await tool('node drain 3');
+      expect(await tool(await refusals('controller 3 is drained'))).toMatchObject({ exitCode: 0 });
+      await tool('node drain 3');
+      await cluster.node(3).server.stop();
+      expect(await tool(await refusals('controller 3 is down'))).toMatchObject({ exitCode: 0 });
+      expect(await voters()).toBe(2);
+    });
+  });
+
   test('needs the right to alter the cluster, and is refused at once without it', async () => {
     const users = {
       reader: { allow: { operation: 'Describe', cluster: true } },
