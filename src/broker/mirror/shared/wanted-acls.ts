@@ -45,10 +45,11 @@ export function wantedAcls(
   const owned =
     mirror === undefined ? [] : ownedAclIds(image, mirror).flatMap(id => image.acls.acls.get(id) ?? []);
   const roles = rolesOf(image, mirror, newTopics);
-  if (roles.promoted.length + roles.local.length === 0) return { wanted: valid, notes };
+  const { promoted, local } = roles;
+  if (promoted.length + local.length === 0) return { wanted: valid, notes };
   const { wanted, skipped, kept } = new AclHandOver(image.acls, owned, roles).apply(valid);
   const cause =
-    roles.promoted.length > 0 ? 'handed over by a promotion' : 'this cluster has applications of its own';
+    promoted.length > 0 ? 'handed over by a promotion' : 'this cluster has applications of its own';
   notes.push(
     ...named(`${cause}, so only the source has`, skipped),
     ...named(`${cause}, so only this cluster has`, kept),

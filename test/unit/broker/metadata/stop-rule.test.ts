@@ -101,7 +101,7 @@ test('in every small cluster, drains go on exactly until a further one would cos
   }
 });
 
-test.for<[number, Case['troubles'], number[]]>([
+test.for<[number, Record<number, NodeTrouble>, number[]]>([
   [3, {}, []],
   [2, {}, []],
   [3, { 3: 'down' }, [3]],

@@ -43,6 +43,7 @@ const OWN_DYNAMIC_KEYS = [
   'odradek.mirror.max.bytes.per.second',
   'backup.replaces',
   'backup.retention.paused',
+  'node.drained',
 ];
 
 test('the keys of groups are those of Apache Kafka, with its types, and those of key order and back-off', () => {
