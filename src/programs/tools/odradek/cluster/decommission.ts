@@ -13,7 +13,7 @@ import {
 } from '../../../../common/client/reassignment/decommission.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../../common/client/cluster/cluster-nodes.ts';
-import { checkVoterRemoval } from '../../../diagnosis/voter-removal.ts';
+import { checkVoterRemoval } from '../../../diagnosis/health/voter-removal.ts';
 
 const STOP_ADVICE = 'Stop its process now: if it starts again with its configuration, it joins again.';
 

@@ -112,7 +112,7 @@ const remove = command({
   options: ADMIN_OPTIONS,
   async run(context, args) {
     const { HELD_APIS } = await import('../../../diagnosis/health/survey.ts');
-    const { checkVoterRemoval } = await import('../../../diagnosis/voter-removal.ts');
+    const { checkVoterRemoval } = await import('../../../diagnosis/health/voter-removal.ts');
     await withCluster(context, { ...args, separateApis: HELD_APIS }, async client => {
       const { voters } = await describeQuorum(client);
       const voter = voters.find(({ replicaId }) => replicaId === args.id);

@@ -1,11 +1,11 @@
-import { judgeRemoval } from '../../broker/metadata/stop-rule.ts';
-import { ToolError } from '../../common/base/tool-error.ts';
-import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
-import type { NodeTrouble } from '../../common/protocol/messages/30012-drain-nodes.ts';
-import { watchQuorum } from './current-voters.ts';
-import { drainedNodesOf } from './health/drain-problems.ts';
-import { surveyCluster } from './health/survey.ts';
-import { nodesText, stopObstacle } from './stop-obstacles.ts';
+import { judgeRemoval } from '../../../broker/metadata/stop-rule.ts';
+import { ToolError } from '../../../common/base/tool-error.ts';
+import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import type { NodeTrouble } from '../../../common/protocol/messages/30012-drain-nodes.ts';
+import { watchQuorum } from '../current-voters.ts';
+import { drainedNodesOf } from './drain-problems.ts';
+import { surveyCluster } from './survey.ts';
+import { nodesText, stopObstacle } from '../stop-obstacles.ts';
 
 /**
  * Throws {@link ToolError} if the quorum cannot spare a voter for good. No leader checks that: it appends the change,
