@@ -45,6 +45,7 @@ export class Application {
   private readonly hasTransactions: boolean;
   private stops: (() => Promise<void>)[] = [];
   private failure: unknown;
+  private turn: Promise<unknown> = Promise.resolve();
 
   constructor(name: string, topic: string, hasTransactions = false) {
     this.name = name;
@@ -66,7 +67,7 @@ export class Application {
       isRunning = false;
     });
     const writing = (async () => {
-      for (; isRunning; await sleep(PAUSE_MS)) await this.write(producer);
+      for (; isRunning; await sleep(PAUSE_MS)) await this.inTurn(() => this.write(producer));
     })().catch(error => {
       this.failure = error;
     });
@@ -76,6 +77,12 @@ export class Application {
       await producer.disconnect();
     };
     this.stops = [stopWriting, () => consumer.disconnect()];
+  }
+
+  /** Runs `action` between two writes. */
+  inTurn(action: () => Promise<unknown>): Promise<unknown> {
+    this.turn = this.turn.then(action);
+    return this.turn;
   }
 
   /** Waits until the application has written and read further records. */

@@ -108,8 +108,8 @@ test('an untidy Apache Kafka 3.9 moves, one application at a time', { timeout: 9
   ];
   for (const each of [shop, counter]) await each.start(from.address);
   await Promise.all([shop.goesOn(), counter.goesOn()]);
-  // kafkajs does not start while a partition has no leader.
-  await source.cluster.node(3).process.stop();
+  // kafkajs does not start while a partition has no leader, and it fails a transaction whose coordinator moves.
+  await counter.inTurn(() => source.cluster.node(3).process.stop());
 
   // Step 1. The advised rights shut nobody out.
   placeSourceFile(target, from, 'mirror-secret');
