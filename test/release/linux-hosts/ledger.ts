@@ -45,7 +45,8 @@ export class Ledger {
   /** Returns the records that have failed, and the acknowledged records that the topic lacks at their offsets. */
   async problems(): Promise<string[]> {
     const expected = [...this.acknowledged];
-    const stored = new Set(await this.read());
+    // librdkafka reports no offset for a batch whose answer was an error or is lost, if the next batch is acknowledged.
+    const stored = new Set((await this.read()).flatMap(line => [line, line.replace(/ \d+ /, ' None ')]));
     return [...this.failures, ...expected.filter(line => !stored.has(line)).map(line => `missing ${line}`)];
   }
 
