@@ -16,7 +16,11 @@ export const describeLogDirs = defineHandler({
   request: DescribeLogDirsRequest,
   response: DescribeLogDirsResponse,
   authorize: ['Describe Cluster'],
-  async handle(_context, { topics, withHolds, withDirectories, withKept, withUnusedDirectories }, broker) {
+  async handle(
+    _context,
+    { topics, withHolds, withDirectories, withKept, withDevice, withUnusedDirectories },
+    broker,
+  ) {
     await broker.replicaManager.whenApplied();
     // The listing comes first, so that a log directory which it has left out is described as offline.
     const listed = withDirectories ? await listDirectories(broker.logManager, remainingDirectories) : null;
@@ -34,7 +38,7 @@ export const describeLogDirs = defineHandler({
       topics: directory.errorCode === Errors.NONE ? topicsOf(directory, reasons) : [],
       totalBytes: directory.totalBytes,
       usableBytes: directory.usableBytes,
-      device: directory.device ?? -1,
+      device: withDevice ? (directory.device ?? -1) : -1,
       isCordoned: directory.directoryId !== undefined && cordoned.includes(directory.directoryId),
       kept: kept?.get(directory.logDir) ?? null,
     }));

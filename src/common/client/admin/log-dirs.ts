@@ -106,7 +106,7 @@ export async function describeLogDirs(
       topic,
       partitions: own.map(each => each.partition),
     }));
-  const answer = await askForLogDirs(client, broker, { withKept, topics: asked ?? null });
+  const answer = await askForLogDirs(client, broker, { withKept, withDevice: true, topics: asked ?? null });
   return answer.results.map(({ logDir, topics, ...directory }) => ({
     ...directory,
     path: logDir,

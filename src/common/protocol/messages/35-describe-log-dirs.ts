@@ -20,6 +20,8 @@ export const DescribeLogDirsRequest = message(
     withDirectories: f('bool', '2+', { tag: 30_001, tagged: '2+', ignorable: true }),
     /** Odradek's own field: the answer also has the stray replicas and set-aside files. */
     withKept: f('bool', '2+', { tag: 30_002, tagged: '2+', ignorable: true }),
+    /** Odradek's own field: the answer also tells which directories share a file system. */
+    withDevice: f('bool', '2+', { tag: 30_003, tagged: '2+', ignorable: true }),
     /** Odradek's own field: the broker also lists the directories that hold no log of a partition. */
     withUnusedDirectories: f('bool', '2+', { tag: 30_010, tagged: '2+', ignorable: true }),
   },
@@ -87,7 +89,7 @@ export const DescribeLogDirsResponse = message(
           totalBytes: f('int64', '4+', { default: -1, ignorable: true }),
           usableBytes: f('int64', '4+', { default: -1, ignorable: true }),
           isCordoned: f('bool', '5+', { ignorable: true }),
-          /** Odradek's own field: the number of the file system on its machine; -1 if it is unknown. */
+          /** Odradek's own field, for `withDevice`: the number of the file system on its machine; -1 if it is unknown. */
           device: f('int64', '2+', { tag: 30_001, tagged: '2+', default: -1, ignorable: true }),
           /** Odradek's own field, for `withKept`; null if the broker has not looked. */
           kept: f(array(Kept), '2+', {
