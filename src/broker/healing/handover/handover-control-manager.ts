@@ -14,6 +14,7 @@ import {
 import type { PartitionIndex } from '../../controller/partitions/partition-index.ts';
 import type { BrokerHealth } from './broker-health.ts';
 import type { Finding } from './diagnosis.ts';
+import type { PartitionRegistration } from '../../metadata/image/partition-registration.ts';
 
 /** The reason for the handovers of a broker that is healthy. */
 export const DRAINED: Finding = { condition: Condition.FAILING, reason: 'it is drained' };
@@ -92,13 +93,13 @@ export class HandoverControlManager {
   ): { readonly finding?: Finding; readonly successors: readonly number[] } {
     const { health } = this;
     const { cluster, configs } = image;
-    const { leader, replicas, isr, directories } = topic.partitions[id]!;
+    const { leader, replicas, directories } = topic.partitions[id]!;
     const findingOf = (brokerId: number): Finding | undefined => {
       const directory = directories[replicas.indexOf(brokerId)];
       return health.findingOf(image, { brokerId, topicId: topic.id, partition: id, directory });
     };
     const conditionOf = (brokerId: number): number => findingOf(brokerId)?.condition ?? Condition.HEALTHY;
-    const inSync = replicas.filter(each => each !== leader && isr.includes(each) && cluster.isActive(each));
+    const inSync = this.successorsOf(image, topic.partitions[id]!).filter(each => each !== leader);
     const finding = findingOf(leader);
     if (finding !== undefined && finding.condition >= Condition.FAILING) {
       // The health of a broker that sends no reports is not known.
@@ -112,6 +113,10 @@ export class HandoverControlManager {
       .filter(each => !isDrained(configs, each) && conditionOf(each) < Condition.FAILING)
       .sort((a, b) => conditionOf(a) - conditionOf(b));
     return { finding: DRAINED, successors };
+  }
+
+  private successorsOf({ cluster }: MetadataImage, { replicas, isr }: PartitionRegistration): number[] {
+    return replicas.filter(id => isr.includes(id) && cluster.isActive(id));
   }
 
   private *ledBy({ topics }: MetadataImage, brokerId: number): Iterable<[TopicImage, number]> {
