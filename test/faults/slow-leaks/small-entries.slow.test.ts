@@ -24,14 +24,18 @@ const UNLIMITED = 1e9;
 const KEPT_TO_COUNTED_MAX = 1.35;
 
 /** Adds many entries, and compares the memory that they keep with the bytes that their budget has counted. */
-async function expectCounted(add: (index: number) => unknown, countedBytes: () => number): Promise<void> {
+async function expectCounted(
+  add: (index: number) => unknown,
+  countedBytes: () => number,
+  entries = ENTRIES,
+): Promise<void> {
   // The first entries also compile code and load codecs.
-  for (let index = 0; index < ENTRIES / 10; index++) await add(ENTRIES + index);
+  for (let index = 0; index < entries / 10; index++) await add(entries + index);
   const [before, countedBefore] = [await usedMemory(), countedBytes()];
-  for (let index = 0; index < ENTRIES; index++) await add(index);
+  for (let index = 0; index < entries; index++) await add(index);
   const after = await usedMemory();
-  const kept = (after.heapBytes + after.mallocBytes - before.heapBytes - before.mallocBytes) / ENTRIES;
-  const counted = (countedBytes() - countedBefore) / ENTRIES;
+  const kept = (after.heapBytes + after.mallocBytes - before.heapBytes - before.mallocBytes) / entries;
+  const counted = (countedBytes() - countedBefore) / entries;
   expect(kept / counted, `an entry keeps ${kept} bytes, and counts as ${counted}`).toBeLessThan(
     KEPT_TO_COUNTED_MAX,
   );
@@ -108,6 +112,8 @@ describe.runIf(KNOWS_MALLOC)('a budget counts the memory that its smallest entri
     await expectCounted(
       () => sender.send([Buffer.allocUnsafe(14)], undefined, false),
       () => budget.unsentBytes,
+      // What malloc has given out varies by about 2.5 MB, which is half of what 10,000 of these entries keep.
+      4 * ENTRIES,
     );
   });
 });
