@@ -38,7 +38,8 @@ const operate = (script: string, options: MachineCommandOptions = {}) =>
 const json = async (script: string) => JSON.parse((await operate(script)).stdout);
 const check = () => operate(CHECK, { allowedExitCodes: [1, 2, 3] });
 /** systemd gives each start of a service a new id. */
-const starts = () => onNodes('systemctl show odradek --value --property InvocationID');
+const START = 'systemctl show odradek --value --property InvocationID';
+const starts = () => onNodes(START);
 
 /** Runs a block of the page as the operator. VERBOSE=1 prints its output. */
 async function follow(title: string, edit = (text: string) => text): Promise<void> {
@@ -203,30 +204,6 @@ test('all machines can be told to restart at once, and one stops at a time', asy
   await expectServing();
 });
 
-test('a version that has broken one node is rolled back, although a topic has one replica', async () => {
-  const install = async (version: string, order: readonly string[]) => {
-    await operate(`cp ${workstation.upload(await builtPackage('deb', version))} odradek.deb`);
-    await follow('Change the version', text => text.replace(FIRST.join(' '), order.join(' ')));
-  };
-  await operate(`odradek topic create scratch -p 3 -r 1 ${ADMIN}`);
-  await machines.get('kafka-2').run(`cat >/etc/systemd/system/odradek.service.d/broken.conf <<'END'
-[Service]
-ExecStartPre=sh -c '! odradek --version | grep -F ${NEXT_VERSION}'
-END`);
-  const before = await starts();
-  await expect(install(NEXT_VERSION, FIRST)).rejects.toThrow('the node does not run');
-  expect((await starts())[2]).toBe(before[2]);
-  await ledger.advances();
-  await expect(install(RELEASE, FIRST)).rejects.toThrow('Mend node 200 first');
-  await install(RELEASE, ['kafka-2', 'kafka-1']);
-  await machines
-    .get('kafka-2')
-    .run('rm /etc/systemd/system/odradek.service.d/broken.conf; systemctl daemon-reload');
-  await operate(`odradek topic delete scratch ${ADMIN}`);
-  await expectServing();
-  expect((await brokers()).map(broker => broker.version)).toEqual(FIRST.map(() => reportedVersion(RELEASE)));
-}, 600_000);
-
 test('an upgrade and a rollback restart each node with the other package, and a pin of root blocks no broker', async () => {
   const changeTo = async (version: string) => {
     await operate(`cp ${workstation.upload(await builtPackage('deb', version))} odradek.deb`);
@@ -338,6 +315,34 @@ test('full disks page somebody and fail the check of the cluster, until there is
 }, 600_000);
 
 // The nodes cannot know that the page cache has survived. They report a possible loss, so this follows the tests of alerts.
+// This is no routine: a partition has no leader for over a minute, which rightly pages somebody.
+test('a version that has broken one node is rolled back, although a topic has one replica', async () => {
+  const install = async (version: string, order: readonly string[]) => {
+    await operate(`cp ${workstation.upload(await builtPackage('deb', version))} odradek.deb`);
+    await follow('Change the version', text => text.replace(FIRST.join(' '), order.join(' ')));
+  };
+  await operate(`odradek topic create scratch -p 4 -r 1 ${ADMIN}`);
+  await machines.get('kafka-2').run(`cat >/etc/systemd/system/odradek.service.d/broken.conf <<'END'
+[Service]
+ExecStartPre=sh -c '! odradek --version | grep -F ${NEXT_VERSION}'
+END`);
+  const lastStart = () => machines.get('kafka-3').output(START);
+  const before = await lastStart();
+  await expect(install(NEXT_VERSION, FIRST)).rejects.toThrow('the node does not run');
+  expect(await lastStart()).toBe(before);
+  await ledger.advances();
+  await expect(install(RELEASE, FIRST)).rejects.toThrow('Mend node 200 first');
+  await install(RELEASE, ['kafka-2', 'kafka-1']);
+  await machines
+    .get('kafka-2')
+    .run('rm /etc/systemd/system/odradek.service.d/broken.conf; systemctl daemon-reload');
+  await operate(`odradek topic delete scratch ${ADMIN}`);
+  await expectServing();
+  expect((await brokers()).map(broker => broker.version)).toEqual(
+    nodes().map(() => reportedVersion(RELEASE)),
+  );
+}, 600_000);
+
 test('the cluster takes writes again after a power cut of all machines', async () => {
   const all = nodes();
   await Promise.all(all.map(node => node.powerOff()));
