@@ -12,7 +12,8 @@ export const OPERATOR = 'alice';
 const INSTALLED = 'systemd-sysv dbus sudo curl ca-certificates iproute2 procps openssh-server openssl';
 
 /** The packages in apt's cache, which `apt-get install` installs without a network. */
-const OFFERED = 'prometheus kcat jq nodejs libatomic1 python3-confluent-kafka bash-completion rpm';
+const OFFERED =
+  'prometheus kcat jq nodejs libatomic1 python3-confluent-kafka bash-completion rpm needrestart faketime';
 
 const SETUP = `
 apt-get install -qq --download-only ${OFFERED}
