@@ -75,8 +75,9 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   'src/programs/diagnosis': [[OWN_FILES], ['why'], ['health'], ['doctor', 'migration']],
   'src/programs/nodes': [
     [OWN_FILES],
-    ['host'],
+    ['host', 'check'],
     ['format'],
+    ['bundle'],
     ['security', 'recovery', 'container'],
     ['install'],
     ['maintenance', 'service'],

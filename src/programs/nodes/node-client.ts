@@ -19,8 +19,12 @@ export function interBrokerListenerOf({
 }
 
 /** The certificate and the login with which the node connects to other brokers. Throws {@link ToolError}. */
-export function interBrokerSecurity({ runtime }: NodeContext, config: KafkaConfig): ConnectionSecurity {
-  const name = config.interBrokerListenerName;
+export function interBrokerSecurity(context: NodeContext, config: KafkaConfig): ConnectionSecurity {
+  return securityAt(context, config, config.interBrokerListenerName);
+}
+
+/** The certificate and the login with which the node connects to the listener `name`. Throws {@link ToolError}. */
+export function securityAt({ runtime }: NodeContext, config: KafkaConfig, name: string): ConnectionSecurity {
   const sasl = SaslLogin.at(runtime, silentLogger, config, name);
   if (config.protocolOf(name)?.endsWith('SSL') !== true) return { sasl };
   try {

@@ -28,8 +28,9 @@ import type { Suggest } from '../diagnosis/suggest.ts';
 import { type History, historyOf, missingJournals } from '../diagnosis/why/causes.ts';
 import { healingOf } from '../diagnosis/why/why-healing.ts';
 import { readMetrics } from './metrics-page.ts';
-import { brokerKeyNamed, shownValue } from './shown-settings.ts';
+import { shownValue } from './shown-settings.ts';
 import type { SupportBundle } from './support-bundle.ts';
+import { brokerKeyNamed } from '../nodes/plain-settings.ts';
 
 /* The parts of a support bundle that come from the cluster. None of these requests reads a record. */
 

@@ -8,7 +8,7 @@ import { formatHostAndPort, isLoopback, isWildcardHost } from '../../common/conf
 import type { Administration } from '../../common/runtime/administration.ts';
 import { counted } from '../diagnosis/counted.ts';
 import { suggestFor } from '../diagnosis/suggest.ts';
-import { CONFIGURATION_PATH } from '../nodes/install/layout.ts';
+import { CONFIGURATION_PATH } from '../nodes/layout.ts';
 import { interBrokerListenerOf, interBrokerSecurity } from '../nodes/node-client.ts';
 import type { NodeContext } from '../nodes/node-context.ts';
 import { BROKERS_PARTS, type ClusterAccess, collectCluster } from './cluster-parts.ts';

@@ -2,7 +2,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { ToolError } from '../../common/base/tool-error.ts';
 import type { Administration } from '../../common/runtime/administration.ts';
 import type { Disk } from '../../common/runtime/runtime.ts';
-import { SERVICE } from '../nodes/install/layout.ts';
+import { SERVICE } from '../nodes/layout.ts';
 
 /* Reads the end of a node's log. */
 

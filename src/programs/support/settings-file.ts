@@ -6,7 +6,8 @@ import type { PropertyEntry } from '../../common/config/properties/properties-fi
 import { configInput, readPropertiesFile, surroundingsOf } from '../nodes/configuration-files.ts';
 import type { NodeContext } from '../nodes/node-context.ts';
 import { type Redactor, SECRET_FIELD } from './redactor.ts';
-import { brokerKeyNamed, shownValue } from './shown-settings.ts';
+import { shownValue } from './shown-settings.ts';
+import { brokerKeyNamed } from '../nodes/plain-settings.ts';
 
 /* Reads the files of settings on this machine, and teaches the redactor their secrets. */
 

@@ -39,7 +39,7 @@ export function hasBackupKey(config: KafkaConfig): boolean {
 }
 
 /** Returns `undefined` if the configuration gives no key. Throws {@link ToolError} if the key is unusable. */
-export function backupKeyOf(disk: Disk, config: KafkaConfig): BackupKey | undefined {
+export function backupKeyOf(disk: Pick<Disk, 'readFileSync'>, config: KafkaConfig): BackupKey | undefined {
   const given = config.optionalString('backup.key');
   const file = config.optionalString('backup.key.file');
   if (given !== null && file !== null)
@@ -55,7 +55,7 @@ export function backupKeyOf(disk: Disk, config: KafkaConfig): BackupKey | undefi
   return new BackupKey(secret);
 }
 
-function readKeyFile(disk: Disk, path: string): string {
+function readKeyFile(disk: Pick<Disk, 'readFileSync'>, path: string): string {
   try {
     return decodeText(disk.readFileSync(path)).text;
   } catch (error) {

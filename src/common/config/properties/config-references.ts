@@ -1,4 +1,4 @@
-import { join, resolve } from 'node:path';
+import { join, posix, resolve } from 'node:path';
 import { parsePropertiesFile } from './properties-file.ts';
 
 /** The machine that a configuration is read on. */
@@ -105,6 +105,23 @@ export class ConfigReferences {
       warning = `\${${variable}} is taken as it is; the variable of the environment is \${env:${variable}}`;
     }
     return problem === undefined ? { ok: true, text: resolved, warning } : { ok: false, problem };
+  }
+
+  /** Gives each reference to a file the path that `move` returns for that file. It reads nothing. */
+  withMovedFiles(text: string, move: (path: string) => string): string {
+    return text.replace(REFERENCE, (reference, name: string, path: string | undefined, key: string) => {
+      const provider = this.providers.get(name);
+      if (provider === undefined || 'unknownClass' in provider || provider.kind === 'env') return reference;
+      if (provider.kind === 'file')
+        return path === undefined ? `\${${name}:${move(key)}}` : `\${${name}:${move(path)}:${key}}`;
+      const moved = move(posix.join(path ?? '', key));
+      return `\${${name}:${posix.dirname(moved)}:${posix.basename(moved)}}`;
+    });
+  }
+
+  /** Puts `standIn` in the place of each reference that cannot be resolved on this machine. */
+  withStandIns(text: string, standIn: string): string {
+    return text.replace(REFERENCE, reference => (this.resolve(reference).ok ? reference : standIn));
   }
 
   private lookUp(

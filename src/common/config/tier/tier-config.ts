@@ -229,3 +229,9 @@ function checkCatalog(config: KafkaConfig, keys: PrefixedKeys<(typeof CATALOG_KE
   }
   for (const { name } of CATALOG_KEYS) keys.number(name);
 }
+
+/** The directory of a broker's store; `undefined` for a bucket, and without a store. */
+export function storeDirectoryOf(config: KafkaConfig): string | undefined {
+  const store = config.processRoles.has('broker') ? tierConfigOf(config)?.store : undefined;
+  return store?.kind === 'directory' ? store.root : undefined;
+}

@@ -1,7 +1,7 @@
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import type { Network, TlsTrial, TlsTrialOptions } from '../../runtime/runtime.ts';
-import { type ListenerTls, TlsProblem } from './listener-tls.ts';
+import { type ListenerTls, OWN_AUTHORITY, TlsProblem } from './listener-tls.ts';
 import { tlsInputOf } from './node-listeners.ts';
 
 /** A failed handshake of a listener's stores with themselves. */
@@ -65,7 +65,7 @@ export async function checkHandshake(
   } else if (isForNodes && refusal !== undefined) {
     text = `connects nodes, and refuses its own certificate in ${origin}: ${refusal.fault}. ${refusal.advice}`;
   } else if (isForNodes && otherHost !== undefined) {
-    text = `connects nodes, and its certificate in ${origin} is not for ${host}. Add that host to its subjectAltName, or correct advertised.listeners`;
+    text = `connects nodes, and its certificate in ${origin} is not for ${host}. ${otherHostAdvice(tls)}`;
   } else {
     return undefined;
   }
@@ -74,6 +74,12 @@ export async function checkHandshake(
   const separatesNodes = isForNodes && (isForQuorum || !isAlone);
   const isCertain = isAlone || failure !== undefined || refusal?.isUnknownAuthority === false;
   return { message: `${owner} ${text}`, separatesNodes, isError: separatesNodes && isCertain };
+}
+
+/** Says what to do about a certificate that is not for the advertised host. */
+export function otherHostAdvice({ certificate }: ListenerTls): string {
+  const isOwn = certificate?.chain.some(({ subject }) => OWN_AUTHORITY.test(subject));
+  return `Add that host to its subjectAltName${isOwn ? " with 'odradek security renew'" : ''}, or correct advertised.listeners`;
 }
 
 /** Returns a message if the listener trusts only expired certificates, so that it can connect to no other node. */

@@ -67,7 +67,7 @@ export interface ListenerTlsInput {
 
 const IP_ADDRESS = /^[\d.]+$|:/;
 /** The names of the authorities that `odradek security` makes. */
-const OWN_AUTHORITY = /^CN=Kafka (cluster|authority) \S+$/;
+export const OWN_AUTHORITY = /^CN=Kafka (cluster|authority) \S+$/;
 /** The most expired certificates of a trust store that a message names. */
 const NAMED_MAX = 3;
 const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3'];

@@ -6,7 +6,6 @@ import { formatHostAndPort } from '../../../common/config/listeners.ts';
 import {
   clusterFormatArguments,
   FORMAT_ARGUMENTS_FILE,
-  parseFormatArguments,
   parseListedVoters,
 } from '../format/format-arguments.ts';
 import { surveyQuorum, type Verdict } from '../format/quorum-survey.ts';
@@ -18,10 +17,11 @@ import {
   type ListedVoter,
   refuseUnownedData,
 } from '../format/storage-formatter.ts';
-import { type Bundle, KEY_DIRECTORY } from '../security/bundle.ts';
-import type { Installation } from './installation.ts';
+import { clusterIdOf } from '../bundle/bundle.ts';
+import { attempt, type Installation } from './installation.ts';
 import { otherControllersOf } from './machine-checks.ts';
 import { backupsInStore } from './store-access.ts';
+import { KEY_DIRECTORY } from '../layout.ts';
 
 /*
  * An empty disk does not show whether its cluster is new, so the other controllers are asked:
@@ -41,10 +41,6 @@ export const BACKUP_FOUND =
   'the store has a backup of this cluster, so its bundles begin no empty one. If all its disks are lost, restore it as ' +
   "RESTORE.md says, or make a new cluster with 'odradek cluster init' and another --directory";
 
-function clusterIdOf(bundle: Bundle | undefined): string | undefined {
-  return bundle && parseFormatArguments(bundle.files.get(FORMAT_ARGUMENTS_FILE)!.split(/\r?\n/)).clusterId;
-}
-
 /** Returns the identity of each formatted directory. Throws if a directory has data that is not this node's. */
 export function ownDirectories({
   context,
@@ -56,7 +52,11 @@ export function ownDirectories({
   // A restore and a recovery give the cluster a new id, which its bundles do not know.
   const wasInstalled = previous !== undefined && clusterIdOf(previous) === clusterId;
   const formatted = new Map<string, MetaProperties>();
-  for (const path of directoriesOf(config)) {
+  // The check `data` reports a dead disk.
+  const readable = directoriesOf(config).filter(path =>
+    attempt(() => [readMetaProperties(context.runtime.disk, path)]),
+  );
+  for (const path of readable) {
     const found = readMetaProperties(context.runtime.disk, path);
     if (found === undefined) continue;
     formatted.set(path, found);
@@ -69,7 +69,7 @@ export function ownDirectories({
         `into ${FORMAT_ARGUMENTS_FILE} on your workstation, and run 'odradek cluster bundle'`,
     );
   }
-  const empty = directoriesOf(config).filter(path => !formatted.has(path));
+  const empty = readable.filter(path => !formatted.has(path));
   refuseUnownedData(context.runtime, config, empty, formatted.size > 0);
   return formatted;
 }
@@ -142,6 +142,12 @@ export function identityOf(
     );
   }
   if (isController && kind === 'alone') return { clusterId, initialVoters: { kind: 'standalone' } };
+  if (isController && kind === 'new-quorum' && first.voters.length === 0) {
+    throw new ToolError(
+      'no controller has run yet, and this cluster was to begin on one machine, so nothing is formatted. Restore it as ' +
+        "RESTORE.md says, or make a new cluster of all machines with 'odradek cluster init' and another --directory",
+    );
+  }
   const isFirstVoter =
     isController &&
     kind !== 'known' &&

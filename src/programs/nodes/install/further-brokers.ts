@@ -3,16 +3,38 @@ import { readMetaProperties } from '../../../broker/log/directories/meta-propert
 import { registeredNodes } from '../../../broker/membership/unowned-data.ts';
 import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
 import { nodesOf } from '../host/host-nodes.ts';
-import { hostOf } from '../security/bundle.ts';
 import { formatDirectories } from './first-format.ts';
 import type { Installation } from './installation.ts';
-import { CONFIGURATION_PATH, DROP_IN, SERVICE } from './layout.ts';
+import { CONFIGURATION_PATH, DROP_IN, HOST_FILE, SERVICE } from '../layout.ts';
 import { unitProperty } from './service.ts';
+import { BROKERS_MAX, formattedIndexes } from '../host/host-plan.ts';
+import { directoriesOf } from '../format/storage-formatter.ts';
+import { interBrokerListenerOf } from '../node-client.ts';
 
 /* The brokers that `odradek host start` runs beside the node of the bundle. They are lost with its disk. */
 
-async function runsHost({ admin }: Installation): Promise<boolean> {
-  return (await unitProperty(admin, SERVICE, 'ExecStart')).includes(' host start ');
+/** The command line of the service after this installation, if it runs several brokers. */
+async function hostCommand({ admin, files }: Installation): Promise<string | undefined> {
+  const bundled = files
+    .get(HOST_FILE)
+    ?.toString()
+    .match(/^ExecStart=.*/gm)
+    ?.at(-1);
+  const command = bundled ?? (await unitProperty(admin, SERVICE, 'ExecStart'));
+  return command.includes(' host start ') ? command : undefined;
+}
+
+/** The directories of the further brokers that the service has or will start. They lie beside those of the node. */
+export async function furtherDirectories(installation: Installation, cores: number): Promise<string[]> {
+  const { context, config, configuration } = installation;
+  const command = await hostCommand(installation);
+  if (command === undefined) return [];
+  const wanted = Number(/ --brokers[ =](\d+)/.exec(command)?.[1] ?? cores);
+  const formatted = formattedIndexes(context.runtime.disk, config).map(index => index + 1);
+  const count = Math.min(Math.max(1, wanted, ...formatted), BROKERS_MAX);
+  return nodesOf(context, { config: configuration, override: [] }, count)
+    .slice(1)
+    .flatMap(node => directoriesOf(node.config));
 }
 
 /**
@@ -25,7 +47,7 @@ export async function formatFurtherBrokers(
 ): Promise<void> {
   const { context, config } = installation;
   const { disk } = context.runtime;
-  if (!(await runsHost(installation))) return;
+  if ((await hostCommand(installation)) === undefined) return;
   const registered = registeredNodes(disk, config.metadataLogDir);
   let count = 1;
   while (registered?.has(config.nodeId + count)) count++;
@@ -33,7 +55,7 @@ export async function formatFurtherBrokers(
   const kind = config.quorumVoters.length > 0 ? 'fixed' : 'none';
   for (const node of nodesOf(context, { config: CONFIGURATION_PATH, override: [] }, count).slice(1)) {
     if (readMetaProperties(disk, node.config.metadataLogDir) !== undefined) continue;
-    const broker = { ...installation, config: node.config };
+    const broker = { ...installation, config: node.config, directories: directoriesOf(node.config) };
     requireMounts(broker);
     await formatDirectories(broker, { clusterId, initialVoters: { kind } });
   }
@@ -46,9 +68,9 @@ export async function warnOfMissingBrokers(
 ): Promise<void> {
   const { context, config } = installation;
   const missing = brokers.filter(
-    ({ id, host, fenced }) => fenced && host === hostOf(config) && id !== config.nodeId,
+    ({ id, host, fenced }) => fenced && host === interBrokerListenerOf(config).host && id !== config.nodeId,
   );
-  if (missing.length === 0 || (await runsHost(installation))) return;
+  if (missing.length === 0 || (await hostCommand(installation)) !== undefined) return;
   context.complain(
     `Warning: the cluster also has broker ${missing.map(({ id }) => id).join(', ')} on this machine, and the service ` +
       `runs only node ${config.nodeId}. To run all of them:`,

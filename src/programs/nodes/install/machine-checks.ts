@@ -1,16 +1,27 @@
 import { durationText } from '../../../common/base/text/time-text.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
-import { tierConfigOf } from '../../../common/config/tier/tier-config.ts';
-import type { Network } from '../../../common/runtime/runtime.ts';
-import { directoriesOf } from '../format/storage-formatter.ts';
-import { hostOf } from '../security/bundle.ts';
-import type { Installation } from './installation.ts';
-import { isWithin, Mounts } from './mounts.ts';
-import { mountPointsOfDropIn } from './service.ts';
+import { storeDirectoryOf } from '../../../common/config/tier/tier-config.ts';
+import type { Disk, Network } from '../../../common/runtime/runtime.ts';
+import { attempt, type Installation } from './installation.ts';
+import { Mounts } from './mounts.ts';
+import { mountPointsOfDropIn, unitProperty } from './service.ts';
+import { hiddenAbove, SERVICE } from '../layout.ts';
+import { ToolError } from '../../../common/base/tool-error.ts';
+import type { NodeContext } from '../node-context.ts';
+import type { Administration } from '../../../common/runtime/administration.ts';
 
 /** The checks whose problems `--ignore` turns into warnings. */
-export const IGNORABLE_CHECKS = ['names', 'clock', 'mount', 'store'] as const;
+export const IGNORABLE_CHECKS = [
+  'names',
+  'clock',
+  'mount',
+  'store',
+  'history',
+  'config',
+  'data',
+  'peers',
+] as const;
 
 export interface Finding {
   readonly check: (typeof IGNORABLE_CHECKS)[number] | 'ports' | 'paths';
@@ -20,15 +31,26 @@ export interface Finding {
 }
 
 const CLOCK_TOLERANCE_MS = 60_000;
-/** The unit hides these directories from the service. */
-const HIDDEN = ['/home', '/root', '/run/user', '/tmp', '/var/tmp'];
+
+/** Prints the warnings, and throws {@link ToolError} with all problems. */
+export function judge(context: NodeContext, findings: readonly Finding[], ignored: readonly string[]): void {
+  const isProblem = ({ check, isWarning }: Finding): boolean => !isWarning && !ignored.includes(check);
+  for (const finding of findings) if (!isProblem(finding)) context.complain(`Warning: ${finding.message}`);
+  const problems = findings.filter(isProblem);
+  if (problems.length === 0) return;
+  const checks = [...new Set(problems.map(({ check }) => check))];
+  const lines = problems.map(({ check, message }) => `${check}: ${message}`);
+  if (checks.every(check => IGNORABLE_CHECKS.some(each => each === check)))
+    lines.push(`If you mean it nevertheless, add ${checks.map(check => `--ignore ${check}`).join(' ')}.`);
+  throw new ToolError(`this machine cannot take the bundle yet:\n${lines.join('\n')}`);
+}
 
 /** Checks that the machine can run the node. It changes nothing. `isRunning`: the node holds its ports itself. */
 export async function checkMachine(installation: Installation, isRunning: boolean): Promise<Finding[]> {
   return [
     ...(await checkNames(installation)),
     ...(await checkClock(installation)),
-    ...(isRunning ? [] : await checkPorts(installation)),
+    ...(await checkPorts(installation, isRunning)),
     ...checkMounts(installation),
   ];
 }
@@ -41,9 +63,8 @@ export function otherControllersOf(config: KafkaConfig): HostAndPort[] {
   return named.filter(address => !isOwn(address));
 }
 
-async function checkNames({ context, config }: Installation): Promise<Finding[]> {
+async function checkNames({ context, config, host: own }: Installation): Promise<Finding[]> {
   const { network } = context.runtime;
-  const own = hostOf(config);
   const others = new Set(otherControllersOf(config).map(({ host }) => host));
   others.delete(own);
   const messages = await Promise.all(
@@ -80,17 +101,59 @@ async function checkClock({ context, admin, bundle }: Installation): Promise<Fin
   return [{ check: 'clock', isWarning: true, message }];
 }
 
-async function checkPorts({ context, config }: Installation): Promise<Finding[]> {
+async function checkPorts(
+  { context, admin, account, config, installed }: Installation,
+  isRunning: boolean,
+): Promise<Finding[]> {
+  const { network, disk } = context.runtime;
+  // A node that is starting must find its ports free, and further brokers have ports that no file names.
+  const own = isRunning
+    ? [...(installed ? addressesOf(installed) : []).map(({ port }) => port), ...portsOf(disk, account.uid)]
+    : [];
+  const lowest = await lowestPort(admin, disk);
   const findings: Finding[] = [];
-  for (const address of [...config.listeners, ...(config.metricsListener ? [config.metricsListener] : [])]) {
-    const problem = await whyNotBound(context.runtime.network, address);
+  for (const { host, port } of addressesOf(config)) {
+    if (port < lowest && port > 0) {
+      const message = `the service may not listen on port ${port}. Choose one from ${lowest} on`;
+      findings.push({ check: 'ports', message });
+      continue;
+    }
+    const foreign = await whyNotBound(network, { host, port: 0 });
+    const problem = foreign ?? (own.includes(port) ? undefined : await whyNotBound(network, { host, port }));
     if (problem === undefined) continue;
-    const message =
-      `the node cannot listen on port ${address.port}: ${problem}. Stop the program that ` +
-      `'ss -ltnp sport = :${address.port}' shows`;
-    findings.push({ check: 'ports', message });
+    const advice = foreign
+      ? 'Name an address of this machine'
+      : `Stop the program that 'ss -ltnp sport = :${port}' shows, or choose another port`;
+    findings.push({
+      check: 'ports',
+      message: `the node cannot listen on port ${port}: ${problem}. ${advice}`,
+    });
   }
   return findings;
+}
+
+function addressesOf({ listeners, metricsListener }: KafkaConfig): HostAndPort[] {
+  return [...listeners, ...(metricsListener ? [metricsListener] : [])];
+}
+
+/** The ports on which the processes of a user listen. */
+function portsOf(disk: Disk, uid: number): number[] {
+  const LISTENING = '0A';
+  const lines = ['tcp', 'tcp6'].flatMap(
+    name => attempt(() => disk.readFileSync(`/proc/net/${name}`).toString().split('\n')) ?? [],
+  );
+  return lines.flatMap(line => {
+    const [, local, , state, , , , owner] = line.trim().split(/\s+/);
+    return state === LISTENING && Number(owner) === uid ? [Number.parseInt(local!.split(':')[1]!, 16)] : [];
+  });
+}
+
+/** The lowest port on which the service may listen. */
+async function lowestPort(admin: Administration, disk: Disk): Promise<number> {
+  if ((await unitProperty(admin, SERVICE, 'AmbientCapabilities')).includes('cap_net_bind_service')) return 0;
+  return Number(
+    attempt(() => disk.readFileSync('/proc/sys/net/ipv4/ip_unprivileged_port_start').toString()) ?? 1024,
+  );
 }
 
 async function whyNotBound(network: Network, { host, port }: HostAndPort): Promise<string | undefined> {
@@ -102,22 +165,16 @@ async function whyNotBound(network: Network, { host, port }: HostAndPort): Promi
   }
 }
 
-/** The directory of the store; `undefined` for a bucket, and without a store. */
-export function storeDirectoryOf(config: KafkaConfig): string | undefined {
-  const store = config.processRoles.has('broker') ? tierConfigOf(config)?.store : undefined;
-  return store?.kind === 'directory' ? store.root : undefined;
-}
-
 /** An empty mount point must not be taken for an empty disk, or for the shared store. */
-export function checkMounts({ context, admin, config }: Installation): Finding[] {
+export function checkMounts({ context, admin, config, directories }: Installation): Finding[] {
   const { disk } = context.runtime;
   const mounts = Mounts.read(disk);
   const findings: Finding[] = [];
-  const data = directoriesOf(config).map(path => admin.realPath(path));
+  const data = directories.map(path => admin.realPath(path));
   const named = storeDirectoryOf(config);
   const store = named === undefined ? undefined : admin.realPath(named);
   for (const path of store === undefined ? data : [...data, store]) {
-    const hidden = HIDDEN.find(each => isWithin(path, each));
+    const hidden = hiddenAbove(path);
     const missing = mounts.missingAbove(path, mountPointsOfDropIn(disk));
     const point = mounts.holding(path);
     if (hidden !== undefined) {

@@ -1,4 +1,5 @@
 import type { Disk } from '../../../common/runtime/runtime.ts';
+import { isWithin } from '../layout.ts';
 
 /** The mount points of a machine: those that are mounted, and those that `/etc/fstab` expects. */
 export class Mounts {
@@ -28,11 +29,6 @@ export class Mounts {
       point => point !== '/' && isWithin(path, point) && !this.mounted.includes(point),
     );
   }
-}
-
-/** Whether `path` is `directory`, or lies below it. */
-export function isWithin(path: string, directory: string): boolean {
-  return directory === '/' || `${path}/`.startsWith(`${directory}/`);
 }
 
 function mountPointsIn(table: string): string[] {

@@ -1,29 +1,34 @@
 import { dirname } from 'node:path';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { Ownership } from '../../../common/runtime/administration.ts';
-import { type NodeContext, readTextFile } from '../node-context.ts';
-import { type Bundle, bundleText, CONFIGURATION_FILE, KEY_DIRECTORY } from '../security/bundle.ts';
+import { type NodeContext, readFile } from '../node-context.ts';
+import { type Bundle, bundleText, portableContent } from '../bundle/bundle.ts';
 import { replaceFiles } from '../security/secured-files.ts';
 import type { Installation } from './installation.ts';
-import { INSTALLED_BUNDLE } from './layout.ts';
+import { CONFIGURATION_PATH, INSTALLED_BUNDLE, installedPath, isWithin, KEY_DIRECTORY } from '../layout.ts';
+import { relationOf } from '../bundle/revisions.ts';
+
+/** The content of a file of this machine, in the form that it would have in a bundle. */
+export function presentContent(context: NodeContext, path: string): Buffer | undefined {
+  return context.runtime.disk.statSync(path) && portableContent(readFile(context, path));
+}
 
 /**
- * Returns the text that each file of `bundle` is to have on this machine. A file that was changed here stays as it is,
+ * Returns the content that each file of `bundle` is to have on this machine. A file that was changed here stays as it is,
  * as long as the bundles do not change it. Throws {@link ToolError} if both have changed it.
  */
 export function mergedFiles(
   context: NodeContext,
   bundle: Bundle,
   previous: Bundle | undefined,
-): Map<string, string> {
+): Map<string, Buffer> {
   const conflicts: string[] = [];
-  const merged = [...bundle.files].map(([name, text]): [string, string] => {
-    const path = `${KEY_DIRECTORY}/${name}`;
-    const present =
-      context.runtime.disk.statSync(path) === undefined ? undefined : readTextFile(context, path);
+  const merged = [...bundle.files].map(([name, bytes]): [string, Buffer] => {
+    const path = installedPath(name);
+    const present = presentContent(context, path);
     const installed = previous?.files.get(name);
-    if (present === undefined || present === text || present === installed) return [name, text];
-    if (text !== installed) conflicts.push(path);
+    if (present === undefined || present.equals(bytes) || installed?.equals(present)) return [name, bytes];
+    if (!installed?.equals(bytes)) conflicts.push(path);
     return [name, present];
   });
   if (conflicts.length > 0) {
@@ -36,40 +41,40 @@ export function mergedFiles(
   return new Map(merged);
 }
 
-/** Writes the files that differ, and remembers the bundle. Returns whether the configuration has changed. */
-export function placeFiles(installation: Installation, files: ReadonlyMap<string, string>): boolean {
+/** Writes the files that differ, by path, and remembers the bundle. */
+export function placeFiles(installation: Installation, files: ReadonlyMap<string, Buffer>): void {
   const { context, account, bundle, previous } = installation;
   context.runtime.disk.makeDirectorySync(KEY_DIRECTORY);
   own(installation, KEY_DIRECTORY, { uid: 0, gid: account.gid, mode: 0o750 });
-  const written = [...files].filter(([name, text]) =>
-    place(installation, `${KEY_DIRECTORY}/${name}`, text, { uid: 0, gid: account.gid, mode: 0o640 }),
-  );
+  // The node may start at any moment, so its configuration follows all that it needs.
+  const paths = [...[...files.keys()].filter(path => path !== CONFIGURATION_PATH), CONFIGURATION_PATH];
+  for (const path of paths) {
+    const access = isWithin(path, KEY_DIRECTORY)
+      ? { gid: account.gid, mode: 0o640 }
+      : { gid: 0, mode: 0o644 };
+    place(installation, path, files.get(path)!, { uid: 0, ...access });
+  }
   // The bundle comes last, so that the files of an interrupted run do not count as changed on this machine.
-  const isSame =
-    previous !== undefined &&
-    bundleText({ ...bundle, createdMs: previous.createdMs }) === bundleText(previous);
-  if (!isSame) place(installation, INSTALLED_BUNDLE, bundleText(bundle), { uid: 0, gid: 0, mode: 0o600 });
-  return written.some(([name]) => name === CONFIGURATION_FILE);
+  if (previous === undefined || relationOf(bundle, previous) !== 'same')
+    place(installation, INSTALLED_BUNDLE, bundleText(bundle), { uid: 0, gid: 0, mode: 0o600 });
 }
 
-/** Gives a file its text and its owner. Returns whether the text has changed. */
+/** Gives a file its content and its owner. */
 export function place(
   installation: Installation,
   path: string,
-  content: string,
+  content: string | Buffer,
   ownership: Ownership,
-): boolean {
+): void {
   const { context, admin } = installation;
-  const { disk } = context.runtime;
-  if (disk.statSync(path) !== undefined && readTextFile(context, path) === content) {
+  if (presentContent(context, path)?.equals(Buffer.from(content))) {
     own(installation, path, ownership);
-    return false;
+    return;
   }
-  disk.makeDirectorySync(dirname(path));
+  context.runtime.disk.makeDirectorySync(dirname(path));
   // A running node reads its keys at any moment, so the file has its owner before it has its name.
   replaceFiles(context, [{ path, content, isPrivate: true }], next => admin.setOwnership(next, ownership));
   installation.changed(`wrote ${path}`);
-  return true;
 }
 
 function own({ admin, changed }: Installation, path: string, wanted: Ownership): void {

@@ -1,20 +1,19 @@
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
-import { type NodeContext, readTextFile } from '../node-context.ts';
-import { hostOf } from '../security/bundle.ts';
+import { readTextFile } from '../node-context.ts';
 import type { SecuredDirectory } from '../security/secured-directory.ts';
-import { replaceFiles } from '../security/secured-files.ts';
+import type { NewFile } from '../security/secured-files.ts';
 
 export const PROMETHEUS_FILE = 'prometheus.yml';
 export const RULES_FILE = 'prometheus-rules.yml';
 
-/** Writes a whole configuration of Prometheus for the nodes, and the alert rules of this version. */
-export function writePrometheusFiles(context: NodeContext, secured: SecuredDirectory): void {
+/** A whole configuration of Prometheus for the nodes, and the alert rules of this version. */
+export function prometheusFiles({ files, nodes }: SecuredDirectory): NewFile[] {
   const installation = dirname(createRequire(import.meta.url).resolve('odradek/package.json'));
-  const targets = secured.nodes().flatMap(({ config }) => {
+  const targets = nodes.flatMap(({ config, host }) => {
     const port = config.metricsListener?.port;
-    return port === undefined ? [] : [`'${formatHostAndPort({ host: hostOf(config), port })}'`];
+    return port === undefined ? [] : [`'${formatHostAndPort({ host, port })}'`];
   });
   const configuration = `# 'odradek cluster add' and 'odradek cluster bundle' write this file anew.
 global:
@@ -31,9 +30,9 @@ scrape_configs:
     static_configs:
       - targets: [${targets.join(', ')}]
 `;
-  const rules = readTextFile(context, join(installation, 'config', RULES_FILE));
-  replaceFiles(context, [
-    { path: join(secured.path, PROMETHEUS_FILE), content: configuration, isPrivate: false },
-    { path: join(secured.path, RULES_FILE), content: rules, isPrivate: false },
-  ]);
+  const rules = readTextFile(files.context, join(installation, 'config', RULES_FILE));
+  return [
+    { path: files.pathOf(PROMETHEUS_FILE), content: configuration, isPrivate: false },
+    { path: files.pathOf(RULES_FILE), content: rules, isPrivate: false },
+  ];
 }

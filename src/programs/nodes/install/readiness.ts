@@ -12,7 +12,7 @@ import { sleep } from '../../../common/runtime/waits.ts';
 import { interBrokerListenerOf, interBrokerSecurity } from '../node-client.ts';
 import { warnOfMissingBrokers } from './further-brokers.ts';
 import type { Installation } from './installation.ts';
-import { AUTO_JOIN, SERVICE } from './layout.ts';
+import { AUTO_JOIN, SERVICE } from '../layout.ts';
 import { otherControllersOf } from './machine-checks.ts';
 import { serviceFailure, unitProperty } from './service.ts';
 
@@ -57,6 +57,16 @@ export async function awaitReadiness(
     }
     await sleep(runtime.timers, POLL_MS);
   }
+}
+
+/** Whether the running node is ready now, and is reached with the addresses and credentials of its new files. */
+export async function isReady(installation: Installation): Promise<boolean> {
+  const listener = installation.config.metricsListener;
+  if (listener === undefined) return false;
+  return (
+    ((await lackOf(installation.context.runtime, listener)) ?? (await lackInCluster(installation, false))) ===
+    undefined
+  );
 }
 
 /** `undefined` if the node is ready. */

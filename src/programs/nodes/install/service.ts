@@ -2,8 +2,7 @@ import { ToolError } from '../../../common/base/tool-error.ts';
 import type { Account, Administration } from '../../../common/runtime/administration.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { succeed } from './installation.ts';
-import { DROP_IN, SERVICE, SERVICE_USER, STATE_DIRECTORY } from './layout.ts';
-import { isWithin } from './mounts.ts';
+import { DROP_IN, isWithin, SERVICE, SERVICE_USER, STATE_DIRECTORY } from '../layout.ts';
 
 /* The unit of systemd that runs the node. */
 

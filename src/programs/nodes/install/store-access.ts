@@ -4,10 +4,9 @@ import { openSegmentStore } from '../../../broker/tiered/layout/open-segment-sto
 import { StoreError } from '../../../broker/tiered/store/object-store.ts';
 import { checkStore } from '../../../broker/tiered/store/store-check.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
-import { tierConfigOf } from '../../../common/config/tier/tier-config.ts';
-import { isSystemError } from '../../../common/runtime/system-error.ts';
-import { type Installation, succeed } from './installation.ts';
-import { type Finding, storeDirectoryOf } from './machine-checks.ts';
+import { storeDirectoryOf, tierConfigOf } from '../../../common/config/tier/tier-config.ts';
+import { attempt, type Installation, succeed } from './installation.ts';
+import type { Finding } from './machine-checks.ts';
 
 /*
  * The account of the service may have other ids on each machine. So a new store belongs to a group whose id is the same
@@ -58,16 +57,6 @@ export async function prepareStoreDirectory(installation: Installation): Promise
   if (group === '') await succeed(admin, 'groupadd', '--gid', `${store.gid}`, SHARED_GROUP);
   await succeed(admin, 'usermod', '--append', '--groups', SHARED_GROUP, account.name);
   changed(`added ${account.name} to the group of the store, ${SHARED_GROUP} (${store.gid})`);
-}
-
-/** Returns `undefined` if the system refuses `work`. */
-function attempt<T>(work: () => T): T | undefined {
-  try {
-    return work();
-  } catch (error) {
-    if (isSystemError(error)) return undefined;
-    throw error;
-  }
 }
 
 /** Tries all that the node will do with its store, with the rights of the service. */

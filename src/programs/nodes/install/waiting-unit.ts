@@ -1,7 +1,6 @@
 import type { Administration } from '../../../common/runtime/administration.ts';
-import { KEY_DIRECTORY } from '../security/bundle.ts';
 import { type Installation, succeed } from './installation.ts';
-import { SERVICE } from './layout.ts';
+import { KEY_DIRECTORY, SERVICE } from '../layout.ts';
 import { place } from './placed-files.ts';
 import { mountDependencies, runs } from './service.ts';
 

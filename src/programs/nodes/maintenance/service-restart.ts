@@ -6,7 +6,7 @@ import type { Administration } from '../../../common/runtime/administration.ts';
 import { isSystemError } from '../../../common/runtime/system-error.ts';
 import { loadConfig } from '../configuration-files.ts';
 import { formattedNodes, hasReplicas, type HostFile } from '../host/host-nodes.ts';
-import { SERVICE, STATE_DIRECTORY } from '../install/layout.ts';
+import { SERVICE, STATE_DIRECTORY } from '../layout.ts';
 import { serviceAccount, serviceEnvironment, serviceFailure, unitProperty } from '../install/service.ts';
 import type { NodeContext } from '../node-context.ts';
 import { readMetadataCopy, replay } from '../recovery/metadata-copy.ts';

@@ -6,30 +6,36 @@ import { clusterFormatArguments, FORMAT_ARGUMENTS_FILE } from '../format/format-
 import { loadConfig } from '../configuration-files.ts';
 import { readTextFile, type NodeContext } from '../node-context.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
-import { bundlePathOf, hasBundles, sharedFilesOf, writeBundles } from './bundle.ts';
+import { FolderAuthority } from './folder-authority.ts';
+import { UNKNOWN_VALUE } from './folder-node.ts';
 import { securedConfiguration, whyNotSecurable } from './secured-configuration.ts';
 import { SecuredDirectory } from './secured-directory.ts';
-import { AUTHORITY_FILE, writeNewFiles } from './secured-files.ts';
-import { checkedConfiguration, hostsOf } from './security-init.ts';
+import { AUTHORITY_FILE } from './secured-files.ts';
+import { checkedConfiguration, hostsOf, sharedFilesOf } from './security-init.ts';
+import { writeFolder } from './write-folder.ts';
 
 const AUTO_JOIN = 'controller.quorum.auto.join.enable';
 
 /** Makes the certificate and the configuration of one more node. Throws {@link ToolError}. */
-export function addNode(context: NodeContext, source: string, directory: string): void {
-  const secured = new SecuredDirectory(context, directory);
+export async function addNode(context: NodeContext, source: string, directory: string): Promise<void> {
+  const secured = SecuredDirectory.read(context, directory);
   const { config } = loadConfig(context, source);
   const text = readTextFile(context, source);
   const file = parsePropertiesFile(source, Buffer.from(text));
   const problem = whyNotSecurable(file, config);
   if (problem !== undefined) throw new ToolError(`${source}: ${problem}`);
-  const nodes = secured.nodes();
+  const { nodes, hasBundles } = secured;
   const sameId = nodes.find(({ id }) => id === config.nodeId);
   if (sameId !== undefined) {
     throw new ToolError(`${source}: ${sameId.configuration} is already of node ${config.nodeId}`);
   }
-  const other = nodes.find(node => node.config.processRoles.has('broker'));
+  const [other] = secured.brokers;
   const nodeLogin = other && saslCredentialsOf(other.config, other.config.interBrokerListenerName);
-  if (other === undefined || nodeLogin === undefined) {
+  if (
+    other === undefined ||
+    nodeLogin === undefined ||
+    [nodeLogin.user, nodeLogin.password].includes(UNKNOWN_VALUE)
+  ) {
     throw new ToolError(`${directory}: no broker in it says how brokers log in to each other`);
   }
 
@@ -59,10 +65,14 @@ export function addNode(context: NodeContext, source: string, directory: string)
         `the keys backup.* and remote.log.* from ${other.configuration} to ${configuration}`,
     );
   }
-  writeNewFiles(context, directory, [
-    secured.keyStoreFor(keyStore, hosts),
+  const authority = new FolderAuthority(secured.files);
+  if (secured.files.has(`${name}.pem`) && authority.issuedIn(`${name}.pem`) === undefined)
+    throw new ToolError(`${keyStore} is there already, and is not overwritten. Move it away`);
+  const next = secured.with([
+    authority.keyStoreFor(`${name}.pem`, hosts),
     { path: configuration, content, isPrivate: true },
   ]);
+  await writeFolder(next);
 
   const lines = [
     `Made for node ${config.nodeId}:`,
@@ -70,12 +80,9 @@ export function addNode(context: NodeContext, source: string, directory: string)
     `  ${configuration}: its configuration`,
     '',
   ];
-  if (hasBundles(context, directory)) {
-    writeBundles(context, secured);
-    lines.push(
-      'Next, on its machine:',
-      `  sudo odradek node install ${basename(bundlePathOf(directory, checked))}`,
-    );
+  if (hasBundles) {
+    const { bundlePath } = next.nodes.find(({ id }) => id === config.nodeId)!;
+    lines.push('Next, on its machine:', `  sudo odradek node install ${basename(bundlePath)}`);
   } else {
     const options = [
       ...(isNewVoter ? ['--no-initial-controllers'] : []),
@@ -83,7 +90,7 @@ export function addNode(context: NodeContext, source: string, directory: string)
         ? ['--cluster-id CLUSTER-ID']
         : []),
     ];
-    const shared = sharedFilesOf(context, directory, checked);
+    const shared = sharedFilesOf(next.files, config.nodeId);
     lines.push(
       `Next, on its machine, with these two files, ${shared.join(', ')} and ${FORMAT_ARGUMENTS_FILE} in ${directory}:`,
       `  odradek storage format ${[...options, `-c ${configuration}`].join(' ')} @${join(directory, FORMAT_ARGUMENTS_FILE)}`,

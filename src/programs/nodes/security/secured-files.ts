@@ -8,12 +8,14 @@ export const AUTHORITY_KEY_FILE = 'authority.key';
 export const AUTHORITY_FILE = 'authority.pem';
 /** The name does not end in `.properties`, because `cluster start` takes each such file for a node. */
 export const ADMIN_FILE = 'admin.conf';
+/** The revisions of each node's bundle. */
+export const REVISIONS_FILE = 'revisions.txt';
 /** This file exists while the others are written, and so marks an interrupted command. */
 const UNFINISHED_FILE = 'unfinished';
 
 export interface NewFile {
   readonly path: string;
-  readonly content: string;
+  readonly content: string | Buffer;
   /** Whether the file holds a secret, so that only its owner may read it. */
   readonly isPrivate: boolean;
 }
@@ -26,16 +28,9 @@ export function writeNewFiles(context: NodeContext, directory: string, files: re
   const { disk } = context.runtime;
   const absolute = (path: string): string => resolve(context.workingDirectory, path);
   const marker = absolute(join(directory, UNFINISHED_FILE));
-  if (disk.statSync(marker) === undefined) {
-    const present = files.find(({ path }) => disk.statSync(absolute(path)) !== undefined);
-    if (present !== undefined) {
-      throw new ToolError(
-        `${present.path} is there already, and nothing is overwritten: name another --directory`,
-      );
-    }
-    disk.makeDirectorySync(absolute(directory));
-    disk.replaceFileSync(marker, Buffer.from('odradek security was interrupted here: run it again\n'));
-  }
+  refuseOverwriting(context, directory, files);
+  disk.makeDirectorySync(absolute(directory));
+  disk.replaceFileSync(marker, Buffer.from('odradek security was interrupted here: run it again\n'));
   for (const file of files) {
     disk.makeDirectorySync(dirname(absolute(file.path)));
     disk.removeFileSync(absolute(file.path));
@@ -45,6 +40,17 @@ export function writeNewFiles(context: NodeContext, directory: string, files: re
     disk.syncDirectorySync(folder);
   disk.removeFileSync(marker);
   disk.syncDirectorySync(absolute(directory));
+}
+
+/** Throws {@link ToolError} if {@link writeNewFiles} would refuse these files. */
+export function refuseOverwriting(context: NodeContext, directory: string, files: readonly NewFile[]): void {
+  const exists = (path: string): boolean =>
+    context.runtime.disk.statSync(resolve(context.workingDirectory, path)) !== undefined;
+  const present = files.find(({ path }) => exists(path));
+  if (present !== undefined && !exists(join(directory, UNFINISHED_FILE)))
+    throw new ToolError(
+      `${present.path} is there already, and nothing is overwritten: name another --directory`,
+    );
 }
 
 /**

@@ -19,7 +19,8 @@ import { CONTROLLER_ARGUMENTS_FILE, FORMAT_ARGUMENTS_FILE } from '../format/form
 import { parsedConfiguration } from '../configuration-files.ts';
 import { readTextFile, type NodeContext } from '../node-context.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
-import { sharedFilesOf } from './bundle.ts';
+import { namedFilesOf } from '../bundle/named-files.ts';
+import { FolderFiles } from './folder-files.ts';
 import { type ClientAccess, portableJavaFile } from './client-settings.ts';
 import {
   LOGIN_MECHANISM,
@@ -30,7 +31,6 @@ import {
   type TransitionStep,
   whyNotSecurable,
 } from './secured-configuration.ts';
-import { NODE_DAYS } from './secured-directory.ts';
 import {
   ADMIN_FILE,
   AUTHORITY_FILE,
@@ -38,6 +38,7 @@ import {
   type NewFile,
   writeNewFiles,
 } from './secured-files.ts';
+import { NODE_DAYS } from './folder-authority.ts';
 
 export const AUTHORITY_DAYS = 3_650;
 const PASSWORD_BYTES = 16;
@@ -104,21 +105,21 @@ interface Source {
 export function initSecurity(context: NodeContext, options: SecurityOptions): SecuredCluster {
   const paths = options.sources.flatMap(path => configurationsAt(context, path));
   const texts = paths.map(path => ({ path, text: readTextFile(context, path) }));
-  return secureNodes(context, texts, { ...options, looksForData: options.dataDirectory === undefined });
+  const looksForData = options.dataDirectory === undefined;
+  const { cluster, files } = planSecuredNodes(context, texts, { ...options, looksForData });
+  writeNewFiles(context, options.directory, files);
+  return cluster;
 }
 
 /**
- * As {@link initSecurity}, for the texts of the configurations. `looksForData`: the nodes may have run on this machine.
- * `moreFiles` are written with the others.
+ * Makes the files of {@link initSecurity} from the texts of the configurations, and writes nothing. `looksForData`: the
+ * nodes may have run on this machine.
  */
-export function secureNodes(
+export function planSecuredNodes(
   context: NodeContext,
   texts: readonly Pick<Source, 'path' | 'text'>[],
-  options: Omit<SecurityOptions, 'sources'> & {
-    readonly looksForData?: boolean;
-    readonly moreFiles?: readonly NewFile[];
-  },
-): SecuredCluster {
+  options: Omit<SecurityOptions, 'sources'> & { readonly looksForData?: boolean },
+): { cluster: SecuredCluster; files: NewFile[] } {
   const { runtime } = context;
   const { directory, dataDirectory, portOffset = DEFAULT_PORT_OFFSET } = options;
   const sources = parseSources(context, texts);
@@ -137,7 +138,7 @@ export function secureNodes(
     validDays: AUTHORITY_DAYS,
   });
 
-  const files: NewFile[] = [...(options.moreFiles ?? [])];
+  const files: NewFile[] = [];
   const add = (name: string, content: string, isPrivate: boolean): string => {
     const path = join(directory, name);
     files.push({ path, content, isPrivate });
@@ -202,14 +203,25 @@ export function secureNodes(
   };
   // Write this file last: `cluster start --secure` takes it as proof that all the others exist.
   add(ADMIN_FILE, portableJavaFile(access), true);
-  writeNewFiles(context, directory, files);
-  return {
+  const folder = new FolderFiles(context, directory, files);
+  const cluster = {
     ...{ directory, clusterId, nodes, access },
     files: files.map(({ path }) => path),
-    sharedFiles: [...new Set(secured.flatMap(config => sharedFilesOf(context, directory, config)))],
+    sharedFiles: [...new Set(nodes.flatMap(({ id }) => sharedFilesOf(folder, id)))],
     hasAuthorizer: secured.some(config => config.isSet('authorizer.class.name')),
     plaintextBrokers: isRunning ? sources.flatMap(({ config }) => clientAddress(config)) : undefined,
   };
+  return { cluster, files };
+}
+
+/** The names of the files in the folder that a node needs beside its configuration and its key store. */
+export function sharedFilesOf(folder: FolderFiles, id: number): string[] {
+  const name = `node-${id}.properties`;
+  const places = namedFilesOf(parsePropertiesFile(name, folder.read(name))).map(({ path }) =>
+    folder.placeOf(path),
+  );
+  const names = places.flatMap(place => (place.kind === 'folder' ? [place.name] : []));
+  return [...new Set(names)].filter(each => each !== `node-${id}.pem`).sort();
 }
 
 /** The address that a broker advertises to clients first. */

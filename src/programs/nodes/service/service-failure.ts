@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { INSTALLED_BUNDLE, SERVICE } from '../install/layout.ts';
+import { INSTALLED_BUNDLE, SERVICE } from '../layout.ts';
 import { Mounts } from '../install/mounts.ts';
 import type { NodeContext } from '../node-context.ts';
 import { SUPERVISED_VARIABLE } from '../supervised-node.ts';

@@ -46,7 +46,7 @@ const init = command({
   },
   async run(context, { hosts, directory, backup, s3Credentials, racks, override, json }) {
     const overrides = keyValues('--override', override);
-    (await loadWork()).initCluster(context, {
+    await (await loadWork()).initCluster(context, {
       hosts,
       racks: racksOf(racks),
       directory,
@@ -54,29 +54,51 @@ const init = command({
       s3Credentials,
       overrides,
     });
-    (await loadReport()).reportMachines(context, { directory, json, step: 'init', hosts });
+    (await loadReport()).reportMachines(context, { directory, json, step: 'init' });
     return 0;
   },
 });
 
 const add = command({
   usage: 'add <hosts..>',
-  summary: 'make the bundles of further machines, which are brokers',
+  summary: 'make the bundles of further machines',
   positionals: HOSTS,
-  options: { racks: RACKS_OPTION, ...FOLDER_OPTIONS },
-  async run(context, { hosts, directory, racks, json }) {
-    (await loadWork()).addMachines(context, { hosts, racks: racksOf(racks), directory });
-    (await loadReport()).reportMachines(context, { directory, json, step: 'add', hosts });
+  options: {
+    racks: RACKS_OPTION,
+    controllers: {
+      type: 'boolean',
+      default: false,
+      describe: 'The new brokers are controllers too, as on the way from one machine to three',
+    },
+    override: {
+      ...OVERRIDE_OPTION,
+      describe: 'key=value for the new nodes; {host} in the value is the name of each',
+    },
+    ...FOLDER_OPTIONS,
+  },
+  async run(context, { hosts, directory, racks, controllers, override, json }) {
+    const { addMachines } = await import('../../../nodes/install/add-machines.ts');
+    const overrides = keyValues('--override', override);
+    const ids = await addMachines(context, {
+      hosts,
+      racks: racksOf(racks),
+      directory,
+      controllers,
+      overrides,
+    });
+    const report = controllers ? ({ step: 'add-controllers' } as const) : ({ step: 'add', ids } as const);
+    (await loadReport()).reportMachines(context, { directory, json, ...report });
     return 0;
   },
 });
 
 const bundle = command({
   usage: 'bundle',
-  summary: "make the bundles and Prometheus' files anew, after a change of the configurations",
+  summary: "check the folder after a change, and make the bundles and Prometheus' files anew",
   options: FOLDER_OPTIONS,
   async run(context, { directory, json }) {
-    (await loadWork()).writeMachineFiles(context, directory);
+    const { SecuredDirectory } = await import('../../../nodes/security/secured-directory.ts');
+    await (await loadWork()).writeMachineFiles(SecuredDirectory.read(context, directory));
     (await loadReport()).reportMachines(context, { directory, json, step: 'bundle' });
     return 0;
   },

@@ -4,30 +4,31 @@ import { formatHostAndPort } from '../../../../common/config/listeners.ts';
 import { shellWord } from '../../../../common/runtime/shell-word.ts';
 import { PROMETHEUS_FILE, RULES_FILE } from '../../../nodes/install/prometheus-files.ts';
 import { twoRackNotes } from '../../../nodes/install/racks.ts';
-import { bundlePathOf, hostOf } from '../../../nodes/security/bundle.ts';
 import { SecuredDirectory } from '../../../nodes/security/secured-directory.ts';
 import { ADMIN_FILE } from '../../../nodes/security/secured-files.ts';
 import { printJson, printLines, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
+import { interBrokerListenerOf } from '../../../nodes/node-client.ts';
 
 export interface MachineReport {
   readonly directory: string;
   readonly json: boolean;
-  readonly step: 'init' | 'add' | 'bundle';
-  /** Default: all machines. */
-  readonly hosts?: readonly string[];
+  readonly step: 'init' | 'add' | 'add-controllers' | 'bundle';
+  /** Default: all nodes. */
+  readonly ids?: readonly number[];
 }
 
 /** Prints the machines that have got a bundle, the ports to open, and the next commands. */
-export function reportMachines(context: ToolContext, { directory, json, step, hosts }: MachineReport): void {
-  const nodes = new SecuredDirectory(context, directory).nodes();
+export function reportMachines(context: ToolContext, { directory, json, step, ids }: MachineReport): void {
+  const secured = SecuredDirectory.read(context, directory);
+  const { nodes } = secured;
   const machines = nodes
-    .filter(({ config }) => hosts?.some(host => host.toLowerCase() === hostOf(config)) ?? true)
-    .map(({ id, config }) => ({
-      host: hostOf(config),
+    .filter(({ id }) => ids?.includes(id) ?? true)
+    .map(({ id, config, host, bundlePath }) => ({
+      host,
       nodeId: id,
       roles: [...config.processRoles],
-      bundle: bundlePathOf(directory, config),
+      bundle: bundlePath,
       ports: {
         clients: config.brokerListeners.map(({ port }) => port),
         nodes: config.listeners.map(({ port }) => port),
@@ -38,7 +39,10 @@ export function reportMachines(context: ToolContext, { directory, json, step, ho
     join(directory, name),
   );
   const hasBackup = nodes.some(({ config }) => hasBackupKey(config));
-  const notes = step === 'bundle' ? [] : twoRackNotes(nodes.map(({ config }) => config));
+  const notes =
+    step === 'bundle'
+      ? []
+      : [...twoRackNotes(nodes.map(({ config }) => config)), ...oneMachineNotes(secured)];
   if (json) {
     printJson(context, { directory, machines, admin, prometheus, rules, hasBackup, notes });
     return;
@@ -51,12 +55,15 @@ export function reportMachines(context: ToolContext, { directory, json, step, ho
       ...[ports.clients, ports.nodes, ports.prometheus].map(each => each.join()),
     ]),
   );
-  const broker = nodes.flatMap(({ config }) => config.advertisedListeners).map(formatHostAndPort)[0];
+  const broker = secured.brokers.map(({ config }) => formatHostAndPort(interBrokerListenerOf(config)))[0];
   const access = `-b ${broker} --command-config ${shellWord(admin!)}`;
   const last = {
     init: ['Then look at the cluster:', `  odradek cluster status ${access}`],
     add: ['Then move partitions to the new brokers:', `  odradek cluster rebalance --execute ${access}`],
-    bundle: [],
+    'add-controllers': [
+      'Existing topics keep their replicas and their min.insync.replicas. "One machine" in PRODUCTION.md raises both.',
+    ],
+    bundle: ['It says what changes, and whether the node needs a restart. With --dry-run it only says so.'],
   }[step];
   printLines(context, [
     '',
@@ -70,4 +77,21 @@ export function reportMachines(context: ToolContext, { directory, json, step, ho
     `  sudo odradek node install ${machines.length === 1 ? machines[0]!.host : 'MACHINE'}.bundle`,
     ...last,
   ]);
+}
+
+/** Says what a cluster that depends on one machine can lose, and what its protection costs. */
+function oneMachineNotes({ nodes, controllers }: SecuredDirectory): string[] {
+  if (controllers.length !== 1) return [];
+  const { host, config } = controllers[0]!;
+  if (nodes.length > 1)
+    return [
+      `The cluster still needs ${host}, which has its only controller. 'odradek cluster add --controllers' adds more.`,
+    ];
+  return [
+    'With one machine, clients wait during each restart, and only a backup survives the loss of the disk.',
+    config.string('log.durability') === 'fsync'
+      ? 'log.durability=fsync is set, so a power cut loses no acknowledged record. In return, each write waits until ' +
+        'the disk has synced it, which limits a producer that sends one record at a time.'
+      : 'Without log.durability=fsync, a power cut loses acknowledged records.',
+  ];
 }

@@ -4,26 +4,16 @@ import {
   type RecognizedKey,
   recognizeBrokerKey,
 } from '../../../../common/config/keys/broker-keys.ts';
-import {
-  type ConfigInput,
-  type ConfigReport,
-  inspectKafkaConfig,
-} from '../../../../common/config/loader/config-loader.ts';
-import {
-  type ConfigMessage,
-  formatConfigMessage,
-  formatSource,
-} from '../../../../common/config/config-message.ts';
+import type { ConfigReport } from '../../../../common/config/loader/config-loader.ts';
+import { formatConfigMessage, formatSource } from '../../../../common/config/config-message.ts';
 import { type KeyStatus, noEffect } from '../../../../common/config/keys/key-definition.ts';
 import { HIDDEN, withoutSecrets } from '../../../../common/config/values/secret-text.ts';
 import { unreadListenerKeys } from '../../../../common/config/loader/unread-listener-keys.ts';
 import { idleRestrictions } from '../../../../common/config/login/ignored-restrictions.ts';
 import { configInput } from '../../../nodes/configuration-files.ts';
-import type { CheckedFile } from '../../../diagnosis/migration/file-findings.ts';
 import { printJson } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
-import { checkKerberos } from './check-kerberos.ts';
-import { checkTls } from './check-tls.ts';
+import { inspectFile } from '../../../nodes/check/inspect-file.ts';
 
 /** One key of a configuration, as `odradek config check` shows it. */
 interface ConfigRow {
@@ -54,32 +44,6 @@ export async function checkConfig(
   if (options.json) printJson(context, reportAsJson(report));
   else printReport(context, report, options.all);
   return report.problems.length === 0 ? 0 : 1;
-}
-
-/**
- * Runs the startup checks, including the TLS stores, and tries the Kerberos keys at the KDC. A misspelt listener name
- * is an error here. A node still starts with it, as Apache Kafka does, unless the key keeps clients out.
- */
-export async function inspectFile(context: ToolContext, input: ConfigInput): Promise<CheckedFile> {
-  const report = inspectKafkaConfig(input);
-  if (report.config === undefined) return { ...report, unchecked: [] };
-  const misspelt = unreadListenerKeys(report.config).filter(({ isMisspelt }) => isMisspelt);
-  const isError = ({ key, message }: ConfigMessage): boolean =>
-    misspelt.some(each => each.key === key && message.endsWith(each.reason));
-  const checks = [
-    await checkTls(context.runtime, report.config),
-    await checkKerberos(context.runtime, report.config),
-  ];
-  const general = (message: string): ConfigMessage => ({ key: '', source: { kind: 'default' }, message });
-  const all = (kind: 'problems' | 'warnings' | 'unchecked'): ConfigMessage[] =>
-    checks.flatMap(check => check[kind]).map(general);
-  const unchecked = all('unchecked');
-  return {
-    ...report,
-    unchecked,
-    problems: [...report.warnings.filter(isError), ...all('problems')],
-    warnings: [...report.warnings.filter(each => !isError(each)), ...all('warnings'), ...unchecked],
-  };
 }
 
 function rowsOf({ entries, config }: ConfigReport): ConfigRow[] {

@@ -3,8 +3,7 @@ import { NodeAdministration } from '../../../../common/runtime/node/platform/nod
 import { isSystemError } from '../../../../common/runtime/system-error.ts';
 import { tlsFilesOf, tlsValuesOf } from '../../../../common/security/tls/listener-tls.ts';
 import { formattedNodes, type HostFile } from '../../../nodes/host/host-nodes.ts';
-import { STATE_DIRECTORY } from '../../../nodes/install/layout.ts';
-import { KEY_DIRECTORY } from '../../../nodes/security/bundle.ts';
+import { KEY_DIRECTORY, STATE_DIRECTORY } from '../../../nodes/layout.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 

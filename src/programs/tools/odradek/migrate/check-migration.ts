@@ -8,9 +8,9 @@ import { readFile } from '../../../nodes/node-context.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
-import { inspectFile } from '../config/check-config.ts';
 import { ExitCode } from './exit-codes.ts';
 import { HELD_APIS } from '../../../diagnosis/health/survey.ts';
+import { inspectFile } from '../../../nodes/check/inspect-file.ts';
 
 interface CheckArguments extends AdminArguments {
   readonly config: string | undefined;

@@ -11,7 +11,7 @@ import { enterCluster, HELD_APIS } from '../../../diagnosis/health/survey.ts';
 import { ifGiven, isRefusal, orRefusal } from '../../../diagnosis/refusals.ts';
 import { nodesText } from '../../../diagnosis/stop-obstacles.ts';
 import type { HostFile } from '../../../nodes/host/host-nodes.ts';
-import { SERVICE } from '../../../nodes/install/layout.ts';
+import { SERVICE } from '../../../nodes/layout.ts';
 import { runs } from '../../../nodes/install/service.ts';
 import { Maintenance } from '../../../nodes/maintenance/maintenance.ts';
 import {

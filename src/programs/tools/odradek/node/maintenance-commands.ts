@@ -1,4 +1,4 @@
-import { CONFIGURATION_PATH } from '../../../nodes/install/layout.ts';
+import { CONFIGURATION_PATH } from '../../../nodes/layout.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 

@@ -83,7 +83,7 @@ const add = command({
   },
   options: { directory: DIRECTORY_OPTION },
   async run(context, { configuration, directory }) {
-    addNode(context, configuration, directory);
+    await addNode(context, configuration, directory);
     return 0;
   },
 });
@@ -120,9 +120,9 @@ const renew = command({
     if ((newAuthority || dropOldAuthority) && nodes.length > 0) {
       throw new ToolError('the authority is one for all nodes: name none');
     }
-    if (newAuthority) renewAuthority(context, directory);
-    else if (dropOldAuthority) dropOldAuthorities(context, directory);
-    else renewNodes(context, directory, nodes);
+    if (newAuthority) await renewAuthority(context, directory);
+    else if (dropOldAuthority) await dropOldAuthorities(context, directory);
+    else await renewNodes(context, directory, nodes);
     return 0;
   },
 });

@@ -10,18 +10,10 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { parsedConfiguration } from '../../../../../src/programs/nodes/configuration-files.ts';
 import { planHost } from '../../../../../src/programs/nodes/host/host-plan.ts';
-import { readBundle } from '../../../../../src/programs/nodes/security/bundle.ts';
+import { readBundle } from '../../../../../src/programs/nodes/bundle/bundle.ts';
 import { clusterAddress } from '../../../../../src/programs/tools/frame/with-cluster.ts';
-import { workstation } from './workstation.ts';
-
-const INIT = 'cluster init kafka-1 kafka-2 kafka-3';
-
-function machine({ context }: ReturnType<typeof workstation>, host: string, directory = 'secure') {
-  const { files } = readBundle(context, `${directory}/${host}.bundle`);
-  return { files, config: parsedConfiguration(context, host, files.get('server.properties')!) };
-}
+import { INIT, machine, workstation } from './workstation.ts';
 
 test('a new cluster has the defaults of production, and each bundle has only the keys of its machine', async () => {
   const here = workstation();
@@ -162,6 +154,15 @@ test('one machine is a cluster with one replica', async () => {
   const { files, config } = machine(here, '10.0.0.5');
   expect([config.int('default.replication.factor'), config.int('min.insync.replicas')]).toEqual([1, 1]);
   expect(files.has('controllers.args')).toBe(false);
+  expect(config.text('log.durability')).toBe('fsync');
+  expect(await here.odradek('cluster init a -d synced')).toContain(
+    'each write waits until the disk has synced it',
+  );
+  expect(await here.odradek('cluster init a -d fast --override log.durability=page-cache')).toContain(
+    'a power cut loses acknowledged records',
+  );
+  await here.odradek(`${INIT} -d three`);
+  expect(machine(here, 'kafka-1', 'three').config.isSet('log.durability')).toBe(false);
 });
 
 test.each([
@@ -175,6 +176,8 @@ test.each([
   ['a b c --backup backup', 'an absolute path'],
   ['a b c --backup s3://B', 'must be s3://bucket'],
   ['a b c --backup /var/lib/odradek/data/x', 'outside of the log directory'],
+  ['a b c --backup /var/tmp/backup', 'the service cannot see /var/tmp'],
+  ['a b c --override create.topic.policy=rules.mjs', 'rules.mjs is not in secure'],
   ['a b c --s3-credentials keys', 'needs a bucket'],
   ['a b c --override node.id=1', 'each node has its own value'],
   ['a b c --override log.retention.hour=1', 'log.retention.hours'],
@@ -206,5 +209,5 @@ test('a bundle is read as users copy it, and refused if it is cut short or names
   const renamed = ['../passwd', 'node.bundle'].map(name => text.replace('"authority.pem"', `"${name}"`));
   for (const wrong of ['', 'null', '[]', text.slice(0, -40), here.read('secure/admin.conf'), ...renamed])
     expect(() => read(wrong)).toThrow('copy is not a bundle');
-  expect(() => read(text.replace('"odradekBundle": 1', '"odradekBundle": 2'))).toThrow('a newer version');
+  expect(() => read(text.replace('"odradekBundle": 1', '"odradekBundle": 3'))).toThrow('a newer version');
 });

@@ -1,10 +1,10 @@
-import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
-import type { Runtime } from '../../../../common/runtime/runtime.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
 import {
   checkKerberosFiles,
   checkKerberosTickets,
   type KerberosFinding,
-} from '../../../../common/security/kerberos/node-checks.ts';
+} from '../../../common/security/kerberos/node-checks.ts';
 
 /**
  * Checks the keytabs of all listeners as a start does, and then tries their keys at the KDC. A file or a KDC that is

@@ -1,34 +1,45 @@
-import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
-import type { Runtime } from '../../../../common/runtime/runtime.ts';
-import { checkHandshake, trustsNobody } from '../../../../common/security/tls/handshake-check.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+import { checkHandshake, trustsNobody } from '../../../common/security/tls/handshake-check.ts';
 import {
   EXPIRY_NOTICE_MS,
   type ListenerTls,
   type ListenerTlsInput,
   readListenerTls,
   TlsProblem,
-} from '../../../../common/security/tls/listener-tls.ts';
-import { tlsInputOf, tlsListenersOf } from '../../../../common/security/tls/node-listeners.ts';
+} from '../../../common/security/tls/listener-tls.ts';
+import { tlsInputOf, tlsListenersOf } from '../../../common/security/tls/node-listeners.ts';
 
 const DAY_MS = 86_400_000;
 
+export interface TlsCheck {
+  readonly problems: string[];
+  readonly warnings: string[];
+  readonly unchecked: string[];
+  /** The stores that were opened and have no problem, by listener name. */
+  readonly stores: Map<string, ListenerTls>;
+}
+
 /**
- * Opens the key stores and trust stores of all listeners and tries a handshake, as a start does. A file that cannot be
+ * Opens the key stores and trust stores of listeners and tries a handshake, as a start does. A file that cannot be
  * read is no problem, and is listed in `unchecked`: the check may run on another machine, or as another user.
  */
 export async function checkTls(
   { disk, clock, network }: Runtime,
   config: KafkaConfig,
-): Promise<{ problems: string[]; warnings: string[]; unchecked: string[] }> {
+  read = (path: string): Buffer => disk.readFileSync(path),
+  listenerNames = tlsListenersOf(config),
+): Promise<TlsCheck> {
   const problems: string[] = [];
   const warnings: string[] = [];
   const unchecked: string[] = [];
-  for (const name of tlsListenersOf(config)) {
+  const stores = new Map<string, ListenerTls>();
+  for (const name of listenerNames) {
     const input = tlsInputOf(config, name, clock.wallMs());
     let isUnreadable = false;
     const readFile = (path: string): Buffer => {
       try {
-        return disk.readFileSync(path);
+        return read(path);
       } catch (error) {
         isUnreadable = true;
         throw error;
@@ -42,15 +53,19 @@ export async function checkTls(
       if (finding?.isError) continue;
       const isForQuorum = name === config.controllerListenerNames[0];
       const isolation = isForQuorum ? trustsNobody(name, tls) : undefined;
-      if (isolation !== undefined) problems.push(isolation);
-      else warnings.push(...expiryWarnings(input, tls, isForQuorum));
+      if (isolation !== undefined) {
+        problems.push(isolation);
+        continue;
+      }
+      warnings.push(...expiryWarnings(input, tls, isForQuorum));
+      stores.set(name, tls);
     } catch (error) {
       if (!(error instanceof TlsProblem)) throw error;
       if (isUnreadable) unchecked.push(`${error.message}. The TLS settings of this listener are not checked`);
       else problems.push(error.message);
     }
   }
-  return { problems, warnings, unchecked };
+  return { problems, warnings, unchecked, stores };
 }
 
 function expiryWarnings(

@@ -1,0 +1,95 @@
+import { isBuiltin } from 'node:module';
+import { backupKeyOf, hasBackupKey } from '../../../broker/backup/format/backup-key.ts';
+import { ToolError } from '../../../common/base/tool-error.ts';
+import { MODULE_KEY } from '../bundle/named-files.ts';
+import { directoriesOf } from '../format/storage-formatter.ts';
+import { hiddenAbove } from '../layout.ts';
+import { checkAddresses } from './address-checks.ts';
+import { checkCredentials } from './credential-checks.ts';
+import { FolderFindings } from './folder-findings.ts';
+import type { FolderNode } from './folder-node.ts';
+import type { SecuredDirectory } from './secured-directory.ts';
+import { storeDirectoryOf } from '../../../common/config/tier/tier-config.ts';
+
+const IMPORT =
+  /^(?:import (?!type )(?:[^'";]*\sfrom )?|(?:const|let|var) [^=;]*= require\()['"]([^'"]+)['"]/gm;
+
+/** Checks that each node of a directory would start from its bundle, and would be reached. It asks no machine. */
+export async function checkFolder(secured: SecuredDirectory): Promise<FolderFindings> {
+  const findings = new FolderFindings();
+  findings.problems.push(...secured.nodes.flatMap(({ problems }) => problems));
+  // The other checks read the files that the nodes name.
+  if (findings.problems.length > 0) return findings;
+  for (const node of secured.nodes) {
+    findings.warnings.push(...node.warnings);
+    checkNode(node, findings);
+    checkFiles(secured, node, findings);
+  }
+  checkBackup(secured, findings);
+  checkAddresses(secured, findings);
+  await checkCredentials(secured, findings);
+  return findings;
+}
+
+function checkNode(node: FolderNode, findings: FolderFindings): void {
+  const { id, config } = node;
+  if (config.nodeId !== id)
+    findings.refuse(node, `node.id is ${config.nodeId}, and must be ${id} as in the name of the file`);
+  if (config.metricsListener === undefined)
+    findings.warn(
+      node,
+      "without metrics.listener, 'odradek node install' cannot tell when the node is ready",
+    );
+  for (const path of directoriesOf(config).concat(storeDirectoryOf(config) ?? [])) {
+    const hidden = hiddenAbove(path);
+    if (hidden !== undefined)
+      findings.refuse(node, `the service cannot see ${hidden}: choose another place than ${path}`);
+  }
+}
+
+function checkFiles({ files }: SecuredDirectory, node: FolderNode, findings: FolderFindings): void {
+  for (const { key, path } of node.machineFiles) {
+    findings.warn(
+      node,
+      `${key}: ${path} is not in ${files.path}, so the bundle does not carry it. 'odradek node install' checks that the machine has it`,
+    );
+  }
+  for (const { key, source } of node.carried) {
+    const path = files.pathOf(source);
+    if (/^[^/]*\.properties$/.test(source))
+      findings.warn(node, `'odradek cluster restore' would take ${path} for a node. Give it another ending`);
+    if (!MODULE_KEY.test(key)) continue;
+    const imports = Array.from(files.read(source).toString().matchAll(IMPORT), ([, name]) => name!);
+    const foreign = imports.filter(name => !isBuiltin(name));
+    if (foreign.length === 0) continue;
+    findings.refuse(
+      node,
+      `${key}: ${path} imports ${foreign.join(', ')}, and a bundle carries only the module itself. Build it into one ` +
+        'file, or put it on the machines with its imports, and name its absolute path',
+    );
+  }
+  const { hostFile } = node;
+  if (hostFile !== undefined && !/^ExecStart=.* host start /m.test(files.read(hostFile).toString()))
+    findings.refuse(node, `${files.pathOf(hostFile)} has no line ExecStart= that runs 'odradek host start'`);
+}
+
+function checkBackup({ brokers }: SecuredDirectory, findings: FolderFindings): void {
+  const model = brokers.find(({ config }) => hasBackupKey(config));
+  if (model === undefined) return;
+  for (const node of brokers) {
+    if (!hasBackupKey(node.config)) {
+      findings.warn(
+        node,
+        `the backup leaves out the partitions that this broker leads. Copy the keys backup.* and remote.log.* from ${model.configuration}`,
+      );
+    }
+    if (node.config.isSet('backup.key.file') && !node.carried.some(({ key }) => key === 'backup.key.file'))
+      continue;
+    try {
+      backupKeyOf({ readFileSync: path => node.readCarried(path) }, node.config);
+    } catch (error) {
+      if (!(error instanceof ToolError)) throw error;
+      findings.refuse(node, error.message);
+    }
+  }
+}
