@@ -392,6 +392,11 @@ const FULL = [
   })),
   ...[
     ['hosts', 'docs/operators/PRODUCTION.md and the runbooks', ['production', 'install', 'runbooks']],
+    [
+      'first-year',
+      'a year of changes to a cluster, and one machine that grows',
+      ['first-year', 'one-machine'],
+    ],
     ['linux-packages', 'the .deb, the .rpm and the service', ['packages', 'service']],
   ].map(([name, subject, files]) => ({
     name,

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { RELEASE, VERSION } from '../../../src/common/base/version.ts';
 import { preparedFolder } from '../../support/prepared-folder.ts';
-import { projectRoot } from '../../support/project.ts';
+import { projectRoot, toolsDirectory } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
 
 const SOURCES = ['src', 'bin', 'config', 'package.json', 'package-lock.json'];
@@ -23,6 +23,26 @@ export async function builtPackage(format: 'deb' | 'rpm', version = RELEASE): Pr
   const name = readdirSync(folder).find(each => each.endsWith(`.${format}`));
   if (name === undefined) throw new Error(`the release has no .${format} file`);
   return join(folder, name);
+}
+
+/** Builds the .deb of an earlier release with that release's own scripts, once. Returns its path. */
+export async function releasedPackage(commit: string): Promise<string> {
+  const folder = await preparedFolder(join(toolsDirectory, 'released', `${commit}-deb`), async path => {
+    const checkout = join(path, 'checkout');
+    await runCommand('git', ['clone', '--quiet', '--no-checkout', projectRoot, checkout]);
+    const options = { cwd: checkout, timeoutMs: 800_000 };
+    await runCommand('git', ['checkout', '--quiet', commit], options);
+    // The compiler of the addon and the packager are large, and the same for both versions.
+    symlinkSync(toolsDirectory, join(checkout, '.tools'));
+    await runCommand('npm', ['ci', '--no-audit', '--no-fund'], options);
+    await runCommand(
+      'npm',
+      ['run', 'release', '--', '--host', '--only', 'deb', join(path, 'files')],
+      options,
+    );
+    rmSync(checkout, { recursive: true });
+  });
+  return join(folder, 'files', readdirSync(join(folder, 'files')).find(name => name.endsWith('.deb'))!);
 }
 
 /** The version that the package of {@link builtPackage} reports. */

@@ -1,6 +1,6 @@
 """Writes numbered records with acks=all until its input ends, and prints the outcome of each.
 
-Arguments: the topic, the number of its partitions, and librdkafka's settings as KEY=VALUE.
+Arguments: the topic, its partition count, the first number, and librdkafka's settings as KEY=VALUE.
 """
 
 import itertools
@@ -9,7 +9,7 @@ import sys
 
 from confluent_kafka import Producer
 
-topic, partitions, *settings = sys.argv[1:]
+topic, partitions, first, *settings = sys.argv[1:]
 producer = Producer(
     {
         "acks": "all",
@@ -29,7 +29,7 @@ def report(error, message):
         print("failed", error, flush=True)
 
 
-for number in itertools.count():
+for number in itertools.count(int(first)):
     if select.select([sys.stdin], [], [], 0.05)[0]:
         break
     producer.produce(topic, str(number), partition=number % int(partitions), on_delivery=report)

@@ -11,19 +11,21 @@ export const LEDGER_PARTITIONS = 8;
 /** A producer of librdkafka on one machine, which retries for ever, and the list of its acknowledged records. */
 export class Ledger {
   /** Each entry is `PARTITION OFFSET VALUE`. */
-  readonly acknowledged: string[] = [];
-  private readonly failures: string[] = [];
+  readonly acknowledged: string[];
+  private readonly failures: string[];
   private readonly machine: Machine;
   private readonly settings: readonly string[];
   private readonly producer: RunningCommand;
 
-  /** The machine needs kcat and python3-confluent-kafka. `settings` are librdkafka's. */
-  constructor(machine: Machine, settings: Readonly<Record<string, string>>) {
+  /** The machine needs kcat and python3-confluent-kafka. `settings` are librdkafka's. `earlier` must be drained. */
+  constructor(machine: Machine, settings: Readonly<Record<string, string>>, earlier?: Ledger) {
+    this.acknowledged = [...(earlier?.acknowledged ?? [])];
+    this.failures = [...(earlier?.failures ?? [])];
     this.machine = machine;
     this.settings = Object.entries(settings).map(([key, value]) => `'${key}=${value}'`);
     const program = machine.upload(join(projectRoot, 'test/release/linux-hosts/ledger.py'));
     this.producer = machine.start(
-      `python3 ${program} ${LEDGER_TOPIC} ${LEDGER_PARTITIONS} ${this.settings.join(' ')}`,
+      `python3 ${program} ${LEDGER_TOPIC} ${LEDGER_PARTITIONS} ${this.acknowledged.length} ${this.settings.join(' ')}`,
       {
         keepInputOpen: true,
         timeoutMs: LIFETIME_MS,

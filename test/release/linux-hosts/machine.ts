@@ -119,6 +119,15 @@ export class Machine {
     return this.endWith(undefined);
   }
 
+  /** As {@link powerOff}, but the machine's disk also loses all that was not synced. */
+  async cutPower(): Promise<void> {
+    await this.powerOff();
+    // EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH writes neither the page cache nor the journal.
+    await this.inFolder(`mountpoint --quiet disk
+      python3 -c 'import fcntl, os; fcntl.ioctl(os.open("disk", os.O_RDONLY), 0x8004587d, (2).to_bytes(4, "little"))'
+      umount disk; cp --sparse=always disk.img cut.img; mv cut.img disk.img; mount -o loop disk.img disk`);
+  }
+
   async reboot(options: BootOptions = {}): Promise<void> {
     await this.shutDown();
     await this.powerOn(options);

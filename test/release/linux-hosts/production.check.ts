@@ -1,62 +1,39 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { RELEASE } from '../../../src/common/base/version.ts';
 import { propertiesOf, snippetsOf } from '../../support/document-snippets.ts';
-import { OPERATOR } from './base-system.ts';
 import { builtPackage, reportedVersion } from './built-packages.ts';
-import { LEDGER_PARTITIONS, LEDGER_TOPIC, Ledger } from './ledger.ts';
+import type { Ledger } from './ledger.ts';
 import type { Machine, MachineCommandOptions } from './machine.ts';
-import { Machines } from './machines.ts';
+import type { Machines } from './machines.ts';
 import { Prometheus } from './prometheus.ts';
+import { ADMIN, Administrator, blocksOf, CHECK, FIRST, PATIENCE, START } from './administrator.ts';
 
 /*
  * The life of one cluster, made and run by the blocks of the production guide, unchanged, under a producer with acks=all.
  * The tests run in order.
  */
 
-const BLOCKS = new Map(
-  snippetsOf('docs/operators/PRODUCTION.md', 'sh').map(({ text }) => [text.split('\n')[0]!.slice(2), text]),
-);
-const FIRST = ['kafka-1', 'kafka-2', 'kafka-3'];
-const BOOTSTRAP = FIRST.map(name => `${name}:9092`).join(',');
-const ADMIN = `--bootstrap-server ${BOOTSTRAP} --command-config secure/admin.conf`;
-const CHECK = `odradek cluster status --check ${ADMIN}`;
+const BLOCKS = blocksOf(snippetsOf('docs/operators/PRODUCTION.md', 'sh'));
+/** one-machine.check.ts follows these blocks. */
+const OF_ONE_MACHINE = ['Make a cluster of one machine', 'Grow to three machines'];
 const NEXT_VERSION = RELEASE.replace(/\d+$/, patch => `${Number(patch) + 1}`);
 const STORE = '/mnt/backup/kafka';
-const PATIENCE = { timeout: 150_000, interval: 2000 };
 
+let administrator: Administrator;
 let machines: Machines;
 let workstation: Machine;
 let prometheus: Prometheus;
 let ledger: Ledger;
-const followed = new Set<string>();
 
-const nodes = () => machines.running.filter(machine => machine !== workstation);
-const onNodes = (script: string) => Promise.all(nodes().map(node => node.output(script)));
-const operate = (script: string, options: MachineCommandOptions = {}) =>
-  workstation.run(script, { ...options, user: OPERATOR });
+const nodes = () => administrator.nodes;
+const onNodes = (script: string) => administrator.onNodes(script);
+const operate = (script: string, options: MachineCommandOptions = {}) => administrator.run(script, options);
+const follow = (title: string, edit?: (text: string) => string) => administrator.follow(title, edit);
+const expectServing = () => administrator.expectServing(ledger);
 const json = async (script: string) => JSON.parse((await operate(script)).stdout);
 const check = () => operate(CHECK, { allowedExitCodes: [1, 2, 3] });
-/** systemd gives each start of a service a new id. */
-const START = 'systemctl show odradek --value --property InvocationID';
 const starts = () => onNodes(START);
-
-/** Runs a block of the page as the operator. VERBOSE=1 prints its output. */
-async function follow(title: string, edit = (text: string) => text): Promise<void> {
-  const block = BLOCKS.get(title);
-  if (block === undefined) throw new Error(`the page has no block '${title}'`);
-  followed.add(title);
-  // A loop of the page ends with `break` after a failure, and its exit code would be 0.
-  const { stdout, stderr } = await operate(`break() { exit 1; }\n${edit(block)}`);
-  if (process.env['VERBOSE'] !== undefined) console.log(`# ${title}\n${stdout}${stderr}`);
-}
-
-/** Waits until the cluster has no problem and takes writes, and then reads every acknowledged record. */
-async function expectServing(): Promise<void> {
-  await vi.waitFor(() => operate(CHECK), PATIENCE);
-  await ledger.advances();
-  expect(await ledger.problems()).toEqual([]);
-}
 
 /** The voters must be the first three machines, each with the disk that it has now. */
 async function expectVoters(): Promise<void> {
@@ -76,16 +53,8 @@ async function brokers(): Promise<{ address: string; version: string; leaders: n
   return (await json(`odradek cluster status --json ${ADMIN}`)).brokers;
 }
 
-async function restorePoints(): Promise<{ until: string; pin: { label: string } | null }[]> {
-  const { stdout } = await operate('sudo odradek cluster points secure/node-100.properties --json');
-  return JSON.parse(stdout).backups.flatMap(({ points }: { points: unknown[] }) => points);
-}
-
-async function awaitNewBackup(): Promise<void> {
-  const now = Date.now();
-  const newestMs = async () => Math.max(...(await restorePoints()).map(({ until }) => Date.parse(until)));
-  await expect.poll(newestMs, PATIENCE).toBeGreaterThan(now);
-}
+const restorePoints = () => administrator.restorePoints();
+const awaitNewBackup = () => administrator.awaitNewBackup();
 
 /** Every node's process must be able to read the whole store, and to write into each of its folders. */
 async function expectSharedStore(): Promise<void> {
@@ -96,45 +65,22 @@ async function expectSharedStore(): Promise<void> {
   expect(denied).toEqual(nodes().map(() => ''));
 }
 
-async function startLedger(): Promise<Ledger> {
-  await workstation.run('apt-get install -y kcat python3-confluent-kafka');
-  await operate(`odradek topic create ${LEDGER_TOPIC} -p ${LEDGER_PARTITIONS} ${ADMIN}`);
-  const admin = propertiesOf((await operate('cat secure/admin.conf')).stdout);
-  return new Ledger(workstation, {
-    'bootstrap.servers': BOOTSTRAP,
-    'security.protocol': 'sasl_ssl',
-    'ssl.ca.location': (await operate('realpath secure/authority.pem')).stdout.trim(),
-    'ssl.endpoint.identification.algorithm': 'https',
-    'sasl.mechanism': admin['sasl.mechanism']!,
-    'sasl.username': 'admin',
-    'sasl.password': /password="([^"]*)"/.exec(admin['sasl.jaas.config']!)![1]!,
-  });
-}
-
-async function printJournals(): Promise<void> {
-  const journal =
-    'journalctl --unit odradek --unit odradek-install --priority warning --lines 15 | cut -c -400';
-  for (const text of await onNodes(journal)) console.log(text);
-}
-
 beforeAll(async () => {
-  const [file, opened] = await Promise.all([builtPackage('deb'), Machines.open()]);
-  machines = opened;
-  workstation = await machines.boot('workstation');
+  administrator = await Administrator.arrive(BLOCKS);
+  ({ machines, workstation } = administrator);
   prometheus = new Prometheus(workstation);
   await Promise.all(FIRST.map(name => machines.boot(name)));
   await machines.get('kafka-2').run('useradd --system --uid 777 --user-group odradek');
-  await operate(`cp ${workstation.upload(file)} odradek.deb`);
   try {
     for (const title of ['Make the cluster', 'Monitor it', 'Use it']) await follow(title);
-    ledger = await startLedger();
+    ledger = await administrator.startLedger();
   } catch (error) {
-    await printJournals();
+    await administrator.printJournals();
     throw error;
   }
 }, 900_000);
 
-beforeEach(({ onTestFailed }) => onTestFailed(printJournals));
+beforeEach(({ onTestFailed }) => onTestFailed(() => administrator.printJournals()));
 
 afterAll(() => machines?.close());
 
@@ -206,7 +152,7 @@ test('all machines can be told to restart at once, and one stops at a time', asy
 
 test('an upgrade and a rollback restart each node with the other package, and a pin of root blocks no broker', async () => {
   const changeTo = async (version: string) => {
-    await operate(`cp ${workstation.upload(await builtPackage('deb', version))} odradek.deb`);
+    await administrator.takePackage(await builtPackage('deb', version));
     await follow('Change the version');
     await expectServing();
     expect((await brokers()).map(broker => broker.version)).toEqual(
@@ -314,11 +260,10 @@ test('full disks page somebody and fail the check of the cluster, until there is
   await expect.poll(paging, PATIENCE).toEqual([]);
 }, 600_000);
 
-// The nodes cannot know that the page cache has survived. They report a possible loss, so this follows the tests of alerts.
 // This is no routine: a partition has no leader for over a minute, which rightly pages somebody.
 test('a version that has broken one node is rolled back, although a topic has one replica', async () => {
   const install = async (version: string, order: readonly string[]) => {
-    await operate(`cp ${workstation.upload(await builtPackage('deb', version))} odradek.deb`);
+    await administrator.takePackage(await builtPackage('deb', version));
     await follow('Change the version', text => text.replace(FIRST.join(' '), order.join(' ')));
   };
   await operate(`odradek topic create scratch -p 4 -r 1 ${ADMIN}`);
@@ -343,6 +288,7 @@ END`);
   );
 }, 600_000);
 
+// The nodes cannot know that the page cache has survived. They report a possible loss, so this follows the tests of alerts.
 test('the cluster takes writes again after a power cut of all machines', async () => {
   const all = nodes();
   await Promise.all(all.map(node => node.powerOff()));
@@ -357,6 +303,6 @@ test('the topic has exactly the acknowledged records', async () => {
 });
 
 test('every block of the page has run', () => {
-  expect([...followed].sort()).toEqual([...BLOCKS.keys()].sort());
+  expect([...administrator.followed, ...OF_ONE_MACHINE].sort()).toEqual([...BLOCKS.keys()].sort());
   expect(snippetsOf('docs/operators/PRODUCTION.md', 'sh')).toHaveLength(BLOCKS.size);
 });
