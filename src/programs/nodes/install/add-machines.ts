@@ -10,7 +10,7 @@ import { valuesOf } from '../bundle/named-files.ts';
 import { AUTO_JOIN, PORTS } from '../layout.ts';
 import type { NodeContext } from '../node-context.ts';
 import { FolderAuthority } from '../security/folder-authority.ts';
-import type { FolderNode } from '../security/folder-node.ts';
+import { type FolderNode, headingOf } from '../security/folder-node.ts';
 import { SecuredDirectory } from '../security/secured-directory.ts';
 import type { NewFile } from '../security/secured-files.ts';
 import { hostsOf } from '../security/security-init.ts';
@@ -171,7 +171,7 @@ function configurationOf(
     files.context.complain(
       `Warning: the brokers differ in ${disputed.join(', ')}. ${newcomer.host} follows node ${node.id}`,
     );
-  const content = `# The node on ${newcomer.host}.\n${node.textWith(changes).replace(/^# The node on .*\n/, '')}`;
+  const content = `${headingOf(newcomer.host)}\n${node.textWith(changes).replace(/^# The node on .*\n/, '')}`;
   return { path: files.pathOf(`node-${newcomer.id}.properties`), content, isPrivate: true };
 }
 

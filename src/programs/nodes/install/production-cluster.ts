@@ -13,6 +13,7 @@ import { controllerIndexes } from './racks.ts';
 import { CREDENTIALS_KEY } from '../bundle/named-files.ts';
 import { FolderFiles } from '../security/folder-files.ts';
 import { checkedBundles, writeFolder } from '../security/write-folder.ts';
+import { headingOf } from '../security/folder-node.ts';
 
 export const CONTROLLERS = 3;
 /** The distance between the ids of two machines. The brokers of `odradek host` take the ids in between. */
@@ -88,7 +89,7 @@ export async function initCluster(context: NodeContext, options: ClusterOptions)
     const lines = [...values].flatMap(([key, value]) =>
       value === undefined ? [] : propertyLine(key, value),
     );
-    return { path: `the configuration of ${host}`, text: `# The node on ${host}.\n${lines.join('\n')}\n` };
+    return { path: `the configuration of ${host}`, text: `${headingOf(host)}\n${lines.join('\n')}\n` };
   });
   const files = [...backup.files, ...planSecuredNodes(context, sources, { directory }).files];
   refuseOverwriting(context, directory, files);

@@ -20,6 +20,11 @@ import { ADMIN_FILE, AUTHORITY_KEY_FILE } from './secured-files.ts';
 /** Stands for a referenced secret that only the machine has. It is long enough for the key of a backup. */
 export const UNKNOWN_VALUE = 'a-value-that-only-the-machine-knows';
 
+/** The first line of the configuration that `cluster init` or `cluster add` makes for a machine. */
+export function headingOf(host: string): string {
+  return `# The node on ${host}.`;
+}
+
 /** A file of the folder that a node's configuration names. */
 export interface CarriedFile {
   readonly key: string;
@@ -64,7 +69,8 @@ export class FolderNode {
     this.config = config;
     this.warnings = warnings.map(formatConfigMessage);
     const hosts = advertisedHostsOf(config);
-    this.host = hosts.find(host => folder.has(host + BUNDLE_SUFFIX)) ?? hosts[0]!;
+    const named = hosts.find(host => this.text.split(/[\r\n]/, 1)[0] === headingOf(host));
+    this.host = named ?? hosts.find(host => folder.has(host + BUNDLE_SUFFIX)) ?? hosts[0]!;
   }
 
   get bundlePath(): string {

@@ -14,7 +14,13 @@ const NODES = {
   'static voter': `node.id=1\n${CONTROLLER}\ncontroller.quorum.voters=1@k1:9093,2@k2:9093,3@k3:9093`,
 };
 
-function identity(node: keyof typeof NODES, kind: Verdict['kind'], ids: string[], hasBackup = false) {
+function identity(
+  node: keyof typeof NODES,
+  kind: Verdict['kind'],
+  ids: string[],
+  hasBackup = false,
+  voters = VOTERS,
+) {
   const config = parsedConfiguration(
     workstation().context,
     node,
@@ -24,7 +30,7 @@ function identity(node: keyof typeof NODES, kind: Verdict['kind'], ids: string[]
   const { clusterId, initialVoters } = identityOf(
     config,
     { kind, peers },
-    { clusterId: 'A', voters: VOTERS, hasBackup },
+    { clusterId: 'A', voters, hasBackup },
   );
   return `${clusterId} ${initialVoters.kind}`;
 }
@@ -52,4 +58,9 @@ test('nothing is formatted where that could begin a second history', () => {
   expect(() => identity('voter', 'alone', [], true)).toThrow('the store has a backup');
   expect(() => identity('voter', 'known', ['A', 'B'])).toThrow('different clusters (A, B)');
   expect(() => identity('static voter', 'known', ['A'])).toThrow('would vote with an empty log');
+});
+
+test('the controllers that were added to one machine join it, and begin no cluster', () => {
+  expect(identity('voter', 'newcomer', ['A'], false, [])).toBe('A none');
+  expect(() => identity('voter', 'new-quorum', [], false, [])).toThrow('was to begin on one machine');
 });
