@@ -504,7 +504,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
 
   /**
    * Renames the files of `segments`, which are no longer in {@link segments}, to `.deleted`. Removes them after
-   * `file.delete.delay.ms`.
+   * `file.delete.delay.ms`, or sooner if the disk is short of space.
    */
   deleteSegmentFiles(segments: readonly LogSegment[], suffix?: string): void {
     for (const segment of segments) {
@@ -512,10 +512,10 @@ export class LocalLog extends LogState implements AppendQueueOwner {
       this.deletedSegments.add(segment);
     }
     this.reader.forgetPlaces();
-    const { timers } = this.environment.runtime;
-    timers.after(this.config.fileDeleteDelayMs, () => {
+    const remove = this.dir.waitingRemovals.add(() => {
       this.removeDeleted(segments).catch((error: Error) => this.dir.fail(error));
     });
+    this.environment.runtime.timers.after(this.config.fileDeleteDelayMs, remove);
   }
 
   /** Deletes the oldest segments, whose records are read from the tier from now on. */

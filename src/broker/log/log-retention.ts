@@ -35,7 +35,8 @@ export function deletableSegments(log: LogState, nowMs: number, upTo: Offset): D
   const { all } = segments;
   for (const [slot, segment] of all.entries()) {
     const next = all[slot + 1];
-    if (upTo < (next?.baseOffset ?? log.stagedEndOffset)) break;
+    const endOffset = next?.baseOffset ?? log.stagedEndOffset;
+    if (upTo < endOffset) break;
     if (next === undefined && segment.stagedBytes === 0) break;
     const isLongAgo = ({ lastWrittenMs }: LogSegment): boolean => nowMs - lastWrittenMs > config.retentionMs;
     const looksOld = byPolicy && isTooOld(segment, config.retentionMs, nowMs);
@@ -51,7 +52,9 @@ export function deletableSegments(log: LogState, nowMs: number, upTo: Offset): D
     // The remote part goes with the segment. Its timestamps may be later, but it was written before the segment.
     const tooOld = looksOld && !isAgeless && (!hasRemotePart || isLongAgo(segment));
     const tooMuch = excessBytes >= segment.writtenBytes && excessBytes > 0;
-    const belowStart = next !== undefined && next.baseOffset <= log.logStartOffset;
+    // As in Kafka, the active segment stays until it is closed. But no append closes it while the disk refuses records.
+    const belowStart =
+      endOffset <= log.logStartOffset && (next !== undefined || log.dir.space?.isLow === true);
     if (!tooOld && !tooMuch && !belowStart) {
       // A tiered log is checked often, and local retention frees its disk regardless of the timestamps.
       const expires = byPolicy && config.retentionMs >= 0 && !config.remoteStorageEnable;

@@ -102,9 +102,10 @@ const CLOSES_AT_ONCE = 8;
 const SLOW_LOG_PERIOD_MS = 60_000;
 /** The interval between checks of the free space. Other processes write to the disk too. */
 const SPACE_CHECK_MS = 1_000;
-const MISSING_FILES_CHECK_MS = 3_000;
-/** The time that running reads have to finish with a log that a repair has replaced. */
-const REPLACED_DELAY_MS = 1_000;
+/** The interval between attempts to free a directory that is short of space. */
+const MAKE_ROOM_MS = 3_000;
+/** The time that running reads have to finish with files whose removal cannot wait for `file.delete.delay.ms`. */
+const SHORT_DELETE_DELAY_MS = 1_000;
 
 /** All logs of a broker, in one or more log directories. */
 export class LogManager {
@@ -206,7 +207,7 @@ export class LogManager {
     this.replacements = new ReplacementLogs(this.environment, this.directories, this.registry, {
       isCleaning: log => this.cleaner?.isCleaning(log) === true,
       removeRepaired: (log, directory) => {
-        const delayMs = Math.min(log.config.fileDeleteDelayMs, REPLACED_DELAY_MS);
+        const delayMs = Math.min(log.config.fileDeleteDelayMs, SHORT_DELETE_DELAY_MS);
         return this.removeReplaced(log, directory, 'a repaired copy replaces the log', delayMs);
       },
       remove: (path, directory) => this.removeRetired(path, directory, false),
@@ -524,7 +525,7 @@ export class LogManager {
         await this.removeRetired(path, directory, isTopicDeleted);
     };
     return new Promise(resolve => {
-      this.scheduler.after(delayMs, () => {
+      const begin = directory.state.waitingRemovals.add(() => {
         before?.();
         // One at a time: the timers of a large topic end together, and appends need the same threads.
         directory.deletions = directory.deletions
@@ -532,6 +533,7 @@ export class LogManager {
           .catch((error: Error) => directory.state.fail(error));
         resolve(directory.deletions);
       });
+      this.scheduler.after(delayMs, begin);
     });
   }
 
@@ -626,14 +628,12 @@ export class LogManager {
     const { directories, options, scheduler } = this;
     directories.checkSpace();
     scheduler.every(SPACE_CHECK_MS, () => directories.checkSpace());
-    // A segment that an operator has removed takes up its space for as long as it is open.
-    scheduler.repeat(MISSING_FILES_CHECK_MS, async () => {
-      const logs = directories.online.flatMap(({ space, path }) =>
-        space.isLow ? this.registry.currentIn(path) : [],
-      );
-      await this.runtime.turns.background.each(logs, log => log.cutter.forgetRemovedSegments());
-      return MISSING_FILES_CHECK_MS;
-    });
+    for (const directory of directories.online) {
+      scheduler.repeat(MAKE_ROOM_MS, async () => {
+        if (directory.space.isLow && !directory.state.isOffline) await this.makeRoom(directory);
+        return MAKE_ROOM_MS;
+      });
+    }
     scheduler.every(options.flushSchedulerIntervalMs, () => void this.flushDirtyLogs());
     const checkpoint = (kind: CheckpointKind) => () => void directories.checkpoint(kind);
     scheduler.every(options.flushOffsetCheckpointMs ?? 60_000, checkpoint('writeRecoveryPoints'));
@@ -648,6 +648,22 @@ export class LogManager {
       }
       await this.runtime.turns.background.each(steps(), () => {});
       return producerIdExpirationCheckMs;
+    });
+  }
+
+  /**
+   * Frees the space that is due in a directory that refuses records, without the waits for
+   * `log.retention.check.interval.ms` and `file.delete.delay.ms`.
+   */
+  private async makeRoom({ path, state }: LogDirectory): Promise<void> {
+    const { background } = this.runtime.turns;
+    const logs = this.registry.currentIn(path);
+    // A segment that an operator has removed takes up its space for as long as it is open.
+    await background.each(logs, log => log.cutter.forgetRemovedSegments());
+    if (this.cleansUp) await this.cleanupLogs(logs);
+    const removals = state.waitingRemovals.all;
+    this.scheduler.after(SHORT_DELETE_DELAY_MS, () => {
+      void background.each(removals, remove => this.stopped || remove());
     });
   }
 
@@ -678,14 +694,14 @@ export class LogManager {
   }
 
   /**
-   * Applies `retention.ms`, `retention.bytes` and the log start offsets to all logs. Returns the number of deleted
+   * Applies `retention.ms`, `retention.bytes` and the log start offsets to `logs`. Returns the number of deleted
    * segments.
    */
-  async cleanupLogs(): Promise<number> {
+  async cleanupLogs(logs: readonly UnifiedLog[] = [...this.allLogs]): Promise<number> {
     let deleted = 0;
     const { background } = this.runtime.turns;
     const isOver = background.begin();
-    for (const log of [...this.registry.current]) {
+    for (const log of logs) {
       if (this.stopped) break;
       if (isOver()) await background.next();
       deleted += await this.cleanupLog(log);
@@ -715,7 +731,8 @@ export class LogManager {
         log.holds.allowedUpTo('retention', log.segments.active.baseOffset);
         return 0;
       }
-      log.roller.rollIfDue();
+      // A roll writes a producer snapshot. On a full disk its failure would prevent the deletion.
+      if (!log.disk.hasNoRoom) log.roller.rollIfDue();
       const deleted = log.deleteOldSegments();
       // Retention stops at a segment whose indexes are being read. Continue when its age is known.
       const undated = log.segments.all.find(

@@ -3,6 +3,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { DirectoryLane } from './directory-lane.ts';
 import { DirectoryNames } from './directory-names.ts';
 import { type LogDirSpace, isNoRoom } from './log-dir-space.ts';
+import { WaitingRemovals } from './waiting-removals.ts';
 
 const MANIFEST_WRITES_AT_ONCE = 16;
 const TOPIC_ID_SYNCS_AT_ONCE = 16;
@@ -20,6 +21,7 @@ export class LogDirectoryState {
   readonly manifestWrites = new Slots(MANIFEST_WRITES_AT_ONCE);
   /** Limits the syncs of topic ids. First appends wait for them, so they must not queue behind manifests. */
   readonly topicIdSyncs = new Slots(TOPIC_ID_SYNCS_AT_ONCE);
+  readonly waitingRemovals = new WaitingRemovals();
   private readonly onFailure: (error: Error) => void;
   private failure: Error | undefined;
 

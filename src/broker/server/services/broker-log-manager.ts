@@ -73,11 +73,11 @@ export class BrokerLogManager extends LogManager {
   }
 
   /** Also applies the local retention of tiered logs. */
-  override async cleanupLogs(): Promise<number> {
-    let deleted = await super.cleanupLogs();
+  override async cleanupLogs(logs: readonly UnifiedLog[] = [...this.allLogs]): Promise<number> {
+    let deleted = await super.cleanupLogs(logs);
     if (!this.hasTier) return deleted;
     const counts: Promise<number>[] = [];
-    await this.environment.runtime.turns.background.each([...this.allLogs], log => {
+    await this.environment.runtime.turns.background.each(logs, log => {
       if (log.isTiered) counts.push(this.deleteCopiedSegments(log));
     });
     for (const count of counts) deleted += await count;
