@@ -79,7 +79,7 @@ afterAll(() => administrator?.machines.close());
 test('the bundles and the folder of the release work with this version, and its machines take new bundles', async () => {
   await administrator.takePackage(await builtPackage('deb'));
   await operate('cp -a secure released; sudo apt-get install -y ./odradek.deb; odradek cluster bundle');
-  expect(await install('kafka-1')).toContain('Nothing was changed');
+  expect(await install('kafka-1')).toMatch(/^Wrote \S+node.bundle\nNode 100 is ready/);
   await administrator.follow('Change the version');
   for (const name of FIRST) {
     expect(await install(name, '', 'released')).toMatch(/machine:\n {2}\S+install.conf: changed\nWrote/);
