@@ -45,6 +45,7 @@ COPY --from=codecs /build/src/native /opt/odradek/src/native
 # The entry compares the two files, to see whether another one is mounted over the first.
 COPY config/docker/server.properties /etc/odradek/server.properties
 COPY config/docker/server.properties /opt/odradek/config/docker/server.properties
+COPY config/packages/notices.txt /opt/odradek/config/packages/notices.txt
 COPY config/docker/scripts /opt/odradek/config/docker/scripts
 RUN bash /opt/odradek/config/docker/scripts/install
 
