@@ -2,10 +2,9 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { fetchNfpm, fetchNode, filesIn, programFiles, read, root, run } from './release-parts.mjs';
-
-/** The long-term release that the image runs too. It needs glibc 2.28, as RHEL 8 has, and no libatomic. */
-const NODE_VERSION = '24.24.0';
+import { installedFiles } from './installed-files.mjs';
+import { fetchNfpm, filesIn, read, root, run } from './release-parts.mjs';
+import { isNotice } from './shipped-parts.mjs';
 
 const ARCHITECTURES = { x64: { deb: 'amd64', rpm: 'x86_64' }, arm64: { deb: 'arm64', rpm: 'aarch64' } };
 /** How the scripts in bin/ call the command. */
@@ -38,7 +37,7 @@ function completions() {
 /** The license of Odradek, followed by those of the bundled software. */
 function copyright(files) {
   return files
-    .filter(([name]) => /^(licen[cs]e|notice)/i.test(basename(name)))
+    .filter(([name]) => isNotice(name))
     .map(([name, text]) => `==> /usr/lib/odradek/${name} <==\n\n${text}\n`)
     .join('\n');
 }
@@ -48,8 +47,7 @@ function library(arch, version, node) {
   const manifest = { ...JSON.parse(read('package.json')), version };
   const files = new Map([
     ['LICENSE', read('LICENSE')],
-    ['LICENSE-node', fs.readFileSync(node.license)],
-    ...programFiles(arch),
+    ...installedFiles(arch, version, node),
     ...filesIn('docs').map(name => [name, read(name)]),
     ['bin/odradek.mjs', source('odradek.mjs')],
     ['package.json', `${JSON.stringify(manifest, null, 2)}\n`],
@@ -58,8 +56,8 @@ function library(arch, version, node) {
 }
 
 /** Writes the packages for the processor `arch` to `output`, and returns their names. A format is 'deb' or 'rpm'. */
-export function buildLinuxPackages({ output, version, arch, formats }) {
-  const [nfpm, node] = [fetchNfpm(), fetchNode(NODE_VERSION, arch)];
+export function buildLinuxPackages({ output, version, arch, formats, node }) {
+  const nfpm = fetchNfpm();
   const work = fs.mkdtempSync(join(tmpdir(), 'odradek-package-'));
   const write = (folder, files, mode = 0o644) => {
     for (const [name, contents] of files) {
@@ -72,10 +70,13 @@ export function buildLinuxPackages({ output, version, arch, formats }) {
   try {
     const files = library(arch, version, node);
     write('lib', files);
-    write('lib', [['node', fs.readFileSync(node.binary)]], 0o755);
+    write('lib', [['node', node.binary]], 0o755);
     write('commands', commands(), 0o755);
     write('completions', completions());
-    write('.', [['copyright', copyright(files)]]);
+    write('.', [
+      ['copyright', copyright(files)],
+      ['needrestart.conf', source('needrestart.conf')],
+    ]);
     const functions = source('scripts.sh').replace('@VERSION@', version);
     for (const name of ['after_install', 'before_removal', 'after_removal'])
       write('scripts', [[name, `${functions}\n${name} "$@"\n`]]);
@@ -90,7 +91,11 @@ export function buildLinuxPackages({ output, version, arch, formats }) {
       );
     for (const format of formats) {
       const args = ['package', '--config', config, '--target', join(output, names[format])];
-      run(nfpm, args, work, { VERSION: `${version}+${build}`, ARCH: deb });
+      run(nfpm, args, work, {
+        VERSION: `${version}+${build}`,
+        ARCH: deb,
+        BUNDLED_NODE: `Node ${node.version} from ${node.origin}`,
+      });
     }
     return formats.map(format => names[format]);
   } finally {

@@ -11,6 +11,9 @@ const NFPM_VERSION = 'v2.47.0';
 /** The files that no program reads, and koffi's addon for musl. */
 const UNREAD = /\.([cm]?ts|map|h|hh|cc|c)$|(^|\/)(readme|changelog)\.md$|\/musl_\w+\//i;
 
+/** A fault that the maker of the release can correct. Its message says how. */
+export class ReleaseError extends Error {}
+
 export const read = path => fs.readFileSync(join(root, path));
 export const sha256 = bytes => createHash('sha256').update(bytes).digest('hex');
 
@@ -50,7 +53,7 @@ function cached(name, fill) {
   return path;
 }
 
-/** Returns the paths of Node's binary for Linux and of its license. */
+/** Returns the paths of Node's binary for Linux and of its license. A release takes them through release-node.mjs. */
 export function fetchNode(version, arch) {
   const folder = cached(`node-${version}-${arch}`, cwd => {
     const tarball = run('npm', ['pack', '--silent', `node-linux-${arch}@${version}`], cwd).trim();
@@ -97,6 +100,7 @@ export function programFiles(arch) {
       'package.json',
       'LICENSE',
       'bin/load-program.mjs',
+      'config/packages/notices.txt',
       'dist/build.json',
       'dist/programs/tools/odradek.js',
     ],

@@ -1,9 +1,11 @@
 /*
  * `npm run release [-- [OPTIONS] DIRECTORY]` writes the files of a release to release/: the tarball, with the addon for
  * every platform; an executable for Linux on this machine's processor; a .deb and an .rpm for x64 and for arm64; and
- * SHA256SUMS. The executable is Node, from npm, with executable-main.cjs and the program in it.
+ * SHA256SUMS. The executable is Node with executable-main.cjs and the program in it.
  *
  *   --host             builds only for this machine's processor, and only its addon
+ *   --node ARCHIVE     takes Node from an official archive, which has its SHASUMS256.txt beside it, and not from npm;
+ *                      once for each processor of the packages, and once for the executable
  *   --only KIND,...    makes only these of tarball, executable, deb and rpm
  *   --version VERSION  gives the .deb and the .rpm another version, to try an upgrade
  */
@@ -13,11 +15,11 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { ensureBuilt } from './ensure-built.mjs';
+import { installedFiles } from './installed-files.mjs';
 import { buildLinuxPackages } from './linux-packages.mjs';
-import { fetchNode, programFiles, read, root, run, sha256 } from './release-parts.mjs';
+import { NODE_OF_EXECUTABLE, NODE_OF_PACKAGES, releaseNode } from './release-node.mjs';
+import { ReleaseError, read, root, run, sha256 } from './release-parts.mjs';
 
-/** The Node in the executable. `--build-sea` needs 25.5 or later. */
-const NODE_VERSION = '26.15.1';
 /** As in kafka-server-start.sh. The executable takes no flags for Node. */
 const NODE_FLAGS = ['--initial-old-space-size=128', '--max-semi-space-size=8'];
 
@@ -37,10 +39,9 @@ function pack(output) {
 }
 
 /** Returns the name of the executable. */
-function buildExecutable(output, version) {
+function buildExecutable(output, version, node) {
   const name = `odradek-${version}-linux-${process.arch}`;
-  const node = fetchNode(NODE_VERSION, process.arch);
-  const files = [...programFiles(process.arch), ['LICENSE-node', readFileSync(node.license)]];
+  const files = installedFiles(process.arch, version, node);
   const contents = gzipSync(Buffer.concat(files.map(([, bytes]) => bytes)));
   const sizes = files.map(([path, bytes]) => [path, bytes.length]);
   const folder = `${version}-${sha256(sha256(contents) + JSON.stringify(sizes)).slice(0, 16)}`;
@@ -59,16 +60,23 @@ function buildExecutable(output, version) {
   };
   try {
     for (const [part, bytes] of Object.entries(parts)) writeFileSync(join(work, part), bytes);
-    run(node.binary, ['--build-sea', 'sea.json'], work);
+    writeFileSync(join(work, 'node'), node.binary, { mode: 0o755 });
+    run(join(work, 'node'), ['--build-sea', 'sea.json'], work);
   } finally {
     rmSync(work, { recursive: true });
   }
   return name;
 }
 
+process.on('uncaughtException', error => fail(error instanceof ReleaseError ? error.message : error.stack));
 if (process.platform !== 'linux') fail("a release is made on Linux. 'npm pack' makes the tarball alone.");
 const { values, positionals } = parseArgs({
-  options: { host: { type: 'boolean' }, only: { type: 'string' }, version: { type: 'string' } },
+  options: {
+    host: { type: 'boolean' },
+    node: { type: 'string', multiple: true, default: [] },
+    only: { type: 'string' },
+    version: { type: 'string' },
+  },
   allowPositionals: true,
 });
 const kinds = values.only?.split(',') ?? KINDS;
@@ -81,6 +89,12 @@ if (
   fail('--version takes three numbers, as in 1.2.3, and needs --only with deb, rpm or both.');
 const { version = JSON.parse(read('package.json')).version } = values;
 const processors = values.host ? [process.arch] : ['x64', 'arm64'];
+const nodeOfExecutable =
+  kinds.includes('executable') && releaseNode(NODE_OF_EXECUTABLE, process.arch, values.node);
+const targets = (formats.length > 0 ? processors : []).map(arch => ({
+  arch,
+  node: releaseNode(NODE_OF_PACKAGES, arch, values.node),
+}));
 
 ensureBuilt({ rename: true });
 const addons =
@@ -89,9 +103,9 @@ run(process.execPath, ['bin/build/install-codecs.mjs', ...addons]);
 const output = resolve(positionals[0] ?? join(root, 'release'));
 mkdirSync(output, { recursive: true });
 const names = kinds.includes('tarball') ? [pack(output)] : [];
-if (kinds.includes('executable')) names.push(buildExecutable(output, version));
-for (const arch of formats.length > 0 ? processors : [])
-  names.push(...buildLinuxPackages({ output, version, arch, formats }));
+if (nodeOfExecutable) names.push(buildExecutable(output, version, nodeOfExecutable));
+for (const { arch, node } of targets)
+  names.push(...buildLinuxPackages({ output, version, arch, formats, node }));
 const sums = names.map(name => `${sha256(readFileSync(join(output, name)))}  ${name}\n`).join('');
 writeFileSync(join(output, 'SHA256SUMS'), sums);
 process.stdout.write(`In ${output}:\n${sums}`);

@@ -7,12 +7,14 @@ maintainer: The Odradek authors
 license: Apache-2.0
 description: |-
   Broker that speaks Apache Kafka's protocol
-  The package has the server, its tools and its own Node.
+  The package has the server, its tools and its own
+  ${BUNDLED_NODE}.
 
 contents:
   - { src: lib, dst: /usr/lib/odradek, type: tree }
   - { src: commands/*, dst: /usr/bin/ }
   - { src: lib/config/systemd/odradek.service, dst: /usr/lib/systemd/system/odradek.service }
+  - { src: needrestart.conf, dst: /etc/needrestart/conf.d/odradek.conf, type: config|noreplace }
   - { src: completions/bash, dst: /usr/share/bash-completion/completions/odradek }
   - { src: completions/fish, dst: /usr/share/fish/vendor_completions.d/odradek.fish }
   - { src: completions/zsh, dst: /usr/share/zsh/vendor-completions/_odradek, packager: deb }
