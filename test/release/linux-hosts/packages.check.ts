@@ -3,8 +3,11 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { NODE_OF_PACKAGES, releaseNode } from '../../../bin/build/release-node.mjs';
+import { fetchNode } from '../../../bin/build/release-parts.mjs';
 import { RELEASE, VERSION } from '../../../src/common/base/version.ts';
 import { installSystemPackages } from '../../support/client-tools.ts';
+import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
 import { builtPackage, reportedVersion, releasedFiles } from './built-packages.ts';
 import type { Machine } from './machine.ts';
@@ -62,6 +65,12 @@ const FILL_TIER = `
   for value in a b c; do odradek produce clicks $value; done
   until find /var/lib/odradek/tier -name '*.rsm-manifest' | grep clicks; do sleep 0.2; done`;
 
+/** The code in a sentence of the manual that begins with `start`. */
+function commandInManual(start: string): string {
+  const page = readFileSync(join(projectRoot, 'docs/operators/INSTALLING.md'), 'utf8');
+  return new RegExp(`\`(${start}[^\`]*)\``).exec(page)![1]!;
+}
+
 let machines: Machines;
 
 beforeAll(async () => {
@@ -87,7 +96,7 @@ describe.each(['deb', 'rpm'] as const)('the .%s', format => {
     const files = [await builtPackage(format), await builtPackage(format, NEXT_VERSION)];
     machine = await machines.boot('kafka-1');
     [older, newer] = files.map(file => machine.upload(file)) as [string, string];
-    await machine.run('apt-get install -y kcat rpm');
+    await machine.run('apt-get install -y kcat rpm needrestart');
   }, 900_000);
 
   afterAll(() => machine?.wipe());
@@ -117,6 +126,16 @@ describe.each(['deb', 'rpm'] as const)('the .%s', format => {
     );
     await machine.run('kafka-topics.sh --bootstrap-server localhost:9092 --create --topic orders');
     expect(await machine.output('odradek doctor || true')).toMatch(/^codecs .* native$/m);
+  });
+
+  test('makes needrestart defer the service after an update of a library', async () => {
+    const pid = await mainPid(machine);
+    const report = await machine.output(`library=$(readlink -f /lib/*/libstdc++.so.6)
+      cp -a $library $library.new
+      mv $library.new $library
+      needrestart -l -r a 2>&1`);
+    expect(report).toMatch(/being deferred:\s+systemctl restart odradek.service/);
+    expect(await mainPid(machine)).toBe(pid);
   });
 
   test('leaves a running node with its own version, whose late code loads after upgrades and a rollback', async () => {
@@ -149,7 +168,7 @@ describe.each(['deb', 'rpm'] as const)('the .%s', format => {
     expect(await machine.output('journalctl -u odradek -n 5')).toMatch(/Deactivated successfully/);
     if (format === 'deb') await machine.run('dpkg --purge odradek');
     const left =
-      'pgrep -u odradek; find /usr /etc/systemd /var/cache -name "*odradek*" -not -path "/var/cache/apt/*"';
+      'pgrep -u odradek; find /usr /etc/systemd /etc/needrestart /var/cache -name "*odradek*" -not -path "/var/cache/apt/*"';
     expect(await machine.output(`set +e; ${left}`)).toBe('');
     await machine.run(`id odradek\n${install} ${newer}\nsystemctl start odradek\n${AWAIT_READY}`);
     expect(
@@ -206,6 +225,40 @@ describe('the .deb', () => {
     expect(await machine.output('id odradek')).not.toContain('9092');
     expect(await machine.output('sudo -u odradek odradek --version')).toBe(VERSION);
   }, 900_000);
+});
+
+test('a package with the Node of an archive replaces that of the same version, and keeps chosen ids', async () => {
+  const cwd = mkdtempSync(join(tmpdir(), 'odradek-archive-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const name = `node-v24.12.0-linux-${process.arch}`;
+  const { binary, license } = fetchNode('24.12.0', process.arch);
+  const script = `install -D ${binary} ${name}/bin/node
+    cp ${license} ${name}/
+    tar -I 'gzip -1' -cf ${name}.tar.gz ${name}
+    sha256sum ${name}.tar.gz >SHASUMS256.txt`;
+  await runCommand('sh', ['-ec', script], { cwd });
+  const flags = ['--host', '--only', 'deb,rpm', '--node', join(cwd, `${name}.tar.gz`)];
+  const folder = await releasedFiles('archive', flags);
+  const machine = await machines.boot('kafka-2');
+  onTestFinished(() => machine.wipe());
+  await machine.run(`apt-get install -y rpm\n${commandInManual('groupadd')}\n${commandInManual('useradd')}`);
+  for (const [format, replace, show] of [
+    ['deb', commandInManual('dpkg -i'), commandInManual('dpkg -s')],
+    ['rpm', `${commandInManual('rpm -U')} --nodeps`, commandInManual('rpm -qi')],
+  ] as const) {
+    const rebuilt = join(folder, readdirSync(folder).find(each => each.endsWith(format))!);
+    await machine.run(`${MANAGERS[format].install} ${machine.upload(await builtPackage(format))}`);
+    await machine.run(`${replace} ${machine.upload(rebuilt)}`);
+    expect(await machine.output(`${LIB}/current/node --version`)).toBe('v24.12.0');
+    expect(await machine.output(show)).toContain(`Node 24.12.0 from the archive ${name}.tar.gz`);
+    expect(await machine.output('id odradek')).toBe('uid=777(odradek) gid=777(odradek) groups=777(odradek)');
+    await machine.run(`${MANAGERS[format].remove} odradek`);
+  }
+}, 900_000);
+
+test('a release refuses a Node that differs from its pin', () => {
+  const pin = { ...NODE_OF_PACKAGES, x64: NODE_OF_PACKAGES.arm64 };
+  expect(() => releaseNode(pin, 'x64', [])).toThrow(`but ${pin.x64} is pinned`);
 });
 
 test('the unit also starts the executable and an installation of npm', async () => {
@@ -287,6 +340,32 @@ describe.each([
     }
     expect(await output('dpkg-deb', '--field', debFile(), 'Architecture')).toBe(deb);
     expect(await queryRpm('--queryformat', '%{ARCH}')).toBe(rpm);
+  });
+
+  test('name their Node, and list their parts, each with a notice in the copyright file', async () => {
+    const origin = `Node ${NODE_OF_PACKAGES.version} from the npm package node-linux-${arch}`;
+    expect(await output('dpkg-deb', '--field', debFile(), 'Description')).toContain(origin);
+    expect(await queryRpm('--info')).toContain(origin);
+
+    const text = (...path: string[]) => readFileSync(join(unpacked, ...path), 'utf8');
+    const components: { name: string; purl: string; properties: [{ value: string }] }[] = JSON.parse(
+      text(LIB, 'sbom.cdx.json'),
+    ).components;
+    const [content] = (await output('sha256sum', join(unpacked, LIB, 'node'))).split(' ');
+    expect(components[0]).toMatchObject({ description: origin, hashes: [{ content }] });
+    const installed = Object.keys(JSON.parse(text(LIB, 'node_modules/.package-lock.json')).packages);
+    const namesOf = (type: string) =>
+      new Set(components.filter(({ purl }) => purl.startsWith(`pkg:${type}/`)).map(({ name }) => name));
+    expect(namesOf('npm')).toEqual(
+      new Set([...installed.map(path => path.split('node_modules/').at(-1)), 'htm', 'preact']),
+    );
+    expect([...namesOf('cargo'), ...namesOf('generic')]).toEqual(
+      expect.arrayContaining(['snap', 'crc32c', 'mimalloc', 'rust-std', 'lz4', 'zstd']),
+    );
+    const copyright = text('usr/share/doc/odradek/copyright');
+    expect(
+      components.filter(({ properties: [notice] }) => !copyright.includes(text(LIB, notice.value))),
+    ).toEqual([]);
   });
 
   test('declare the libraries that the binaries link, in the versions that they need', async () => {
