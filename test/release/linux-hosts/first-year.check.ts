@@ -98,7 +98,7 @@ test('a changed setting is shown first, and needs one restart', async () => {
   expect(shown).toContain(RESTART);
   expect(await third.output(FILES)).toBe(before);
   await rollOut();
-  expect(await operate(`odradek config show broker 300 ${ADMIN}`)).toMatch(/log.retention.hours +8760/);
+  expect(await operate(`odradek config show broker 300 --all ${ADMIN}`)).toMatch(/log.retention.hours +8760/);
   expect(JSON.parse(await third.output('odradek node install --json'))).toMatchObject({
     changed: false,
     needsRestart: false,
