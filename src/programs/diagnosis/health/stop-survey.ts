@@ -61,20 +61,18 @@ export async function surveyForStop(client: ClusterClient): Promise<StopSurvey> 
     );
 
   const drained = drainedNodesOf(survey);
-  const ifDrained = (id: number): NodeTrouble | undefined => (drained.includes(id) ? 'drained' : undefined);
   const running = new Set(survey.brokers.filter(({ fenced }) => !fenced).map(({ id }) => id));
   const present = new Set(
     answering
       .filter((_, slot) => !(answers[slot] instanceof KafkaError) || isLasting(answers[slot]))
       .map(({ broker }) => broker.id),
   );
-  const voters = voterTroubles(survey, given(quorum));
   return {
     survey,
     quorum: given(quorum),
     partitions: merged(survey, views),
-    troubleOf: id => (!running.has(id) ? 'down' : present.has(id) ? ifDrained(id) : 'silent'),
-    voters: new Map(Array.from(voters, ([id, trouble]) => [id, trouble ?? ifDrained(id)])),
+    troubleOf: id => (!running.has(id) ? 'down' : present.has(id) ? ifDrained(id, drained) : 'silent'),
+    voters: quorum instanceof KafkaError ? reportedTroubles(survey, drained) : voterTroubles(quorum, drained),
     gaps: [...new Map(errors.map(obstacleOf).map(gap => [gap.reason, gap])).values()],
   };
 }
@@ -126,19 +124,28 @@ function merged(survey: Survey, views: readonly BrokerView[]): StopSurvey['parti
 }
 
 /** Without an active controller, the brokers' reports still name the voters that are missing. */
-function voterTroubles(
-  survey: Survey,
-  quorum: WatchedQuorum | undefined,
-): Map<number, NodeTrouble | undefined> {
-  if (quorum === undefined)
-    return new Map(votersOf(survey).map(voter => [voter.nodeId, isAbsent(voter) ? 'silent' : undefined]));
+function reportedTroubles(survey: Survey, drained: readonly number[]): StopFacts['voters'] {
+  return new Map(
+    votersOf(survey).map(voter => [
+      voter.nodeId,
+      isAbsent(voter) ? 'silent' : ifDrained(voter.nodeId, drained),
+    ]),
+  );
+}
+
+/** The trouble of each voter of a watched quorum, as the stop rule needs it. */
+export function voterTroubles(quorum: WatchedQuorum, drained: readonly number[]): StopFacts['voters'] {
   return new Map(
     healthOf(quorum.state).voters.map(voter => {
       // A voter that has not fetched from this leader at all has not done so while it was watched either.
       const trouble = isSilent(voter) || voter.silentMs < 0 ? 'down' : 'silent';
-      return [voter.id, quorum.current.includes(voter.id) ? undefined : trouble];
+      return [voter.id, quorum.current.includes(voter.id) ? ifDrained(voter.id, drained) : trouble];
     }),
   );
+}
+
+function ifDrained(id: number, drained: readonly number[]): NodeTrouble | undefined {
+  return drained.includes(id) ? 'drained' : undefined;
 }
 
 function keyOf({ topic, partition }: TopicPartition): string {

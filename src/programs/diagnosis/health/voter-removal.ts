@@ -1,29 +1,22 @@
 import { judgeRemoval } from '../../../broker/metadata/stop-rule.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
-import type { NodeTrouble } from '../../../common/protocol/messages/30012-drain-nodes.ts';
 import { watchQuorum } from '../current-voters.ts';
-import { drainedNodesOf } from './drain-problems.ts';
-import { surveyCluster } from './survey.ts';
+import { readDrainedNodes } from './ask-drains.ts';
+import { voterTroubles } from './stop-survey.ts';
 import { nodesText, stopObstacle } from '../stop-obstacles.ts';
 
 /**
  * Throws {@link ToolError} if the quorum cannot spare a voter for good. No leader checks that: it appends the change,
- * and the quorum is lost if the remaining voters cannot commit it. The client needs `HELD_APIS`.
+ * and the quorum is lost if the remaining voters cannot commit it. Rejects with `KafkaError` if the quorum or the
+ * drains cannot be read. The client needs `HELD_APIS`.
  */
 export async function checkVoterRemoval(client: ClusterClient, nodeId: number): Promise<void> {
-  const survey = await surveyCluster(client);
-  const drained = 'failures' in survey ? [] : drainedNodesOf(survey);
-  const { state, current } = await watchQuorum(client);
-  const troubleOf = (id: number): NodeTrouble | undefined =>
-    !current.includes(id) ? 'down' : drained.includes(id) ? 'drained' : undefined;
-  const against = judgeRemoval(
-    new Map(state.voters.map(({ replicaId }) => [replicaId, troubleOf(replicaId)])),
-    nodeId,
-  );
+  const drained = await readDrainedNodes(client);
+  const against = judgeRemoval(voterTroubles(await watchQuorum(client), drained), nodeId);
   if (against.length === 0) return;
   const reasons = against.map(finding => stopObstacle(finding, [nodeId]).reason);
-  const down = against.filter(({ cause }) => cause === 'down').map(each => each.nodeId);
+  const down = against.filter(({ cause }) => cause !== 'drained').map(each => each.nodeId);
   const advice =
     down.length > 0
       ? `Mend ${nodesText('controller', down)} first. If one is gone for good, remove that one: odradek quorum remove ${down[0]}`

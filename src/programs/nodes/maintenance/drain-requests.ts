@@ -1,15 +1,11 @@
 import { alterConfigs, ConfigType } from '../../../common/client/admin/configs.ts';
-import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
-import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
+import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { DRAINED_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
-import { Errors, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
-import { DRAIN_NODES, type DrainNodesResponse } from '../../../common/protocol/messages/30012-drain-nodes.ts';
-import { firstAnswer } from '../../diagnosis/health/first-answer.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { DrainNodesResponse } from '../../../common/protocol/messages/30012-drain-nodes.ts';
+import { askDrains, sendDrain } from '../../diagnosis/health/ask-drains.ts';
 import { enterCluster } from '../../diagnosis/health/survey.ts';
-import { isRefusal, orRefusal } from '../../diagnosis/refusals.ts';
-
-/** The time for each answer of the controller. */
-const ANSWER_MS = 8_000;
+import { orRefusal } from '../../diagnosis/refusals.ts';
 
 /** The requests of one command about the drain of some nodes. */
 export class DrainRequests {
@@ -27,21 +23,12 @@ export class DrainRequests {
   async ask(isDrained: boolean): Promise<DrainNodesResponse | undefined> {
     const { client, nodeIds } = this;
     const what = `${isDrained ? 'drain' : 'undrain'} node ${nodeIds.join(', ')}`;
-    const send = (from: HostAndPort, revision: string) => {
-      const body = { nodeIds: [...nodeIds], isDrained, revision, timeoutMs: ANSWER_MS };
-      return orRefusal(client.askAt(from, what, DRAIN_NODES, body, topLevel));
-    };
-    // A request without a revision changes nothing, so it can look for a broker that passes it on to the controller.
+    const request = { nodeIds: [...nodeIds], isDrained };
     await enterCluster(client);
-    const found = await firstAnswer(client.runtime.timers, [...client.knownAddresses], ANSWER_MS, from =>
-      send(from, ''),
-    );
-    let answer: DrainNodesResponse | KafkaError;
-    if (Array.isArray(found)) answer = decisive(found, what);
-    else {
-      this.wereDrained ??= nodeIds.every(id => found.answer.drainedNodes.includes(id));
-      answer = await send(found.from, found.answer.revision);
-    }
+    const found = await askDrains(client, what, request);
+    if (found === undefined) return undefined;
+    this.wereDrained ??= nodeIds.every(id => found.answer.drainedNodes.includes(id));
+    const answer = await sendDrain(client, found.from, what, { ...request, revision: found.answer.revision });
     if (answer instanceof KafkaError) {
       if (answer.code === Errors.UNSUPPORTED_VERSION) return undefined;
       throw answer;
@@ -55,7 +42,7 @@ export class DrainRequests {
 
   /**
    * Ends the drain. A controller that knows no drains deletes the marks as it deletes any key. Without `isMarked`, the
-   * cluster may never have had any, so a refusal of that deletion is ignored.
+   * cluster may never have had a mark, so a refusal of that deletion is ignored.
    */
   async undrain(isMarked: boolean): Promise<void> {
     if ((await this.ask(false)) !== undefined) return;
@@ -73,16 +60,4 @@ export class DrainRequests {
       await (isMarked ? deleted : orRefusal(deleted));
     }
   }
-}
-
-/** Of the failures of all brokers, the one that says most. `undefined` stands for a broker that was silent. */
-function decisive(failures: readonly (KafkaError | undefined)[], what: string): KafkaError {
-  const lasting = failures
-    .filter(each => each !== undefined)
-    .filter(each => isRefusal(each) || !isRetriable(each.code));
-  return (
-    lasting.find(({ code }) => code !== Errors.UNSUPPORTED_VERSION) ??
-    lasting[0] ??
-    new KafkaError(Errors.REQUEST_TIMED_OUT, `cannot ${what}: no active controller answers`)
-  );
 }

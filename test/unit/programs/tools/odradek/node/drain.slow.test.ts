@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../../../../src/cluster/create-cluster.ts';
 import { topLevel } from '../../../../../../src/common/client/cluster/cluster-client.ts';
 import { DRAIN_NODES } from '../../../../../../src/common/protocol/messages/30012-drain-nodes.ts';
@@ -193,6 +193,25 @@ describe('a drain', PATIENT, () => {
       expect(await tool(await refusals('controller 3 is down'))).toMatchObject({ exitCode: 0 });
       expect(await voters()).toBe(2);
     });
+  });
+
+  test('keeps the other voters in the quorum while only controllers run', async () => {
+    const cluster = await TestCluster.start({
+      roles: ['controller', 'controller', 'controller', 'broker'],
+      properties: { 'controller.quorum.fetch.timeout.ms': '4000' },
+    });
+    onTestFinished(() => cluster.close());
+    const { tool } = siteOf(cluster);
+    await expect.poll(() => tool('feature set kraft.version=1'), POLL).toMatchObject({ exitCode: 0 });
+    expect(await tool('node drain 3')).toMatchObject({ exitCode: 0 });
+    await cluster.node(4).server.stop();
+    const controllers = [3, 2, 1].map(id => `127.0.0.1:${cluster.node(id).server.port('CONTROLLER')}`).join();
+    const remove = (id: number) => runTool(['quorum', 'remove', `${id}`, '-b', controllers]);
+    expect(await remove(2)).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('controller 3 is drained'),
+    });
+    expect(await remove(3)).toMatchObject({ exitCode: 0, stderr: '' });
   });
 
   test('needs the right to alter the cluster, and is refused at once without it', async () => {
