@@ -89,7 +89,7 @@ export async function throttleChanges(
   await writeLists(client, lists);
 }
 
-/** The ones of `changes` that a command has throttled, and so has started. */
+/** The changes that a command has throttled, and so has started. */
 export async function throttledAmong(
   client: ClusterClient,
   changes: readonly PlannedChange[],
@@ -114,14 +114,16 @@ export async function throttledAmong(
 
 /**
  * Undoes the throttles of this command and of earlier ones. A rate that somebody has changed since then stays. Resolves
- * to the brokers that could not be given their rates back; their notes stay for the next command.
+ * to the brokers that could not be given their rates back; their notes stay for the next command. Without `topics`, it
+ * searches the settings of all topics for marks.
  */
 export async function restoreThrottles(
   client: ClusterClient,
   written: readonly RateNote[],
+  topics?: readonly string[],
 ): Promise<number[]> {
-  const topics = (await listTopics(client)).map(({ name }) => name);
-  const marked = (await readLists(client, topics)).filter(({ value }) => value?.includes(BEGIN));
+  const names = topics ?? (await listTopics(client)).map(({ name }) => name);
+  const marked = (await readLists(client, names)).filter(({ value }) => value?.includes(BEGIN));
   await writeLists(
     client,
     marked.map(each => ({ ...each, value: partsOf(each.value).standing.join() || null })),

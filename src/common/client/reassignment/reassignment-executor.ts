@@ -66,6 +66,8 @@ export class ReassignmentExecutor {
   private readonly reported = new Set<PlannedChange>();
   /** The notes about the rates that this executor has changed, and not yet restored. */
   private readonly notes: RateNote[] = [];
+  /** Whether the marks of earlier commands have been removed from all topics. */
+  private hasSweptTopics = false;
   private failure: PlanError | undefined;
   private endedMs = 0;
   private diagnosedMs = 0;
@@ -133,7 +135,7 @@ export class ReassignmentExecutor {
       const copiedBytes = totalBytes - sumOf(open, ({ bytes }) => bytes) + watch.copiedBytes;
       options.onProgress({ done: plan.length - open.length, total: plan.length, copiedBytes, totalBytes });
     }
-    await this.restore();
+    await this.restore(plan);
     if (this.failure !== undefined) throw this.failure;
   }
 
@@ -241,8 +243,12 @@ export class ReassignmentExecutor {
     this.failure = new PlanError({ kind: 'stalled', cause, isCancelled }, `a move cannot end: ${text}`);
   }
 
-  private async restore(): Promise<void> {
-    for (const id of await restoreThrottles(this.client, this.notes.splice(0)))
+  /** Undoes the throttles. The first call reads the settings of all topics, and later calls only the topics of `plan`. */
+  private async restore(plan: readonly PlannedChange[] = []): Promise<void> {
+    const topics = this.hasSweptTopics ? [...new Set(plan.map(({ topic }) => topic))] : undefined;
+    const failed = await restoreThrottles(this.client, this.notes.splice(0), topics);
+    this.hasSweptTopics = true;
+    for (const id of failed)
       this.options.onNotice(
         `Broker ${id} keeps the throttle rates of the moves until it runs, and this is run again.`,
       );

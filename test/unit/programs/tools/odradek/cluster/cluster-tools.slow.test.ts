@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { type Admin, Kafka, logLevel, Partitioners } from 'kafkajs';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { SPARE_ROOM_FILE } from '../../../../../../src/broker/log/disk/spare-room.ts';
 import { silentLogger } from '../../../../../../src/common/base/logger.ts';
 import {
@@ -35,6 +35,7 @@ import {
   restoreThrottles,
   throttleChanges,
 } from '../../../../../../src/common/client/reassignment/move-throttles.ts';
+import { ReassignmentExecutor } from '../../../../../../src/common/client/reassignment/reassignment-executor.ts';
 
 const runtime = new NodeRuntime();
 const open: (() => unknown)[] = [];
@@ -362,6 +363,22 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     await expect.poll(() => describeQuotas(tool, [])).toEqual([]);
     expect(await throttlesOf(tool)).toHaveLength(4);
     await restoreThrottles(tool, written);
+    await expect.poll(() => throttlesOf(tool)).toEqual([]);
+  });
+
+  test('a command reads the throttles of other topics once, and removes earlier marks from them', async () => {
+    const { kafka, admin, tool } = await start({ brokers: 2 });
+    await fill(kafka, admin, 'orders', [[2]]);
+    await fill(kafka, admin, 'other', [[1]]);
+    const change = { topic: 'other', partition: 0, from: [1], to: [1, 2], directories: [], bytes: 0 };
+    await throttleChanges(tool, [change], 5_000, []);
+    const executor = new ReassignmentExecutor(tool, { ...LIMITS, onNotice() {}, onProgress() {} });
+    await executor.takeOver();
+    const send = vi.spyOn(tool, 'send');
+    await executor.execute([{ ...change, topic: 'orders', from: [2], to: [1] }]);
+    const bodies = JSON.stringify(send.mock.calls.map(([, , , body]) => body));
+    expect(bodies).toContain('"resourceName":"orders"');
+    expect(bodies).not.toContain('"resourceName":"other"');
     await expect.poll(() => throttlesOf(tool)).toEqual([]);
   });
 
