@@ -25,7 +25,7 @@ export interface StopFacts {
   readonly partitions: Iterable<StopPartition>;
   /** Why the cluster cannot count on a broker; `undefined` if it can. */
   troubleOf(brokerId: number): NodeTrouble | undefined;
-  /** The same for each voter of the metadata quorum. */
+  /** For each voter, why the metadata quorum cannot count on it; `undefined` if it can. */
   readonly voters: ReadonlyMap<number, NodeTrouble | undefined>;
 }
 

@@ -88,8 +88,10 @@ export type RaftEvent =
   | { readonly type: 'snapshotRefused' }
   /** The disk is full, or all that the core has ordered is written again. See `RaftReplica.hasRoom`. */
   | { readonly type: 'room'; readonly hasRoom: boolean }
-  /** Gives up leadership of `epoch`. No effect if this replica does not lead in it. */
-  /** `lastChoices` are the voters that should succeed only if no other can. */
+  /**
+   * Gives up leadership of `epoch`. No effect if this replica does not lead in it. `lastChoices` are the voters that
+   * should succeed only if no other can.
+   */
   | { readonly type: 'resign'; readonly epoch: LeaderEpoch; readonly lastChoices?: readonly number[] }
   | { readonly type: 'addVoter'; readonly voter: VoterNode }
   | { readonly type: 'removeVoter'; readonly voter: ReplicaKey }

@@ -9,11 +9,11 @@ import { lowest, sumOf } from './placement.ts';
 export interface Moves<Bin, Item> {
   /** The bins that may give items. */
   readonly bins: readonly Bin[];
-  /** The ones among them that may get items. */
+  /** The bins that may also get items. */
   readonly takers: ReadonlySet<Bin>;
   itemsOf(bin: Bin): ReadonlySet<Item>;
   mayMove(item: Item, from: Bin, to: Bin): boolean;
-  /** Lower for a move that is better than another one of the same effect. */
+  /** The cost of a move. Of two moves with the same effect, the cheaper move is chosen. */
   drawback(item: Item, from: Bin, to: Bin): number;
   /** Returns the function that takes the move back. */
   move(item: Item, from: Bin, to: Bin): () => void;
@@ -24,7 +24,7 @@ export interface Moves<Bin, Item> {
 export interface Scale<Bin, Item> {
   loadOf(bin: Bin): number;
   capacityOf(bin: Bin): number;
-  /** 0 for an item that is to stay. */
+  /** The load of an item; 0 for an item that must not move. */
   sizeOf(item: Item): number;
   /** Whether the next reading may give the item another size. */
   isUnsteady(item: Item): boolean;
@@ -32,11 +32,11 @@ export interface Scale<Bin, Item> {
   readonly tolerance: number;
 }
 
-/** What a step must be worth. All but `doubt` are parts of the mean share. */
+/** The thresholds that a step must reach. All but `doubt` are parts of the mean share. */
 interface Demands {
   /** One of the two bins must be this far from the mean, and as far from the other. */
   readonly distance: number;
-  /** The same for an exchange, which copies more. */
+  /** The distance from the mean that justifies an exchange, which copies more than a move. */
   readonly exchangeDistance: number;
   /** Both bins must end this far inside the range between their shares. */
   readonly margin: number;
@@ -152,7 +152,7 @@ class Round<Bin, Item> {
   private readonly reaches: (from: Bin, to: Bin) => boolean;
   private readonly chooser = new Chooser<Item>();
   private readonly meanShare: number;
-  /** The emptiest first. */
+  /** The bins, the emptiest first. */
   private readonly order: Bin[];
 
   constructor(moves: Moves<Bin, Item>, scale: Scale<Bin, Item>, demands: Demands) {
@@ -262,7 +262,7 @@ class Round<Bin, Item> {
     return best && { to, given: best.given.item, taken: best.taken.item };
   }
 
-  /** What a bin offers in an exchange: a sample of its items, of all sizes. */
+  /** The items that a bin offers in an exchange: a sample of all sizes. */
   private offers(from: Bin, to: Bin): { item: Item; size: number; doubt: number }[] {
     const { moves, scale } = this;
     const all = [...moves.itemsOf(from)]

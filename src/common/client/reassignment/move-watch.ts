@@ -13,14 +13,14 @@ export interface Stall {
   readonly change: PlannedChange;
   readonly cause: StallCause;
   readonly text: string;
-  /** Whether to give the move up. One that has made progress for long gets half of that time to recover. */
+  /** Whether to give the move up. A move that has made progress for long gets half of that time to recover. */
   readonly isFinal: boolean;
 }
 
-/** What is known about the cluster when moves seem to stall. */
+/** The state of the cluster when moves seem to stall. */
 export interface Circumstances {
   readonly running: ReadonlySet<number>;
-  /** By {@link partitionKey}. */
+  /** The partitions without a leader, by {@link partitionKey}. */
   readonly leaderless: ReadonlySet<string>;
   /** The free bytes that each broker's directories need, by broker id. */
   readonly reserves: ReadonlyMap<number, number>;
@@ -62,7 +62,7 @@ export class MoveWatch {
     this.moves.set(change, { startMs: nowMs, sizes: new Map(), gainMs: nowMs, written: 0, copied: 0 });
   }
 
-  /** The other moves may have waited for this one's part of the throttle, so their counts begin anew. */
+  /** Ends a watch. Other moves may have waited for the throttle that this move used, so their counts begin anew. */
   remove(change: PlannedChange): void {
     this.moves.delete(change);
     for (const move of this.moves.values())
@@ -99,7 +99,7 @@ export class MoveWatch {
     return this.changes.filter(change => nowMs - this.moves.get(change)!.gainMs >= STALLED_MS);
   }
 
-  /** `endedMs` is when a move has last ended. */
+  /** The stalled moves, with their causes. `endedMs` is when a move has last ended. */
   stalls(circumstances: Circumstances, nowMs: number, endedMs: number): Stall[] {
     const anyGainMs = Math.max(endedMs, ...Array.from(this.moves.values(), ({ gainMs }) => gainMs));
     return this.suspects(nowMs).flatMap(change => {
