@@ -14,6 +14,7 @@ import type { ControllerLogWriter } from './writer/controller-log-writer.ts';
 import type { DrainNodesRequest, DrainOutcome } from '../../common/protocol/messages/30012-drain-nodes.ts';
 import type { StopFinding } from '../metadata/stop-rule.ts';
 import type { QuorumStatus } from '../raft/core/ready.ts';
+import type { VoterSet } from '../raft/voter-set.ts';
 
 /** The part of self-healing that runs in the active controller. `healing/` implements it. */
 export interface ControllerHealer {
@@ -45,6 +46,7 @@ export interface DrainAnswer {
 
 /** The part of the Raft driver that drains need. */
 export interface QuorumLeadership {
+  readonly voters: VoterSet;
   status(): QuorumStatus;
   /** `lastChoices` are the voters that should succeed only if no other can. */
   resign(epoch: LeaderEpoch, lastChoices: readonly number[]): void;

@@ -25,6 +25,9 @@ interface BadLink {
   readonly trouble: 'no answers' | 'late answers';
 }
 
+/** The probe plan of each image of the brokers. A bad link is diagnosed many times while that image stays the same. */
+const plans = new WeakMap<ClusterImage, ProbePlan>();
+
 /**
  * Finds the troubles in the reports of the active brokers. Each bad link is blamed on one of its ends, which then
  * should lead no partition that needs the other end:
@@ -61,21 +64,16 @@ export function diagnose(
 
 function* blame(cluster: ClusterImage, links: readonly BadLink[]): Iterable<[brokerId: number, Finding]> {
   if (links.length === 0) return;
-  const plan = new ProbePlan(cluster);
+  const plan = plans.get(cluster) ?? new ProbePlan(cluster);
+  plans.set(cluster, plan);
   const isSample = plan.brokers.length - 1 > PROBED_MAX;
-  const probes = plan.brokers.flatMap(from => plan.targetsOf(from).map(to => ({ from, to })));
-  const probers = groupBy(
-    probes,
-    ({ to }) => to,
-    ({ from }) => from,
-  );
   const unreached = new Set<number>();
   for (const [id, sources] of groupBy(
     links,
     ({ to }) => to,
     ({ from }) => from,
   ))
-    if (isMost(plan, sources, probers.get(id) ?? [])) unreached.add(id);
+    if (isMost(plan, sources, plan.probersOf(id))) unreached.add(id);
   for (const [from, all] of groupBy(links, ({ from }) => from)) {
     const reachable = plan
       .targetsOf(from)

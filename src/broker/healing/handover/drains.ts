@@ -220,6 +220,6 @@ export class Drains {
   }
 
   private voterIds(): readonly number[] {
-    return this.parts.quorum?.status().voters.ids ?? [];
+    return this.parts.quorum?.voters.ids ?? [];
   }
 }

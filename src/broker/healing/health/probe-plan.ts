@@ -14,6 +14,7 @@ export class ProbePlan {
   /** The ids of each host's brokers, in the order of the ring. */
   private readonly hosts: readonly (readonly number[])[];
   private readonly places = new Map<number, number>();
+  private probers: ReadonlyMap<number, readonly number[]> | undefined;
 
   /** `self` counts as active, so that a broker goes on probing while it is fenced. */
   constructor(cluster: ClusterImage, self?: number) {
@@ -33,6 +34,16 @@ export class ProbePlan {
   /** The place of a broker's host in the ring; `undefined` if the broker is not active. */
   placeOf(brokerId: number): number | undefined {
     return this.places.get(brokerId);
+  }
+
+  /** The brokers that probe `brokerId`. The first call plans the probes of all brokers. */
+  probersOf(brokerId: number): readonly number[] {
+    this.probers ??= groupBy(
+      this.brokers.flatMap(from => this.targetsOf(from).map(to => ({ from, to }))),
+      ({ to }) => to,
+      ({ from }) => from,
+    );
+    return this.probers.get(brokerId) ?? [];
   }
 
   /** The brokers that `brokerId` probes: at most {@link PROBED_MAX}, and none if it is not active. */

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { diagnose } from '../../../../../src/broker/healing/handover/diagnosis.ts';
 import { ProbePlan } from '../../../../../src/broker/healing/health/probe-plan.ts';
 import { MetadataDelta } from '../../../../../src/broker/metadata/image/metadata-delta.ts';
@@ -34,6 +34,16 @@ function clusterOf(sizes: readonly number[], hostsPerRack = sizes.length) {
   };
   return { ids, plan, blamed };
 }
+
+test('the probes of all brokers are planned once while the brokers stay the same', () => {
+  const { plan, blamed } = clusterOf(Array(40).fill(1));
+  const isBad = (from: number, to: number) => from === 0 && to === 1;
+  expect(blamed(isBad)).toEqual([1]);
+  const targetsOf = vi.spyOn(ProbePlan.prototype, 'targetsOf');
+  onTestFinished(() => targetsOf.mockRestore());
+  expect(blamed(isBad)).toEqual([1]);
+  expect(targetsOf.mock.contexts.filter(each => each !== plan)).toHaveLength(1);
+});
 
 test.each([[[17]], [[40]], [[16, 1]], [[5, 4, 3, 2, 1]], [[16, 16]], [[64, 3, 1]], [Array(50).fill(2)]])(
   'each broker probes 16 others, or all if there are fewer, on hosts with %j brokers',
