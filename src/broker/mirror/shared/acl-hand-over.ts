@@ -24,6 +24,11 @@ export function denies({ permissionType }: Acl): boolean {
   return permissionType === AclPermission.DENY;
 }
 
+/** Whether an ACL allows somebody to read or write topics. */
+export function grantsUse(acl: Acl): boolean {
+  return acl.resourceType === TOPIC && !denies(acl) && USES.includes(acl.operation);
+}
+
 /** An ACL that applies to no client. It keeps its resources closed under `allow.everyone.if.no.acl.found`. */
 export function forNoClient(acl: Acl): Acl {
   return { ...acl, host: '0.0.0.0' };
@@ -45,7 +50,7 @@ export interface TopicRoles {
   readonly promoted: readonly string[];
   /** The topics that follow this mirror's source, or are about to be created. */
   readonly copies: readonly string[];
-  /** The topics that were created here, or promoted by a mirror that is deleted. */
+  /** The topics that were created here, or promoted by a mirror that is deleted. Only topics with a grant matter. */
   readonly local: readonly string[];
 }
 
@@ -85,7 +90,7 @@ export class AclHandOver {
     const localGrants = grants.filter(acl => !ownedKeys.has(aclKey(acl)));
     const usesOf = (acls: readonly Acl[], names: readonly string[]): Acl[] => {
       const topics = topicsNamed(names);
-      return acls.filter(acl => USES.includes(acl.operation) && topics.overlaps(acl));
+      return acls.filter(acl => grantsUse(acl) && topics.overlaps(acl));
     };
     const used = new PatternSet(usesOf(promoted.length > 0 ? grants : localGrants, local));
     const localUsers = new Set(usesOf(localGrants, local).map(({ principal }) => principal));

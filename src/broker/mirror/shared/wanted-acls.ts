@@ -1,11 +1,12 @@
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { MirrorNote } from '../../../common/protocol/mirror-structs.ts';
 import { type Acl, describeAcl, WILDCARD } from '../../../common/security/acl/acl.ts';
+import { isOfMany } from '../../../common/security/acl/acl-patterns.ts';
 import { aclProblem } from '../../controller/access/acl-control-manager.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { ACLS_PART, isPromoting, type Mirror, mirrorsOf } from '../../metadata/mirrors.ts';
-import { AclHandOver, denies, forNoClient, type TopicRoles } from './acl-hand-over.ts';
+import { AclHandOver, denies, forNoClient, grantsUse, type TopicRoles } from './acl-hand-over.ts';
 import { note } from './notes.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 
@@ -44,7 +45,7 @@ export function wantedAcls(
   });
   const owned =
     mirror === undefined ? [] : ownedAclIds(image, mirror).flatMap(id => image.acls.acls.get(id) ?? []);
-  const roles = rolesOf(image, mirror, newTopics);
+  const roles = rolesOf(image, mirror, newTopics, new Set(owned));
   const { promoted, local } = roles;
   if (promoted.length + local.length === 0) return { wanted: valid, notes };
   const { wanted, skipped, kept } = new AclHandOver(image.acls, owned, roles).apply(valid);
@@ -58,9 +59,10 @@ export function wantedAcls(
 }
 
 function rolesOf(
-  { configs, topics }: MetadataImage,
+  { acls, configs, topics }: MetadataImage,
   mirror: Mirror | undefined,
   newTopics: readonly string[],
+  owned: ReadonlySet<Acl>,
 ): TopicRoles {
   const mirrors = [...mirrorsOf(configs).values()];
   // The name of a topic that another mirror has promoted can be free again, or belong to a copy by now.
@@ -73,11 +75,19 @@ function rolesOf(
     ...Object.values(InternalTopic),
     ...mirrors.flatMap(each => [...each.copies.keys()]),
   ]);
-  const local = Array.from(topics.topics(), ({ name }) => name).filter(
-    name => !others.has(name) && !promoted.has(name),
+  const isLocal = (name: string): boolean =>
+    topics.topic(name) !== undefined && !others.has(name) && !promoted.has(name);
+  // Before the first promotion, only this cluster's own grants guard a local topic.
+  const grants = [...acls.acls.values()].filter(
+    acl => grantsUse(acl) && (promoted.size > 0 || !owned.has(acl)),
   );
-  const isLocal = new Set(local);
-  return { promoted: [...promoted], copies: copies.filter(name => !isLocal.has(name)), local };
+  // Only a prefix or a wildcard needs a scan of all topics.
+  const granted = grants.some(isOfMany) ? topics.byName.keys() : new Set(grants.map(acl => acl.resourceName));
+  return {
+    promoted: [...promoted],
+    copies: copies.filter(name => !isLocal(name)),
+    local: [...granted].filter(isLocal),
+  };
 }
 
 function named(difference: string, acls: readonly Acl[]): MirrorNote[] {
