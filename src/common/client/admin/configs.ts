@@ -6,7 +6,7 @@ import {
   TAKE_OVER_VALUE,
 } from '../../config/dynamic/dynamic-broker-keys.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
-import { Errors } from '../../protocol/errors.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
@@ -65,15 +65,23 @@ export function isOwn(type: ConfigType, name: string, { configSource }: ConfigEn
   return configSource === (isOfAll ? ALL_BROKERS_SOURCE : OWN_SOURCES[type]);
 }
 
-/** The names of all resources of a type that have a configuration of their own. */
+/**
+ * The names of all resources of a type that have a configuration of their own. Rejects with UNSUPPORTED_VERSION if the
+ * broker cannot list the type.
+ */
 export async function listConfigResources(client: ClusterClient, type: ConfigType): Promise<string[]> {
   const { configResources } = await client.ask(
     'list configurations',
     { request: ListConfigResourcesRequest, response: ListConfigResourcesResponse },
-    // Version 0 lists only client metrics, and has no field for the type.
-    type === ConfigType.clientMetrics
-      ? version => (version >= 1 ? { resourceTypes: [type] } : {})
-      : { resourceTypes: [type] },
+    version => {
+      if (version >= 1) return { resourceTypes: [type] };
+      // Version 0 lists only client metrics, and has no field for the type.
+      if (type === ConfigType.clientMetrics) return {};
+      throw new KafkaError(
+        Errors.UNSUPPORTED_VERSION,
+        'this broker is too old to list resources of that type',
+      );
+    },
     topLevel,
   );
   return configResources.map(({ resourceName }) => resourceName).sort();

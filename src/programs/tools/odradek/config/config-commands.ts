@@ -10,6 +10,7 @@ import {
   isOwn,
   listConfigResources,
 } from '../../../../common/client/admin/configs.ts';
+import { listTopics } from '../../../../common/client/admin/topics.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { keyValues, OVERRIDE_OPTION } from '../../frame/key-values.ts';
@@ -113,6 +114,7 @@ const show = command({
 
 async function namesOf(client: ClusterClient, kind: string): Promise<string[]> {
   const type = typeNamed(kind);
+  if (type === ConfigType.topic) return (await listTopics(client)).map(({ name }) => name);
   if (type !== ConfigType.broker && type !== ConfigType.brokerLogger)
     return listConfigResources(client, type);
   const { brokers } = await describeCluster(client, { withFenced: false });
