@@ -37,6 +37,7 @@ import {
   DrainNodesRequest,
   type DrainNodesResponse,
 } from '../../common/protocol/messages/30012-drain-nodes.ts';
+import { TopicCause } from '../../common/base/topic-causes.ts';
 
 /** A change that a client's request has made. It never holds a secret. */
 export interface AdministrativeChange {
@@ -77,7 +78,7 @@ function createdTopics({ topics }: CreateTopicsRequest, answer: CreateTopicsResp
   return answer.topics.filter(isDone).map(({ name, numPartitions, replicationFactor }) => ({
     type: 'topic',
     name,
-    message: 'the topic was created',
+    message: TopicCause.created,
     fields: {
       partitions: numPartitions > 0 ? numPartitions : wanted.get(name)?.numPartitions,
       replicationFactor: replicationFactor > 0 ? replicationFactor : wanted.get(name)?.replicationFactor,
@@ -89,9 +90,7 @@ function createdTopics({ topics }: CreateTopicsRequest, answer: CreateTopicsResp
 function deletedTopics(_request: unknown, { responses }: DeleteTopicsResponse): Changes {
   return responses
     .filter(isDone)
-    .flatMap(({ name }) =>
-      name === null ? [] : [{ type: 'topic', name, message: 'the topic was deleted' }],
-    );
+    .flatMap(({ name }) => (name === null ? [] : [{ type: 'topic', name, message: TopicCause.deleted }]));
 }
 
 function createdPartitions(

@@ -1,6 +1,7 @@
 import type { LimitedLogger, LogFields } from '../../common/base/logger.ts';
 import { isInternalTopic } from '../metadata/topic-name.ts';
 import { errorName, type KafkaError } from '../../common/protocol/errors.ts';
+import { TopicCause } from '../../common/base/topic-causes.ts';
 
 /** The most topics that are being created at the same time. Others are created when they are requested again. */
 const IN_FLIGHT_MAX = 1000;
@@ -53,7 +54,7 @@ export class AutoTopicCreator {
 
   private succeed(topic: string, client: LogFields): void {
     this.failures.delete(topic);
-    const message = 'a topic was created on demand: a client asked for it';
+    const message = TopicCause.createdOnDemand;
     this.logger.cause(`auto-created ${topic}`, { type: 'topic', name: topic }, message, { topic, ...client });
   }
 

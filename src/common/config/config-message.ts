@@ -5,6 +5,13 @@ export interface ConfigMessage {
   readonly key: string;
   readonly source: ConfigSource;
   readonly message: string;
+  /** Set on the warning that a key has no effect. */
+  readonly isIgnored?: true;
+}
+
+/** The warning that a key has no effect. */
+export function ignoredKey(key: string, source: ConfigSource, reason: string): ConfigMessage {
+  return { key, source, message: `has no effect: ${reason}`, isIgnored: true };
 }
 
 /** `file:line: key: message`. */

@@ -18,6 +18,7 @@ import {
   pendingShrinkState,
 } from './partition-state.ts';
 import type { Replica } from './replica.ts';
+import { IsrCause } from '../../../common/base/topic-causes.ts';
 
 /** The time for which an unhealthy follower may be behind, in ms. */
 export function sickLagMaxMs({ timeoutMs }: HealthAdvice): number {
@@ -86,7 +87,7 @@ export class PartitionIsr {
     logCause(
       logger,
       { type: 'topic', name: topicPartition.topic },
-      'the controller has shrunk an ISR',
+      IsrCause.shrunkByController,
       { partition: name, to: isr, reasons },
       'debug',
     );
@@ -214,7 +215,7 @@ export class PartitionIsr {
       return;
     }
     this.current = pending;
-    const message = pending.kind === 'pendingExpand' ? 'expanding an ISR' : 'shrinking an ISR';
+    const message = pending.kind === 'pendingExpand' ? IsrCause.expanding : IsrCause.shrinking;
     logCause(this.context.logger, { type: 'topic', name: topicPartition.topic }, message, {
       partition: name,
       ...reason,

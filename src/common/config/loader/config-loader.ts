@@ -5,7 +5,7 @@ import {
   recognizeBrokerKey,
 } from '../keys/broker-keys.ts';
 import { checkKafkaConfig } from '../config-checks.ts';
-import { type ConfigMessage, formatConfigMessage } from '../config-message.ts';
+import { type ConfigMessage, formatConfigMessage, ignoredKey } from '../config-message.ts';
 import { type ConfigMachine, ConfigReferences } from '../properties/config-references.ts';
 import { parseConfigValue } from '../values/config-value.ts';
 import {
@@ -129,7 +129,7 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
     );
     const idle = problems.length === 0 ? idleRestrictions(config) : [];
     for (const { key, reason } of [...unreadListenerKeys(config), ...idle]) {
-      warnings.push({ key, source: config.unchecked.source(key), message: `has no effect: ${reason}` });
+      warnings.push(ignoredKey(key, config.unchecked.source(key), reason));
     }
   }
   return {
@@ -266,7 +266,7 @@ function givenEntry(
     problems.push({ key: key.name, source, message: refusalOf(key, text, status.reason) });
   }
   if (status.kind === 'no-effect' && !isDefault(key, text)) {
-    warnings.push({ key: key.name, source, message: `has no effect: ${status.reason}` });
+    warnings.push(ignoredKey(key.name, source, status.reason));
   }
   return { text, value: parsed.value, source, unresolved, below: defaultEntry(key) };
 }
@@ -311,7 +311,7 @@ function judgeOther(
     const hint = nearest === undefined ? '' : `; the nearest known one is ${nearest}`;
     // A compose file with a misspelt variable has started Apache Kafka, and must start this node too.
     if (meant === undefined || (source.kind === 'override' && source.origin !== undefined))
-      warnings.push({ key: name, source, message: `has no effect: it is not a known key${hint}` });
+      warnings.push(ignoredKey(name, source, `it is not a known key${hint}`));
     else problems.push({ key: name, source, message: `is not a known key${hint}` });
   } else if (recognized.kind === 'other') {
     const { status, definition } = recognized;
@@ -321,8 +321,7 @@ function judgeOther(
     if (status.kind === 'refused' && definition !== undefined && !isDefault(definition, text)) {
       problems.push({ key: name, source, message: refusalOf(definition, text, status.reason) });
     }
-    if (status.kind === 'no-effect')
-      warnings.push({ key: name, source, message: `has no effect: ${status.reason}` });
+    if (status.kind === 'no-effect') warnings.push(ignoredKey(name, source, status.reason));
   }
 }
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { ConfigMessage } from '../config-message.ts';
+import { type ConfigMessage, ignoredKey } from '../config-message.ts';
 import type { KafkaConfig } from '../kafka-config.ts';
 import { TOPIC_BASED_CATALOG } from '../keys/remote-storage-keys.ts';
 import {
@@ -78,7 +78,10 @@ export function checkTierConfig(config: KafkaConfig): {
     const isOfTier = (name: string): boolean =>
       name === URL_KEY || name === STORE_CLASS || prefixes.some(prefix => name.startsWith(prefix));
     const given = [...config.names()].filter(name => isOfTier(name) && config.unchecked.isSet(name));
-    return { problems: [], warnings: given.map(key => about(key, `has no effect: ${ENABLE} is false`)) };
+    return {
+      problems: [],
+      warnings: given.map(key => ignoredKey(key, config.unchecked.source(key), `${ENABLE} is false`)),
+    };
   }
   // A controller needs the switch, to allow tiered topics, and no store.
   if (!config.processRoles.has('broker')) return { problems: [], warnings: [] };
@@ -91,7 +94,7 @@ export function checkTierConfig(config: KafkaConfig): {
     return { problems: [], warnings: [about(tier.key, `${tier.message}. ${effect}`)] };
   }
   const unasked = [...storeKeys.unasked(UNUSED_STORE_KEYS), ...catalogKeys.unasked(UNUSED_CATALOG_KEYS)];
-  const warnings = unasked.map(({ key, reason }) => about(key, `has no effect: ${reason}`));
+  const warnings = unasked.map(({ key, reason }) => ignoredKey(key, config.unchecked.source(key), reason));
   if (tier.store.kind === 's3' && tier.store.credentials.kind === 'missing') {
     warnings.push(about(ENABLE, `the store has no credentials: ${tier.store.credentials.problem}`));
   }

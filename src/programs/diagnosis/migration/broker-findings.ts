@@ -78,9 +78,7 @@ export function configFindings(entries: readonly BrokerConfigEntry[]): Migration
       detail: 'Odradek accepts all values that are visible from outside',
     });
   }
-  const ignored = first.warnings
-    .filter(({ message }) => message.startsWith('has no effect'))
-    .map(({ key }) => key);
+  const ignored = first.warnings.filter(({ isIgnored }) => isIgnored).map(({ key }) => key);
   if (ignored.length > 0) {
     const detail = `these keys will have no effect: ${ignored.sort().join(', ')}`;
     findings.push({ result: 'warning', subject: '', detail, names: ignored });

@@ -18,6 +18,11 @@ export interface ToldCause {
   readonly details: Readonly<Record<string, string>>;
 }
 
+/** Whether a cause about a quota records a throttled request, and not a change of the quota. */
+export function isThrottling({ details }: ToldCause): boolean {
+  return 'throttleMs' in details;
+}
+
 /** The journal of one node. */
 export interface Journal {
   /** The id of the node. */

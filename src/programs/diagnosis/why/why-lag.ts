@@ -15,7 +15,7 @@ import { counted } from '../counted.ts';
 import { type Committed, findCommitted } from '../markers.ts';
 import { mayLag, notesOnLag, type Progress, withRecordLags } from '../record-lag.ts';
 import type { Suggest } from '../suggest.ts';
-import { historyOf } from './causes.ts';
+import { historyOf, isThrottling } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
 import { FINISH_RESTORE, incompleteTopics } from '../incomplete-topics.ts';
 
@@ -258,9 +258,7 @@ async function throttledClients(
   try {
     const { causes } = await historyOf(client, 'quota');
     const recentMs = client.runtime.clock.wallMs() - 60_000;
-    const recent = causes.filter(
-      ({ timestamp, message }) => timestamp > recentMs && /held back/.test(message),
-    );
+    const recent = causes.filter(cause => cause.timestamp > recentMs && isThrottling(cause));
     return new Set(ids.filter(id => recent.some(({ details }) => details['clientId'] === id)));
   } catch (error) {
     // The history of quotas needs a cluster right, which a reader of the group may lack.

@@ -1,10 +1,8 @@
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import type { Suggest } from '../suggest.ts';
 import { timeText } from '../../../common/base/text/time-text.ts';
-import { historyOf, type ToldCause } from './causes.ts';
+import { historyOf, isThrottling, type ToldCause } from './causes.ts';
 import type { Explanation } from './explanation.ts';
-
-const HELD_BACK = /held back/;
 
 /** Explains which quotas throttle which clients. `name` is a user or a client id; without it, all are covered. */
 export async function whyThrottled(
@@ -19,7 +17,7 @@ export async function whyThrottled(
   const history = { causes: causes.filter(isWanted), journals };
   const latest = new Map<string, ToldCause>();
   for (const cause of history.causes) {
-    if (HELD_BACK.test(cause.message))
+    if (isThrottling(cause))
       latest.set(`${cause.subject} ${cause.details['clientId']} ${cause.details['quota']}`, cause);
   }
   const who = name === undefined ? 'No client' : `${name}`;

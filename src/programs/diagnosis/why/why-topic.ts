@@ -8,12 +8,15 @@ import {
 import type { NamedPartition } from '../partition-name.ts';
 import type { Suggest } from '../suggest.ts';
 import { timeText } from '../../../common/base/text/time-text.ts';
+import { IsrCause, TopicCause } from '../../../common/base/topic-causes.ts';
 import { REFUSED_RECORDS_CAUSE, UNCHECKED_RECORDS_CAUSE } from '../../../common/schemas/check/causes.ts';
 import { historyOf, type ToldCause } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
 import { explainOpen, healingOf } from './why-healing.ts';
 import { FINISH_RESTORE, incompleteTopics } from '../incomplete-topics.ts';
 
+const TOPIC_CAUSES: ReadonlySet<string> = new Set(Object.values(TopicCause));
+const ISR_CAUSES: ReadonlySet<string> = new Set(Object.values(IsrCause));
 const PRODUCERS_SHOWN = 5;
 const REFUSAL_ADVICE: ReadonlyMap<string, string> = new Map([
   [
@@ -41,17 +44,18 @@ export async function whyTopic(client: ClusterClient, name: string): Promise<Exp
   );
   // The journals of healing have the healing acts too, and keep them for longer.
   const isChange = ({ message, details }: ToldCause): boolean =>
-    !/ISR/.test(message) && !('healing' in details);
-  const last = causes.findLast(({ message }) => /was (created|deleted)/.test(message));
+    !ISR_CAUSES.has(message) && !('healing' in details);
+  const last = causes.findLast(({ message }) => TOPIC_CAUSES.has(message));
   const answers = [exists ? `Topic ${name} exists.` : `There is no topic ${name}, or you may not see it.`];
   if (last !== undefined) {
     const { request } = last.details;
     const how = request === undefined ? '' : ` by ${request}`;
     answers.push(`At ${timeText(last.timestamp)}: ${last.message}${how}. ${clientOf(last)}.`);
   }
-  const advice = /on demand/.test(last?.message ?? '')
-    ? ['auto.create.topics.enable=false in the configuration of the brokers ends the creation on demand.']
-    : [];
+  const advice =
+    last?.message === TopicCause.createdOnDemand
+      ? ['auto.create.topics.enable=false in the configuration of the brokers ends the creation on demand.']
+      : [];
   if (exists && (await incompleteTopics(client, [name])).has(name)) {
     answers[0] = `Topic ${name} exists, but its restore is not complete. Clients cannot use it, and it is not backed up.`;
     advice.push(FINISH_RESTORE);
@@ -108,7 +112,8 @@ export async function whyIsr(
   const lagging = partitions.filter(({ isr, replicas }) => isr.length < replicas.length);
   const ofPartition = causes.filter(
     ({ message, details }) =>
-      /ISR/.test(message) && (partition === undefined || details['partition'] === `${topic}-${partition}`),
+      ISR_CAUSES.has(message) &&
+      (partition === undefined || details['partition'] === `${topic}-${partition}`),
   );
   const missing = [...new Set(lagging.flatMap(missingOf))].sort((a, b) => a - b);
   const down = missing.filter(id => !running.has(id));

@@ -1,0 +1,15 @@
+/* DescribeCauses identifies a cause by its message. Earlier releases send these messages too, so do not reword them. */
+
+/** The causes by which `odradek why topic` finds a topic's creation or deletion. */
+export const TopicCause = {
+  created: 'the topic was created',
+  createdOnDemand: 'a topic was created on demand: a client asked for it',
+  deleted: 'the topic was deleted',
+} as const;
+
+/** The causes that `odradek why isr` shows. */
+export const IsrCause = {
+  expanding: 'expanding an ISR',
+  shrinking: 'shrinking an ISR',
+  shrunkByController: 'the controller has shrunk an ISR',
+} as const;
