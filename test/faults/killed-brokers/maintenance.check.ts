@@ -1,4 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { readDrainedNodes } from '../../../src/programs/diagnosis/health/ask-drains.ts';
+import { withCluster } from '../../../src/programs/tools/frame/with-cluster.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import { replaceable } from '../../support/broker-process.ts';
 import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
@@ -11,7 +13,7 @@ import {
 import { activeController, createTopic } from '../../support/cluster-process-admin.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { releasedOdradek } from '../../support/released-odradek.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { runTool, toolContext } from '../../support/tool-runner.ts';
 import { Arena } from './arena.ts';
 
 /* `odradek node drain` and `undrain` around the stop of real processes. `ROUNDS` repeats the rolling restart. */
@@ -86,6 +88,9 @@ test.for([
     expect(refused.exitCode).toBe(1);
     const granted = await tool(cluster, 'node drain 2 --json');
     expect(JSON.parse(granted.stdout).isDrained).toBe(name === 'this version');
+    const address = { bootstrapServer: cluster.bootstrap, commandConfig: undefined };
+    const drained = await withCluster(toolContext(), address, readDrainedNodes);
+    expect(drained).toEqual(name === 'this version' ? [2] : []);
     expect(await tool(cluster, 'node undrain 2')).toMatchObject({ exitCode: 0, stderr: '' });
   },
 );

@@ -13,12 +13,12 @@ test('config show lists the topics of Apache Kafka 3.9.1, and says that it canno
   onTestFinished(() => cluster.dispose().then(folder.remove));
   await cluster.start();
   const run = (line: string) => runTool([...line.split(' '), '-b', cluster.bootstrap]);
-  expect(await run('topic create orders')).toMatchObject({ exitCode: 0 });
-  expect(await run('config set topic orders retention.ms=12345')).toMatchObject({ exitCode: 0 });
+  expect(await run('topic create orders -r 1')).toMatchObject({ exitCode: 0, stderr: '' });
+  expect(await run('config set topic orders retention.ms=12345')).toMatchObject({ exitCode: 0, stderr: '' });
 
   for (const line of ['config show topic', 'config show topic orders'])
     await expect.poll(async () => (await run(line)).stdout).toMatch(/orders\W+retention.ms\W+12345/);
-  expect(await run('config show metrics')).toMatchObject({ exitCode: 0 });
+  expect(await run('config show metrics')).toMatchObject({ exitCode: 0, stderr: '' });
   expect(await run('config show group')).toMatchObject({
     exitCode: 1,
     stderr: expect.stringContaining('too old to list'),
