@@ -13,6 +13,7 @@ import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { ReplicaId } from '../../controller/partitions/partition-changes.ts';
 import type { PartitionIndex } from '../../controller/partitions/partition-index.ts';
 import { concerns, diagnose, type Finding } from './diagnosis.ts';
+import { ProbePlan } from '../health/probe-plan.ts';
 
 const RETURNED: Finding = { condition: Condition.DOUBTFUL, reason: 'it was fenced while it was running' };
 
@@ -41,6 +42,8 @@ export class BrokerHealth {
   private readonly returned = new Map<number, number>();
   /** The epoch in which each broker was last heard while it was unfenced. */
   private readonly unfencedIn = new Map<number, BrokerEpoch>();
+  /** A bad link is diagnosed many times while the brokers stay the same. */
+  private plan: ProbePlan | undefined;
   private diagnosed:
     | { readonly cluster: ClusterImage; readonly findings: Map<number, Finding[]> }
     | undefined;
@@ -92,7 +95,8 @@ export class BrokerHealth {
         if (cluster.broker(id)?.epoch !== epoch) this.reports.delete(id);
       const active = [...this.reports].filter(([id]) => cluster.isActive(id));
       const reports = new Map(active.map(([id, { report }]) => [id, report]));
-      const findings = diagnose(cluster, reports);
+      if (this.plan?.cluster !== cluster) this.plan = new ProbePlan(cluster);
+      const findings = diagnose(this.plan, reports);
       for (const id of this.returned.keys()) {
         if (cluster.isActive(id)) findings.set(id, [...(findings.get(id) ?? []), RETURNED]);
       }

@@ -3,7 +3,7 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import { Condition, type HealthReport, PROBED_MAX } from '../../../common/protocol/broker-health.ts';
 import { isReservedDirectory } from '../../metadata/directory-id.ts';
 import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
-import { ProbePlan } from '../health/probe-plan.ts';
+import type { ProbePlan } from '../health/probe-plan.ts';
 
 /** A trouble of one broker. */
 export interface Finding {
@@ -25,9 +25,6 @@ interface BadLink {
   readonly trouble: 'no answers' | 'late answers';
 }
 
-/** The probe plan of each image of the brokers. A bad link is diagnosed many times while that image stays the same. */
-const plans = new WeakMap<ClusterImage, ProbePlan>();
-
 /**
  * Finds the troubles in the reports of the active brokers. Each bad link is blamed on one of its ends, which then
  * should lead no partition that needs the other end:
@@ -44,14 +41,14 @@ const plans = new WeakMap<ClusterImage, ProbePlan>();
  * with mostly bad links is taken to have no good ones.
  */
 export function diagnose(
-  cluster: ClusterImage,
+  plan: ProbePlan,
   reports: ReadonlyMap<number, HealthReport>,
 ): Map<number, Finding[]> {
   const findings = new Map<number, Finding[]>();
   const add = (brokerId: number, finding: Finding): void => {
     findings.set(brokerId, [...(findings.get(brokerId) ?? []), finding]);
   };
-  for (const [id, finding] of blame(cluster, badLinks(cluster, reports))) add(id, finding);
+  for (const [id, finding] of blame(plan, badLinks(plan.cluster, reports))) add(id, finding);
   for (const [id, { directories }] of reports) {
     for (const { id: directory, fullness, stall } of directories) {
       const condition = known(Math.max(fullness, stall));
@@ -62,10 +59,8 @@ export function diagnose(
   return findings;
 }
 
-function* blame(cluster: ClusterImage, links: readonly BadLink[]): Iterable<[brokerId: number, Finding]> {
+function* blame(plan: ProbePlan, links: readonly BadLink[]): Iterable<[brokerId: number, Finding]> {
   if (links.length === 0) return;
-  const plan = plans.get(cluster) ?? new ProbePlan(cluster);
-  plans.set(cluster, plan);
   const isSample = plan.brokers.length - 1 > PROBED_MAX;
   const unreached = new Set<number>();
   for (const [id, sources] of groupBy(

@@ -11,6 +11,7 @@ import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
  * broker probes the nearest hosts on both sides. With up to 17 brokers, each probes all others.
  */
 export class ProbePlan {
+  readonly cluster: ClusterImage;
   /** The ids of each host's brokers, in the order of the ring. */
   private readonly hosts: readonly (readonly number[])[];
   private readonly places = new Map<number, number>();
@@ -18,6 +19,7 @@ export class ProbePlan {
 
   /** `self` counts as active, so that a broker goes on probing while it is fenced. */
   constructor(cluster: ClusterImage, self?: number) {
+    this.cluster = cluster;
     const active = [...cluster.brokers.values()]
       .filter(({ id }) => cluster.isActive(id) || id === self)
       .sort((a, b) => a.id - b.id);

@@ -152,7 +152,7 @@ export async function surveyQuorum(
           {
             waitsFor: isLeftOut
               ? ['all of them are new, and none begins the quorum']
-              : peers.flatMap(obstacleOf),
+              : peers.flatMap(whyUndecided),
             advice,
           },
         );
@@ -166,7 +166,7 @@ export async function surveyQuorum(
   }
 }
 
-export function obstacleOf(peer: PeerState): string[] {
+export function whyUndecided(peer: PeerState): string[] {
   if (peer.kind === 'silent')
     return [
       peer.problem.startsWith(peer.address)

@@ -3,7 +3,7 @@ import type { Logger } from '../../../common/base/logger.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { Administration } from '../../../common/runtime/administration.ts';
 import { configInput, loadConfig } from '../configuration-files.ts';
-import { obstacleOf } from '../format/quorum-survey.ts';
+import { whyUndecided } from '../format/quorum-survey.ts';
 import { directoriesOf } from '../format/storage-formatter.ts';
 import type { NodeContext } from '../node-context.ts';
 import { advertisedHostsOf, readBundle } from '../bundle/bundle.ts';
@@ -201,7 +201,7 @@ async function formatIfDecided(
   const mayBeNew = ['undecided', 'alone', 'new-quorum'].includes(verdict.kind);
   const hasRun = mayBeNew && !ignored.includes('store') && (await hasBackup(installation));
   if (verdict.kind === 'undecided')
-    return [...verdict.peers.flatMap(obstacleOf), ...(hasRun ? [BACKUP_FOUND] : [])];
+    return [...verdict.peers.flatMap(whyUndecided), ...(hasRun ? [BACKUP_FOUND] : [])];
   requireMounts(installation, ignored);
   const first = { ...firstStartOf(installation), hasBackup: hasRun };
   await formatDirectories(installation, identityOf(config, verdict, first));
