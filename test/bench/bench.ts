@@ -4,11 +4,11 @@ import { apacheKafka, SHIPPED_FLAGS } from '../support/apache-kafka.ts';
 import type { BrokerLaunch } from '../support/broker-process.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { projectRoot } from '../support/project.ts';
-import { RELEASES, releasedOdradek } from '../support/released-odradek.ts';
+import { RELEASES } from '../support/released-odradek.ts';
 import { runCommand } from '../support/run-command.ts';
 import { type AnyBenchCase, FULL, QUICK, say } from './bench-case.ts';
 import { CASES, casesNamed, GROUPS, HEADLINE_CASES } from './cases.ts';
-import { INSTALLATIONS, type Installation, installed } from './installations.ts';
+import { INSTALLATIONS, type Installation, installed, installedRelease } from './installations.ts';
 import { writeTables } from './performance-page.ts';
 import { type CaseResult, type FigureRow, missesTarget, rowsOf, storeResult, summaryOf } from './results.ts';
 import { Rounds } from './rounds.ts';
@@ -98,7 +98,7 @@ async function launchesFor(cases: readonly AnyBenchCase[]): Promise<Map<AnyBench
   for (const bench of cases) {
     const commit = values.against || values.broker ? commits[0] : bench.baseline;
     const release =
-      commit === undefined || 'odradekProperties' in bench ? [] : [await releasedOdradek(commit)];
+      commit === undefined || 'odradekProperties' in bench ? [] : [await installedRelease(commit, installation)];
     const others = bench.rival
       ? kafka.map(() => ({ ...ours, name: `apache-kafka-${bench.rival}` }))
       : [...kafka, ...release];

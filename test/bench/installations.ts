@@ -1,12 +1,13 @@
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { BrokerLaunch } from '../support/broker-process.ts';
 import { freshClone } from '../support/fresh-clone.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { preparedFolder } from '../support/prepared-folder.ts';
-import { projectRoot } from '../support/project.ts';
+import { projectRoot, toolsDirectory } from '../support/project.ts';
+import { builtRelease, releasedOdradek } from '../support/released-odradek.ts';
 import { runCommand } from '../support/run-command.ts';
 
 /** The ways to get Odradek, as the tables name them. */
@@ -61,4 +62,17 @@ export async function installed(kind: Installation): Promise<BrokerLaunch> {
   if (kind === 'tarball') return odradek(join(folder, 'node_modules/odradek'));
   const file = fileIn(folder, new RegExp(`-linux-${process.arch}$`));
   return { ...odradek(projectRoot), command: config => ({ file, args: ['server', 'start', config] }) };
+}
+
+/** An earlier release for a comparison with an installation of this kind: either both have their native codecs, or neither. */
+export async function installedRelease(commit: string, kind: Installation): Promise<BrokerLaunch> {
+  if (kind === 'clone') return releasedOdradek(commit);
+  // The codecs go into a copy, because other checks share the built release.
+  const copy = await preparedFolder(join(FOLDER, commit), async folder => {
+    const built = await builtRelease(commit);
+    await run(built, 'cp', '-a', ...readdirSync(built).filter(name => !name.startsWith('.')), folder);
+    symlinkSync(toolsDirectory, join(folder, '.tools'));
+    await run(folder, 'npm', 'run', '--if-present', 'codecs');
+  });
+  return odradek(copy, `odradek-${commit}`);
 }
