@@ -50,8 +50,10 @@ export interface FigureInfo {
   readonly barValue?: number;
   /** The target, as a ratio to the floor. */
   readonly barFloor?: number;
-  /** The target, as a ratio to the case's `baseline`. If the figure has further targets, one of them is enough. */
+  /** The target, as a ratio to the case's `baseline`. */
   readonly barBaseline?: number;
+  /** One of the figure's targets is enough. */
+  readonly needsOneBar?: boolean;
 }
 
 /** A figure of which less is better. */
@@ -77,9 +79,13 @@ interface CaseInfo {
   readonly baseline?: string;
   /** A part of Apache Kafka that takes the place of its broker in the comparison. It works with a broker of Odradek. */
   readonly rival?: string;
-  /** A round takes `sustainedSeconds`, and counts as three rounds. */
+  /** The case compares Odradek with itself, so Apache Kafka runs only if an option names it. */
+  readonly isAboutOdradek?: boolean;
+  /** A round takes at least `sustainedSeconds`, and counts as three rounds. */
   readonly isSustained?: boolean;
   readonly figures: Readonly<Record<string, FigureInfo>>;
+  /** Matches further figures, whose names depend on the run. They are stored for a chart, and are in no table. */
+  readonly chartFigures?: RegExp;
 }
 
 /** One round of a {@link WarmCase}. Only a round of the warm-up has an argument. */

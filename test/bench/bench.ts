@@ -27,6 +27,7 @@ const USAGE = `npm run bench -- [OPTION]...
   --against NAME     apache-kafka, floor, release (the last one) or the hash of a commit; may be repeated. The default
                      is Apache Kafka, the floor, and the release that a target of the case names
   --profile          if a load misses a target, sample one more round of it with perf
+  --stalls           run one more round of Odradek, and list the stalls of its event loops; not with --store
   --json             print the results as JSON
   --store            store each result in test/bench/results/, and write the tables
   --tables           measure nothing; write the stored results into the manual and README.md
@@ -48,6 +49,7 @@ const OPTIONS = {
   broker: { type: 'string' },
   against: { type: 'string', multiple: true },
   profile: { type: 'boolean', default: false },
+  stalls: { type: 'boolean', default: false },
   json: { type: 'boolean', default: false },
   store: { type: 'boolean', default: false },
   tables: { type: 'boolean', default: false },
@@ -83,6 +85,7 @@ function problemOfOptions(): string | undefined {
   // A stored result must be measured as the page describes it.
   if (values.store && (values.quick || values.seconds || values.share || values.broker || values.against))
     return '--store does not go with --quick, --seconds, --share, --broker or --against';
+  if (values.store && values.stalls) return '--store does not go with --stalls';
   return undefined;
 }
 
@@ -98,10 +101,13 @@ async function launchesFor(cases: readonly AnyBenchCase[]): Promise<Map<AnyBench
   for (const bench of cases) {
     const commit = values.against || values.broker ? commits[0] : bench.baseline;
     const release =
-      commit === undefined || 'odradekProperties' in bench ? [] : [await installedRelease(commit, installation)];
+      commit === undefined || 'odradekProperties' in bench
+        ? []
+        : [await installedRelease(commit, installation)];
+    const skipsKafka = bench.isAboutOdradek && !values.against;
     const others = bench.rival
       ? kafka.map(() => ({ ...ours, name: `apache-kafka-${bench.rival}` }))
-      : [...kafka, ...release];
+      : [...(skipsKafka ? [] : kafka), ...release];
     launches.set(bench, 'runPart' in bench ? [odradek()] : [...others, ours]);
   }
   return launches;
@@ -123,6 +129,7 @@ async function runCases(cases: readonly AnyBenchCase[]): Promise<number> {
     rounds,
     values.broker === undefined && against.includes('floor'),
   );
+  runner.listsStalls = values.stalls;
   if (values.profile)
     runner.needsProfile = (bench, measured) =>
       rowsOf(bench, { figures: summaryOf(bench, measured) }).some(missesTarget);

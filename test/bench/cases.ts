@@ -1,6 +1,9 @@
 import type { AnyBenchCase } from './bench-case.ts';
-import { firstFetch, oldData, rawFetch } from './fetch-cases.ts';
+import { BROKER_COUNT_CASES } from './broker-count-cases.ts';
+import { capacity } from './capacity-case.ts';
+import { firstFetch, firstFetchOverTls, oldData, rawFetch } from './fetch-cases.ts';
 import { connections, manyPartitions, start } from './footprint-cases.ts';
+import { LATENCY_CASES } from './latency-cases.ts';
 import { mirrorCopy, mirrorMemory } from './mirror-cases.ts';
 import { oldRequests, oldRestart } from './old-broker-cases.ts';
 import { CODEC_CASES, REQUEST_CASES, rawProduceOverTls, sustainedProduce } from './produce-cases.ts';
@@ -10,7 +13,10 @@ import { VALID_RECORDS_CASES } from './valid-records-cases.ts';
 /** Each group is a table of docs/reference/BENCHMARKS.md. Cases run in this order, so that neighbours can share warm brokers. */
 export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   services: [everyday, production],
-  reads: [firstFetch, rawFetch, oldData],
+  capacity: [capacity],
+  latency: LATENCY_CASES,
+  'broker-counts': BROKER_COUNT_CASES,
+  reads: [firstFetch, rawFetch, oldData, firstFetchOverTls],
   codecs: CODEC_CASES,
   requests: [...REQUEST_CASES, sustainedProduce, rawProduceOverTls],
   'valid-records': VALID_RECORDS_CASES,
@@ -21,6 +27,9 @@ export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
 
 /** The cases of docs/reference/PERFORMANCE.md, which `--only headlines` runs. */
 export const HEADLINE_CASES: readonly string[] = [
+  'capacity',
+  'latency',
+  'production',
   'everyday',
   '*-fetch',
   'lz4-large-*',

@@ -14,6 +14,7 @@ import { type LoadTarget, ONE_BROKER, writeBack } from './warm-brokers.ts';
 
 const GB = 1e9;
 const MB = 1e6;
+const PATIENCE_SECONDS = 30;
 const PARTITIONS = [0, 1, 2, 3];
 
 /** A topic with uncompressed batches, all written back to the disk. */
@@ -50,8 +51,13 @@ const READ_FIGURES: WarmCase['figures'] = {
   'latency p99': cost('ms'),
 };
 
-function readFigures([{ bytes, seconds, p99Ms }, cpu]: [LoadResult, number]): Figures {
-  return { throughput: bytes / MB / seconds, 'broker CPU': cpu / (bytes / GB), 'latency p99': p99Ms };
+function readFigures([{ bytes, seconds, p99Ms, generatorShare }, cpu]: [LoadResult, number]): Figures {
+  return {
+    throughput: bytes / MB / seconds,
+    'broker CPU': cpu / (bytes / GB),
+    'latency p99': p99Ms,
+    'load generator': 100 * generatorShare,
+  };
 }
 
 async function fetchRound(target: LoadTarget, scale: Scale): Promise<WarmRound> {
@@ -73,6 +79,15 @@ export const rawFetch: WarmCase = {
     fetchRound(await provenFloor((await UNCOMPRESSED.batches())[0]!, atEnd), scale),
 };
 
+/** The first period of a load that has answers. The TLS handshakes of a cold JVM can outlast a quick round. */
+async function firstAnswers(load: Load, seconds: number): Promise<LoadResult> {
+  for (let waited = 0; waited < PATIENCE_SECONDS; waited += seconds) {
+    const result = await load.run(seconds);
+    if (result.requests > 0) return result;
+  }
+  throw new Error('the broker does not answer');
+}
+
 /** Each round needs four partitions that no earlier round has read. */
 const UNREAD_PARTITIONS = { full: 320, quick: 16 };
 
@@ -85,7 +100,8 @@ export const firstFetch: WarmCase = {
   about: '4 consumers read old records that the process has never written or read',
   setup: ONE_BROKER,
   warmUpSeconds: 8,
-  figures: READ_FIGURES,
+  // CPU time has no target, because Odradek checks the batches that Apache Kafka sends unread.
+  figures: { ...READ_FIGURES, 'broker CPU': cost('s/GB') },
   async prepare(brokers, scale) {
     const [broker, partitions] = [brokers.nodes[0]!, UNREAD_PARTITIONS[scale.name]];
     const topic = await brokers.createTopic({ partitions });
@@ -108,17 +124,35 @@ export const firstFetch: WarmCase = {
       await readIntoCache(segmentsBelow(brokers.partitionFolders(topic)[0]!));
       // The readers are far apart in the shared files, so that none finds another's bytes in the processor's cache.
       const readers = PARTITIONS.map(at => ({
-        port: broker.port,
+        port: brokers.tls?.port ?? broker.port,
+        hasTls: brokers.tls !== undefined,
         topic,
         partitions: [unread++],
         offset: Math.floor((at * endOffset) / 8),
       }));
       const readOnce = async (): Promise<LoadResult> => {
         const load = Load.fetch(readers, 'end');
-        return load.run(scale.roundSeconds).finally(() => load.stop());
+        return firstAnswers(load, scale.roundSeconds).finally(() => load.stop());
       };
       return readFigures(await brokers.withCpu(readOnce));
     };
+  },
+};
+
+/** With TLS, Apache Kafka also copies the records that it sends. */
+export const firstFetchOverTls: WarmCase = {
+  ...firstFetch,
+  name: 'tls-first-fetch',
+  about: 'the load of first-fetch over TLS',
+  baseline: '834a8d88',
+  setup: { nodes: 1, hasTls: true },
+  // A JVM encrypts slowly until it has compiled its cipher.
+  warmUpSeconds: 20,
+  figures: {
+    throughput: { unit: 'MB/s', better: 'more' },
+    'broker CPU': cost('s/GB', 1),
+    'latency p99': cost('ms'),
+    'load generator': { unit: '% of a core' },
   },
 };
 

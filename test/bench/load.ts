@@ -9,6 +9,8 @@ export interface LoadResult {
   /** Bytes of Produce requests that were acknowledged, or of record batches that were fetched. */
   readonly bytes: number;
   readonly p99Ms: number;
+  /** The part of a core that the process of the load has used. */
+  readonly generatorShare: number;
 }
 
 /** One connection of producers. It takes turns among its requests. */
@@ -82,12 +84,15 @@ export class Load {
     this.bytes = 0;
     this.bytesMax = bytesMax;
     const startedAt = performance.now();
+    const cpuBefore = process.cpuUsage();
     await sleep(seconds * 1000, undefined, { signal: this.ended.signal }).catch(() => {});
     const tookSeconds = (performance.now() - startedAt) / 1000;
+    const { user, system } = process.cpuUsage(cpuBefore);
+    const generatorShare = (user + system) / 1e6 / tookSeconds;
     if (this.failure !== undefined) throw this.failure;
     const { bytes, latencies } = this;
     const [p99Ms] = percentiles(latencies, [0.99]);
-    return { seconds: tookSeconds, requests: latencies.length, bytes, p99Ms };
+    return { seconds: tookSeconds, requests: latencies.length, bytes, p99Ms, generatorShare };
   }
 
   /** Waits for the answers in flight and closes the connections. */

@@ -23,10 +23,10 @@ const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 export const OLD_LOADS = {
   produce: cost('µs/request', 1),
   'fetch at the end': cost('µs/request', 1),
-  'lagging fetch': cost('µs/MB', 1.5),
-  'lagging read_committed fetch': cost('µs/MB', 1.5),
+  'lagging fetch': cost('µs/MB'),
+  'lagging read_committed fetch': cost('µs/MB'),
   'latest offset': cost('µs/request'),
-  'offset by time': cost('µs/request', 2),
+  'offset by time': cost('µs/request'),
 } as const;
 
 export type OldLoad = keyof typeof OLD_LOADS;

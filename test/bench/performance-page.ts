@@ -1,9 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { projectRoot } from '../support/project.ts';
 import type { AnyBenchCase } from './bench-case.ts';
+import { capacity, trialsIn } from './capacity-case.ts';
+import { P99_MS_MAX } from './capacity-search.ts';
 import { casesNamed, GROUPS } from './cases.ts';
-import { barChart } from './chart.ts';
+import { barChart, latencyChart } from './chart.ts';
 import { INSTALLATIONS } from './installations.ts';
 import { type FigureRow, rowsOf, storedResult } from './results.ts';
 import { figureTable, formatNumber, type Measured, markdown } from './tables.ts';
@@ -14,7 +16,8 @@ export const PAGES: readonly string[] = [
   'docs/reference/PERFORMANCE.md',
   'docs/reference/BENCHMARKS.md',
 ];
-export const CHART = 'docs/reference/performance.svg';
+const CHART = 'docs/reference/performance.svg';
+const CAPACITY_CHART = 'docs/reference/capacity.svg';
 const BLOCK = /(<!-- bench: ([a-z-]+) -->\n).*?(<!-- end -->)/gs;
 
 /** Where a figure is shown. PERFORMANCE.md has all headlines; the README and its chart have those that name them. */
@@ -25,6 +28,10 @@ const HEADLINES: readonly (readonly [
   label: string,
   figures: Record<string, readonly Place[]>,
 ])[] = [
+  ['capacity', 'capacity at a p99 below 100 ms', { capacity: ['readme'], 'client CPU at capacity': [] }],
+  ['latency-3', 'single records, three replicas', { median: ['readme'], 'p99.9': ['readme'] }],
+  ['latency-1', 'single records, one replica', { median: ['readme'], 'p99.9': [] }],
+  ['production', 'production traffic', { 'broker CPU': [], 'end-to-end p99.9': [] }],
   [
     'everyday',
     'everyday traffic',
@@ -43,6 +50,7 @@ const HEADLINES: readonly (readonly [
   ['zstd-large-header', 'large zstd batches, header-only validation', { rate: [] }],
   ['raw-fetch', 'reads of new records', { throughput: ['readme'], 'broker CPU': [] }],
   ['first-fetch', 'reads of old records', { throughput: ['readme'], 'broker CPU': ['chart'] }],
+  ['tls-first-fetch', 'reads of old records over TLS', { throughput: [], 'broker CPU': [] }],
   ['old-requests', 'CPU with 2.4 TB', { produce: [], 'offset by time': [] }],
   [
     'start',
@@ -86,8 +94,13 @@ function headlineConditions(): string {
   return `Measured ${[...new Set(all)].join(', and ')}.`;
 }
 
-export function headlineChart(): string {
-  return barChart('CPU time, start and memory (less is better)', headlines('chart'));
+/** The images of the stored results, by their paths. */
+export function charts(): Record<string, string> {
+  const searched = storedResult(capacity.name);
+  return {
+    [CHART]: barChart('CPU time, start and memory (less is better)', headlines('chart')),
+    ...(searched && { [CAPACITY_CHART]: latencyChart(trialsIn(searched), P99_MS_MAX) }),
+  };
 }
 
 function measuredOf(cases: readonly AnyBenchCase[]): Measured[] {
@@ -101,6 +114,10 @@ function textOf(block: string): string {
   if (block === 'headlines')
     return `${headlineTable('readme')}\n\n![Bars of the CPU time, the start and the memory of both brokers](${CHART})`;
   if (block === 'performance') return `${headlineTable('performance')}\n\n${headlineConditions()}`;
+  if (block === 'capacity-chart')
+    return CAPACITY_CHART in charts()
+      ? `![The p99 latency of each broker at each rate](${basename(CAPACITY_CHART)})`
+      : '';
   const cases = GROUPS[block];
   if (cases === undefined)
     throw new Error(`a page has a block for "${block}", which is no group of the bench`);
@@ -121,7 +138,7 @@ export function withStoredResults(page: string): string {
 }
 
 export function writeTables(): void {
-  writeFileSync(join(projectRoot, CHART), headlineChart());
+  for (const [path, image] of Object.entries(charts())) writeFileSync(join(projectRoot, path), image);
   for (const file of PAGES.map(page => join(projectRoot, page)))
     writeFileSync(file, withStoredResults(readFileSync(file, 'utf8')));
 }

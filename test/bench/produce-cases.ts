@@ -58,22 +58,17 @@ export async function leadIn(load: Load, scale: Scale): Promise<void> {
   throw new Error('the broker does not answer');
 }
 
-/** Measures one round of a load and stops the load. `generatorShare` is the part of a core that the load itself used. */
+/** Measures one round of a load and stops the load. */
 export async function measure(
   brokers: LoadTarget,
   load: Load,
   scale: Scale,
   seconds = scale.roundSeconds,
   bytesMax?: number,
-): Promise<[result: LoadResult & { readonly generatorShare: number }, cpuSeconds: number]> {
+): Promise<[result: LoadResult, cpuSeconds: number]> {
   try {
     await leadIn(load, scale);
-    return await brokers.withCpu(async () => {
-      const before = process.cpuUsage();
-      const result = await load.run(seconds, bytesMax);
-      const { user, system } = process.cpuUsage(before);
-      return { ...result, generatorShare: (user + system) / 1e6 / result.seconds };
-    });
+    return await brokers.withCpu(() => load.run(seconds, bytesMax));
   } finally {
     await load.stop();
   }

@@ -1,4 +1,7 @@
+import { existsSync, rmSync } from 'node:fs';
 import { runCommand, startCommand } from '../support/run-command.ts';
+import type { WarmRound } from './bench-case.ts';
+import type { WarmBrokers } from './warm-brokers.ts';
 
 /** The first pattern that matches `file|symbol` names the part of a sample. Any other sample counts as "other". */
 const PARTS: readonly (readonly [name: string, pattern: RegExp])[] = [
@@ -12,8 +15,16 @@ const PARTS: readonly (readonly [name: string, pattern: RegExp])[] = [
 ];
 const FUNCTIONS_SHOWN = 5;
 
+/** Runs a round, and returns the profile of its last measured part, if it has one. */
+export async function profileOf(brokers: WarmBrokers, round: WarmRound): Promise<string | undefined> {
+  const file = `${brokers.folder.path}/samples`;
+  rmSync(file, { force: true });
+  await brokers.observe(round, work => sampled(brokers.pids, file, work));
+  return existsSync(file) ? profileIn(file) : undefined;
+}
+
 /** Runs `work` while Linux's `perf` writes samples of the processes to `file`. */
-export async function sampled<T>(pids: readonly number[], file: string, work: () => Promise<T>): Promise<T> {
+async function sampled<T>(pids: readonly number[], file: string, work: () => Promise<T>): Promise<T> {
   // perf stops when `cat` has read the end of its input.
   const args = [
     'record',
@@ -38,7 +49,7 @@ export async function sampled<T>(pids: readonly number[], file: string, work: ()
 }
 
 /** Two sentences about a file of {@link sampled}: the shares of its parts, and of its largest native functions. */
-export async function profileIn(file: string): Promise<string> {
+async function profileIn(file: string): Promise<string> {
   const { stdout } = await runCommand('perf', [
     'report',
     '-i',

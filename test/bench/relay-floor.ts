@@ -8,7 +8,7 @@ import { type ServerCommand, ServerProcess } from '../support/server-process.ts'
 import type { AtEnd } from './bench-case.ts';
 import { Channel } from './channel.ts';
 import { eachMessage, HEADER_BYTES, Kind, messageOf, numberOf, RELAY_NODES } from './floor/relay-messages.ts';
-import { type Schedule, type Services, VALUE_BYTES } from './service-load.ts';
+import { recordsOf, type Schedule, type Services, VALUE_BYTES } from './service-load.ts';
 import { tlsListener } from './tls-listener.ts';
 
 const PROGRAM = fileURLToPath(new URL('./floor/relay.js', import.meta.url));
@@ -103,20 +103,17 @@ export class RelayFloor {
     }
   }
 
-  private async produce(
-    { producers, lingerMs, groups }: Services,
-    { records, marks }: Schedule,
-  ): Promise<number[]> {
+  private async produce({ producers, lingerMs, groups }: Services, schedule: Schedule): Promise<number[]> {
     const senders = Array.from({ length: producers }, () => ({
       channels: this.nodes.map(node => this.connect(node, 'producer')),
       lingering: this.nodes.map((): Buffer[] => []),
     }));
     const samples: [cpuSeconds: number, atMs: number][] = [];
     const startMs = performance.now();
-    for (const [number, [dueUs, producer, topic]] of records.entries()) {
+    for (const [number, [dueUs, producer, topic]] of recordsOf(schedule).entries()) {
       const waitMs = startMs + dueUs / 1000 - performance.now();
       if (waitMs > 0) await sleep(waitMs);
-      if (marks.includes(number))
+      if (schedule.marks.includes(number))
         samples.push([this.nodes.reduce((sum, node) => sum + node.cpuSeconds(), 0), performance.now()]);
       const partition = topic * this.partitionsPerTopic + (number % this.partitionsPerTopic);
       for (const [index, { topics }] of groups.entries())

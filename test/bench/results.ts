@@ -89,13 +89,14 @@ export function summaryOf(bench: AnyBenchCase, rounds: RoundsByBroker): CaseResu
     const ratio = ratioOf(medians.odradek, medians.apacheKafka);
     return ratio === undefined ? summaries : { ...summaries, ratio };
   };
-  return Object.fromEntries(Object.keys(bench.figures).map(figure => [figure, resultOf(figure)]));
+  const measured = Object.values(rounds).flatMap(([first]) => Object.keys(first ?? {}));
+  const names = [...Object.keys(bench.figures), ...measured.filter(name => bench.chartFigures?.test(name))];
+  return Object.fromEntries(names.map(figure => [figure, resultOf(figure)]));
 }
 
-/** A figure with a target against an earlier release needs only one of its targets. */
-export function missesTarget({ barBaseline, targets }: FigureRow): boolean {
+export function missesTarget({ needsOneBar, targets }: FigureRow): boolean {
   const isMissed = targets.some(({ met }) => met === false);
-  return isMissed && (barBaseline === undefined || !targets.some(({ met }) => met));
+  return isMissed && !(needsOneBar && targets.some(({ met }) => met));
 }
 
 /** One row for each figure of the case, also if the result lacks the figure. */

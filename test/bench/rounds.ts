@@ -11,6 +11,8 @@ import {
   type WarmCase,
   type WarmRound,
 } from './bench-case.ts';
+import { profileOf } from './profile.ts';
+import { stallsOf, withStallProbe } from './stalls.ts';
 import { type Setup, WarmBrokers, writeBack } from './warm-brokers.ts';
 import { warmUp } from './warm-up.ts';
 
@@ -21,6 +23,8 @@ export type RoundsByBroker = Record<string, Figures[]>;
 export class Rounds {
   /** Decides whether a warm case gets one more round of Odradek, for {@link profiles}. */
   needsProfile: ((bench: WarmCase, rounds: RoundsByBroker) => boolean) | undefined;
+  /** Whether each warm case gets one more round of Odradek, whose stalls are printed. */
+  listsStalls = false;
   readonly profiles = new Map<AnyBenchCase, string | undefined>();
   private readonly scale: Scale;
   private readonly count: number;
@@ -67,18 +71,19 @@ export class Rounds {
     let result: RoundsByBroker;
     try {
       const rounds: [string, WarmRound][] = [];
-      let profile: (() => Promise<string | undefined>) | undefined;
+      let ours: [WarmBrokers, WarmRound] | undefined;
       for (const launch of launches) {
         const brokers = await this.brokersOf(bench, launch);
         const round = await bench.prepare(brokers, this.scale, atEnd);
         if (this.scale.name === 'full') await warmUp(bench, brokers, round, this.scale);
         rounds.push([launch.name, round]);
-        if (launch.name === 'odradek') profile = () => brokers.profileOf(round);
+        if (launch.name === 'odradek') ours = [brokers, round];
       }
       if (this.hasFloor && bench.prepareFloor)
         rounds.push(['floor', await bench.prepareFloor(this.scale, atEnd)]);
       result = await this.alternate(bench, rounds);
-      if (this.needsProfile?.(bench, result)) this.profiles.set(bench, await profile?.());
+      if (ours && this.needsProfile?.(bench, result)) this.profiles.set(bench, await profileOf(...ours));
+      if (ours && this.listsStalls) say(await stallsOf(...ours));
     } finally {
       for (const close of closers) await close();
     }
@@ -93,7 +98,8 @@ export class Rounds {
     const own = launch.name === 'odradek' ? odradekProperties : undefined;
     const key = JSON.stringify([launch.name, own]);
     const properties = { ...setup.properties, ...own };
-    if (!this.warm.has(key)) this.warm.set(key, await WarmBrokers.start(launch, { ...setup, properties }));
+    const probed = this.listsStalls && launch.name === 'odradek' ? withStallProbe(launch) : launch;
+    if (!this.warm.has(key)) this.warm.set(key, await WarmBrokers.start(probed, { ...setup, properties }));
     return this.warm.get(key)!;
   }
 

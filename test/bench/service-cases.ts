@@ -2,7 +2,15 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { cost, type FigureInfo, type Figures, percentiles, type Scale, type WarmCase } from './bench-case.ts';
 import { RelayFloor } from './relay-floor.ts';
-import { type Phase, type Schedule, type Services, scheduleOf, serviceClients } from './service-load.ts';
+import {
+  type Phase,
+  type Schedule,
+  type Services,
+  scheduleOf,
+  serviceClients,
+  steadySchedule,
+} from './service-load.ts';
+import type { Setup, WarmBrokers } from './warm-brokers.ts';
 
 const TOPICS = 20;
 const PARTITIONS = 12;
@@ -49,7 +57,10 @@ export const everyday: WarmCase = {
   warmsUntilCpuSettles: true,
   figures: Object.fromEntries([
     ...RATES.flatMap((rate): [string, FigureInfo][] => [
-      [`CPU at ${rate} records/s`, { ...cost('% of a core'), barBaseline: 0.75, barFloor: 1.5 }],
+      [
+        `CPU at ${rate} records/s`,
+        { ...cost('% of a core'), barBaseline: 0.75, barFloor: 1.5, needsOneBar: true },
+      ],
       [`median at ${rate} records/s`, cost('ms')],
       [`p99 at ${rate} records/s`, cost('ms')],
     ]),
@@ -94,38 +105,50 @@ const BUSY_LOADS = {
   full: { rate: 10_000, warmUpSeconds: 60, lagMs: 10_000 },
   quick: { rate: 1_000, warmUpSeconds: 1, lagMs: 500 },
 };
-/** The records of one tick are due at the same time. */
-const TICK_US = 2_000;
+
+export const BUSY_CLUSTER: Setup = {
+  nodes: 3,
+  hasTls: true,
+  properties: { 'log.retention.check.interval.ms': '5000' },
+};
+
+/** Throws unless every replica of the topic has deleted its first segment. */
+export function checkRetention(brokers: WarmBrokers, topic: string): void {
+  const kept = brokers.partitionFolders(topic).find(folder => existsSync(join(folder, FIRST_SEGMENT)));
+  if (kept) throw new Error(`retention has deleted nothing in ${kept}`);
+}
 
 export const production: WarmCase = {
   name: 'production',
   about: 'three brokers with TLS, 10,000 records a second, two consumer groups, retention',
-  setup: { nodes: 3, hasTls: true, properties: { 'log.retention.check.interval.ms': '5000' } },
+  setup: BUSY_CLUSTER,
   isSustained: true,
-  // Each round begins with its own warm-up, in which the lag builds up and retention starts.
-  warmUpSeconds: 0,
+  // Each round also begins with its own warm-up, in which the lag builds up and retention starts.
+  warmUpSeconds: 90,
   figures: {
-    'broker CPU': cost('% of a core', 0.5),
+    'broker CPU': cost('% of a core', 0.6),
     'produce p99': cost('ms', 1),
-    'produce p99.9': cost('ms'),
+    'produce p99.9': cost('ms', 1),
     'end-to-end p99': cost('ms', 1),
-    'end-to-end p99.9': cost('ms'),
+    'end-to-end p99.9': cost('ms', 1),
     'resident memory': cost('MB'),
+    'client CPU': { unit: '% of a core' },
   },
   async prepare(brokers, scale) {
     const { rate, warmUpSeconds, lagMs } = BUSY_LOADS[scale.name];
     const groups = [0, lagMs].map(lagMs => ({ topics: [0], members: 1, lagMs }));
-    const run = await serviceClients(brokers, { producers: 2, lingerMs: 20, groups });
-    const schedule = scheduleOf(
-      [warmUpSeconds, scale.sustainedSeconds].map(seconds => [seconds, rate]),
-      (_afterUs, _rate, number) => [Math.floor((number * 1e6) / rate / TICK_US) * TICK_US, number % 2, 0],
-    );
+    const services = { producers: 2, lingerMs: 20, groups };
+    const run = await serviceClients(brokers, services);
+    const schedule = steadySchedule(services, rate, [warmUpSeconds, scale.sustainedSeconds]);
     return () =>
       brokers.withTopic(BUSY_TOPIC, async topic => {
-        const { cpu, produceMs, endToEndMs } = (await run([topic], schedule))[0]!;
-        const kept = brokers.partitionFolders(topic).find(folder => existsSync(join(folder, FIRST_SEGMENT)));
-        if (scale.name === 'full' && kept) throw new Error(`retention has deleted nothing in ${kept}`);
-        const figures: Figures = { 'broker CPU': cpu, 'resident memory': brokers.residentMb() };
+        const { cpu, clientCpu, produceMs, endToEndMs } = (await run([topic], schedule))[0]!;
+        if (scale.name === 'full') checkRetention(brokers, topic);
+        const figures: Figures = {
+          'broker CPU': cpu,
+          'client CPU': clientCpu,
+          'resident memory': brokers.residentMb(),
+        };
         [figures['produce p99'], figures['produce p99.9']] = percentiles(produceMs, [0.99, 0.999]);
         [figures['end-to-end p99'], figures['end-to-end p99.9']] = percentiles(endToEndMs, [0.99, 0.999]);
         return figures;

@@ -46,10 +46,10 @@ const cellsOf = (columns: readonly Column[], row: FigureRow): string[] =>
   columns.map(([, cellOf]) => cellOf(row));
 const filledColumns = (rows: readonly FigureRow[]): Column[] =>
   COLUMNS.filter(([, cellOf]) => rows.some(row => cellOf(row) !== '-'));
-const targetsOf = ({ targets, barBaseline }: FigureRow): string =>
+const targetsOf = ({ targets, needsOneBar }: FigureRow): string =>
   targets
     .flatMap(({ bar, met }) => (met === undefined ? [] : `${bar}, ${met ? 'met' : 'missed'}`))
-    .join(barBaseline === undefined ? '; ' : '; or ');
+    .join(needsOneBar ? '; or ' : '; ');
 
 /** Shows the columns that have a value, and the targets that the run can judge. */
 export function terminalTable(measured: Measured): string {

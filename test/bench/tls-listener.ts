@@ -8,6 +8,8 @@ import { freePort } from '../support/free-ports.ts';
 /** How clients reach the listener with TLS of a broker. */
 export interface TlsAccess {
   readonly port: number;
+  /** The ports of this listener on all nodes. */
+  readonly ports: readonly number[];
   /** The authority that its certificate is from, PEM. */
   readonly authorityFile: string;
   /** Its key and certificate, PEM. */
@@ -19,11 +21,11 @@ interface TlsListener {
   /** For a single broker. */
   readonly options: Omit<BrokerOptions, 'workDirectory'>;
   /** For a cluster, whose first node gets the port of `access`. */
-  secured(nodes: readonly NodeOptions[]): Promise<NodeOptions[]>;
+  secured(nodes: readonly NodeOptions[]): NodeOptions[];
 }
 
 /** What a broker needs for a listener with TLS beside its usual ones. Its key is one of P-256. */
-export async function tlsListener(workDirectory: string): Promise<TlsListener> {
+export async function tlsListener(workDirectory: string, nodeCount = 1): Promise<TlsListener> {
   const authority = new CertificateAuthority();
   const { certificate, privateKey } = authority.issue({ subject: [['CN', 'broker']], hosts: ['127.0.0.1'] });
   const authorityFile = join(workDirectory, 'authority.pem');
@@ -45,16 +47,16 @@ export async function tlsListener(workDirectory: string): Promise<TlsListener> {
     'ssl.truststore.type': 'PEM',
     'ssl.truststore.location': authorityFile,
   };
+  const ports = [tlsPort];
+  while (ports.length < nodeCount) ports.push(await freePort());
   return {
     secured: nodes =>
-      Promise.all(
-        nodes.map(async (node, index) => ({
-          ...node,
-          properties,
-          tlsPort: index === 0 ? tlsPort : await freePort(),
-        })),
-      ),
-    access: { port: tlsPort, authorityFile, ownFile },
+      nodes.map((node, index) => ({
+        ...node,
+        properties: { ...node.properties, ...properties },
+        tlsPort: ports[index]!,
+      })),
+    access: { port: tlsPort, ports, authorityFile, ownFile },
     options: {
       port,
       controllerPort,

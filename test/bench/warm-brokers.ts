@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   DeleteTopicsRequest,
@@ -6,19 +6,20 @@ import {
 } from '../../src/common/protocol/messages/20-delete-topics.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
-import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';
+import { ClusterProcess, type NodeOptions } from '../support/cluster-process.ts';
 import { runCommand } from '../support/run-command.ts';
 import { createServingTopics, waitForLeaders } from './bench-client.ts';
 import { BenchConnection, check } from './bench-connection.ts';
-import { profileIn, sampled } from './profile.ts';
 import { type TlsAccess, tlsListener } from './tls-listener.ts';
 
 const PATIENCE_MS = 120_000;
+const HOSTS = 3;
 
 /** The brokers that a case needs. Cases that follow each other and name the same object share the brokers. */
 export interface Setup {
-  readonly nodes: 1 | 3;
-  /** Each broker has a listener with TLS beside its usual ones. Three nodes also replicate through it. */
+  /** Several nodes are spread over three racks, which stand for hosts. The first node of each is also a controller. */
+  readonly nodes: 1 | 3 | 6 | 12;
+  /** Each broker has a listener with TLS beside its usual ones. Several nodes also replicate through it. */
   readonly hasTls?: boolean;
   /** For one node that must not be taken for the usual cluster. */
   readonly clusterId?: string;
@@ -56,7 +57,19 @@ export interface LoadTarget {
   checkStored?(batchBytes: number): void;
 }
 
-/** One or three nodes of one kind that serve many rounds, so that their compilers finish their work only once. */
+/** Runs the measured part of a round, and watches the brokers meanwhile. */
+export type Observer = <T>(work: () => Promise<T>) => Promise<T>;
+
+function nodesOnHosts(launch: BrokerLaunch, count: number): NodeOptions[] {
+  return Array.from({ length: count }, (_, index) => ({
+    id: index + 1,
+    roles: index < HOSTS ? ['broker', 'controller'] : ['broker'],
+    launch,
+    properties: { 'broker.rack': `host-${index % HOSTS}` },
+  }));
+}
+
+/** Nodes of one kind that serve many rounds, so that their compilers finish their work only once. */
 export class WarmBrokers implements LoadTarget {
   readonly name: string;
   readonly nodes: readonly BrokerProcess[];
@@ -64,7 +77,7 @@ export class WarmBrokers implements LoadTarget {
   readonly folder: ReturnType<typeof temporaryFolder>;
   /** Whether a case has warmed the brokers up. */
   isWarm = false;
-  private samplesFile: string | undefined;
+  private observer: Observer | undefined;
   private topicCount = 0;
   private readonly topics = new Set<string>();
 
@@ -82,10 +95,10 @@ export class WarmBrokers implements LoadTarget {
 
   static async start(launch: BrokerLaunch, setup: Setup): Promise<WarmBrokers> {
     const folder = temporaryFolder('bench');
-    const tls = setup.hasTls ? await tlsListener(folder.path) : undefined;
+    const tls = setup.hasTls ? await tlsListener(folder.path, setup.nodes) : undefined;
     const properties = { ...PROPERTIES, ...setup.properties };
     const workDirectory = folder.path;
-    const three = combinedNodes(launch);
+    const several = nodesOnHosts(launch, setup.nodes);
     const nodes =
       setup.nodes === 1
         ? [
@@ -99,7 +112,7 @@ export class WarmBrokers implements LoadTarget {
         : (
             await ClusterProcess.create({
               workDirectory,
-              nodes: await (tls?.secured(three) ?? three),
+              nodes: tls?.secured(several) ?? several,
               properties,
             })
           ).nodes.map(node => node.process);
@@ -121,20 +134,24 @@ export class WarmBrokers implements LoadTarget {
   /** Runs `work`, and also returns the CPU seconds that all nodes used meanwhile. */
   async withCpu<T>(work: () => Promise<T>): Promise<[result: T, cpuSeconds: number]> {
     const cpuSeconds = () => this.nodes.reduce((sum, node) => sum + node.cpuSeconds(), 0);
-    const pids = this.nodes.map(node => node.pid);
     const before = cpuSeconds();
-    const result = await (this.samplesFile ? sampled(pids, this.samplesFile, work) : work());
+    const result = await (this.observer ? this.observer(work) : work());
     return [result, cpuSeconds() - before];
   }
 
-  /** Runs a round, and returns the profile of its last call of {@link withCpu}, if it makes one. */
-  async profileOf(round: () => Promise<unknown>): Promise<string | undefined> {
-    const file = `${this.folder.path}/samples`;
-    rmSync(file, { force: true });
-    this.samplesFile = file;
+  /** Runs a round whose figures do not count. Each of its calls of {@link withCpu} goes through `observer`. */
+  async observe(round: () => Promise<unknown>, observer: Observer): Promise<void> {
+    this.observer = observer;
     await round();
-    this.samplesFile = undefined;
-    return existsSync(file) ? profileIn(file) : undefined;
+    this.observer = undefined;
+  }
+
+  get isObserved(): boolean {
+    return this.observer !== undefined;
+  }
+
+  get pids(): number[] {
+    return this.nodes.map(node => node.pid);
   }
 
   /** The mean over the nodes. */
@@ -142,7 +159,7 @@ export class WarmBrokers implements LoadTarget {
     return this.nodes.reduce((sum, node) => sum + node.residentBytes(), 0) / this.nodes.length / 1e6;
   }
 
-  /** Creates a topic with a replica on each node and returns its name. It lives until the end of the case. */
+  /** Creates a topic with a replica on each host and returns its name. It lives until the end of the case. */
   async createTopic(shape: TopicShape): Promise<string> {
     return (await this.createTopics(1, shape))[0]!;
   }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { PartCase } from '../../bench/bench-case.ts';
 import { CASES, GROUPS } from '../../bench/cases.ts';
-import { CHART, headlineChart, PAGES, withStoredResults } from '../../bench/performance-page.ts';
+import { charts, PAGES, withStoredResults } from '../../bench/performance-page.ts';
 import { missesTarget, RESULTS_FOLDER, rowsOf, summaryOf } from '../../bench/results.ts';
 import { figureTable, type Measured, terminalTable } from '../../bench/tables.ts';
 import { hasSettled } from '../../bench/warm-up.ts';
@@ -16,8 +16,8 @@ test.each(PAGES)('the tables of %s are those that `npm run bench -- --tables` wr
   expect(textOf(page)).toBe(withStoredResults(textOf(page)));
 });
 
-test('the chart shows the stored results', () => {
-  expect(textOf(CHART)).toBe(headlineChart());
+test('the charts show the stored results', () => {
+  for (const [path, image] of Object.entries(charts())) expect(textOf(path)).toBe(image);
 });
 
 test('every group of the bench has a table, and every stored result has a case', () => {
@@ -34,7 +34,7 @@ function example(): Measured {
     figures: {
       rate: { unit: '1/s', better: 'more' },
       CPU: { unit: 'µs', better: 'less', barRatio: 0.6, barFloor: 1.5 },
-      memory: { unit: 'MB', better: 'less', barBaseline: 0.75, barFloor: 1.5 },
+      memory: { unit: 'MB', better: 'less', barBaseline: 0.75, barFloor: 1.5, needsOneBar: true },
     },
     runPart: () => ({}),
   };
@@ -61,7 +61,7 @@ test('a table names the commit and the machine of each result', () => {
   expect(figureTable([example()])).toContain('Commit abcdef01, one round on a machine');
 });
 
-test('a figure with a target against an earlier release needs only one of its targets', () => {
+test('a figure needs all of its targets, unless it says that one is enough', () => {
   const { bench, result } = example();
   expect(rowsOf(bench, result).map(missesTarget)).toEqual([false, true, false]);
   expect(terminalTable(example())).toContain('≤ 0.75 × the release, met; or ≤ 1.5 × the floor, missed');
