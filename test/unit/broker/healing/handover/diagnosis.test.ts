@@ -6,6 +6,8 @@ import { MetadataImage } from '../../../../../src/broker/metadata/image/metadata
 import { metadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
 import { Condition, PROBED_MAX } from '../../../../../src/common/protocol/broker-health.ts';
 import { broker } from '../../server/handlers/cluster-image.ts';
+import { BrokerHealth } from '../../../../../src/broker/healing/handover/broker-health.ts';
+import { PartitionIndex } from '../../../../../src/broker/controller/partitions/partition-index.ts';
 
 /** `sizes` has the number of brokers on each host. The ids of a host, and the hosts of a rack, follow each other. */
 function clusterOf(sizes: readonly number[], hostsPerRack = sizes.length) {
@@ -36,13 +38,24 @@ function clusterOf(sizes: readonly number[], hostsPerRack = sizes.length) {
 }
 
 test('the probes of all brokers are planned once while the brokers stay the same', () => {
-  const { plan, blamed } = clusterOf(Array(40).fill(1));
-  const isBad = (from: number, to: number) => from === 0 && to === 1;
-  expect(blamed(isBad)).toEqual([1]);
+  const { cluster } = clusterOf(Array(40).fill(1)).plan;
+  const health = new BrokerHealth(new PartitionIndex());
+  const blamedAfter = (sequence: number, brokerId: number): number[] => {
+    const links = [{ brokerId, silence: Condition.FAILING, delay: Condition.HEALTHY }];
+    health.record(0, cluster.broker(0)!.epoch, {
+      sequence,
+      links,
+      isBusy: false,
+      directories: [],
+      unfitReplicas: [],
+    });
+    return [...health.findings(cluster).keys()];
+  };
+  expect(blamedAfter(0, 1)).toEqual([1]);
   const targetsOf = vi.spyOn(ProbePlan.prototype, 'targetsOf');
   onTestFinished(() => targetsOf.mockRestore());
-  expect(blamed(isBad)).toEqual([1]);
-  expect(targetsOf.mock.contexts.filter(each => each !== plan)).toHaveLength(1);
+  expect(blamedAfter(1, 2)).toEqual([2]);
+  expect(targetsOf).toHaveBeenCalledTimes(1);
 });
 
 test.each([[[17]], [[40]], [[16, 1]], [[5, 4, 3, 2, 1]], [[16, 16]], [[64, 3, 1]], [Array(50).fill(2)]])(
