@@ -96,6 +96,19 @@ describe('local retention', () => {
     );
   });
 
+  it('frees a disk that is short of space within seconds, but only of copied segments', async () => {
+    const config = { localRetentionBytes: -2, fileDeleteDelayMs: 60_000 };
+    const { log, manager, runtime, tier } = await filled(config, () => ({ valueBytes: 100_000 }));
+    await tier.copy(log, 4);
+    manager.startCleanup();
+    const { usedBytes } = runtime.disk;
+    runtime.disk.capacityBytes = usedBytes + 500_000;
+    log.updateConfig({ ...log.config, localRetentionBytes: 1 });
+    for (let second = 0; second < 6; second++) await runtime.pass(1_000);
+    expect(starts(log)).toEqual([0, 4]);
+    expect(runtime.disk.usedBytes).toBeLessThan(usedBytes - 390_000);
+  });
+
   it('deletes very many copied segments in several deletions', async () => {
     const { log, manager, runtime, tier } = await filled();
     for (let count = 0; count < 130; count++) {
