@@ -7,7 +7,6 @@ import { projectRoot } from '../../support/project.ts';
 const FOREIGN = [
   'JavaScript heap out of memory',
   "Hostname/IP does not match certificate's altnames",
-  'peer did not return a certificate',
   'unsupported protocol',
   'no shared cipher',
   'Message timed out',
