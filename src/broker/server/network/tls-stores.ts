@@ -266,7 +266,10 @@ export class TlsStores {
       .map(path => {
         try {
           const stat = this.runtime.disk.statSync(path);
-          return stat === undefined ? 'none' : `${stat.modifiedMs} ${stat.size}`;
+          if (stat === undefined) return 'none';
+          // A corrected owner or mode changes neither the time nor the size.
+          this.runtime.disk.openSync(path, 'read').closeSync();
+          return `${stat.modifiedMs} ${stat.size}`;
         } catch (error) {
           return String(error);
         }

@@ -161,7 +161,7 @@ export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Prob
 function missingVoterAdvice(probe: VoterReport | undefined): string {
   return probe === undefined || isAbsent(probe)
     ? startAdvice(probe === undefined ? [] : [probe.host])
-    : `It runs, but does not follow the leader. Read its log on ${probe.host}: journalctl -u odradek -n 100`;
+    : `It runs, but does not follow the leader. Read its log on ${probe.host}: sudo journalctl -u odradek -n 100`;
 }
 
 function lostQuorum({ configuredVoters }: Survey, probed: readonly VoterReport[]): Problem {
@@ -179,7 +179,7 @@ function lostQuorum({ configuredVoters }: Survey, probed: readonly VoterReport[]
   if (absent.length === 0) {
     return lost(
       `All controllers run: ${names(probed)}`,
-      'Check that they reach each other, and that their disks have space. On each, run: journalctl -u odradek -n 100',
+      'Check that they reach each other, and that their disks have space. On each, run: sudo journalctl -u odradek -n 100',
     );
   }
   return lost(
@@ -229,7 +229,7 @@ export function* electionProblems(survey: Survey): Iterable<Problem> {
       'unclean-election',
       `Controller ${nodeId} has elected a leader that may lack records, ${durationText(Number(ageMs))} ago`,
       'Acknowledged records may be lost.',
-      `If the former leader is still down, copy the partition's folder from it before it starts. This entry ends after ten minutes. To find the partition, run on ${host}: journalctl -u odradek -p warning`,
+      `If the former leader is still down, copy the partition's folder from it before it starts. This entry ends after ten minutes. To find the partition, run on ${host}: sudo journalctl -u odradek -p warning`,
     );
   }
 }

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { X509Certificate } from 'node:crypto';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import type { KafkaConfig } from '../../../../../src/common/config/kafka-config.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
@@ -21,12 +21,14 @@ let stores: TlsStores;
 /** The next look at the files. */
 let look: () => void;
 let wallMs: number;
+let disk: Runtime['disk'];
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'odradek-tls-'));
   logger = new MemoryLogger();
   wallMs = Date.now();
   const node = new NodeRuntime({ tasks: WORKER_TASKS });
+  disk = node.disk;
   const runtime: Runtime = {
     ...node,
     clock: { wallMs: () => wallMs, monotonicMs: () => wallMs },
@@ -194,6 +196,18 @@ describe('the certificates of a node', () => {
       'new keys and certificates cannot be used: the previous ones stay in use',
     ]);
     expect(logger.entries.at(-1)?.fields.reason).toMatch(/a\.pem .* in no format that is known/);
+  });
+
+  test('are read again when a file becomes readable', async () => {
+    const config = configOf(store('a.pem', issue('first')));
+    const denial = vi.spyOn(disk, 'openSync').mockImplementation(() => {
+      throw new Error('EACCES');
+    });
+    await stores.load(config).finally(() => denial.mockRestore());
+    look();
+    look();
+    await stores.update(config);
+    expect(logger.messages('info')).toContain('new connections use new keys and certificates');
   });
 
   test('are those of another configuration', async () => {
