@@ -46,6 +46,8 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   private readonly tail: TailCacheOfLog;
   /** When all records were last known to be on disk. Monotonic clock, ms. */
   lastFlushTimeMs: number;
+  /** The base offset of the last segment whose future timestamps were logged. Retention may run every few seconds. */
+  futureWarnedAt: Offset | undefined;
   /** Tracks whether the names of the partition's files are on disk. */
   private readonly names = new DirectoryNames(() => this.currentDirectory);
   /** The segments whose `.deleted` files wait for `file.delete.delay.ms`. */

@@ -11,9 +11,6 @@ import type { LogHolds } from './state/holds.ts';
 /** The most segments of one deletion, which has one line in the broker's log and one fsync of the directory. */
 export const DELETION_SEGMENTS_MAX = 64;
 
-/** The segments whose future timestamps were logged. A disk that is short of space is checked every few seconds. */
-const warnedOfFuture = new WeakSet<LogSegment>();
-
 /** See `UnifiedLog.deleteOldSegments`. Throws `DiskError`. */
 export function applyRetention(log: LocalLog, holds: LogHolds, cutter: LogCutter, roller: LogRoller): number {
   const { logger } = log.environment;
@@ -70,8 +67,8 @@ function allowedSegments(log: LocalLog, holds: LogHolds): Map<LogSegment, Retent
       upTo =
         nowMs - segment.lastWrittenMs > log.config.retentionMs ? log.stagedEndOffset : segment.baseOffset;
     holds.note({ deletion: 'retention', reason, from: segment.baseOffset, upTo });
-    if (isOfTheFuture && !warnedOfFuture.has(segment)) {
-      warnedOfFuture.add(segment);
+    if (isOfTheFuture && log.futureWarnedAt !== segment.baseOffset) {
+      log.futureWarnedAt = segment.baseOffset;
       logger.warn(
         'records have timestamps in the future: retention.ms cannot delete them before their time has come',
         { log: log.directory, segment: segment.baseOffset, nowMs, ...segment.indexes.maxTimestampSoFar() },

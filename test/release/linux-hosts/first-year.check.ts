@@ -220,6 +220,7 @@ test('an update of a library restarts no node', async () => {
 test('a running broker uses a store that is mounted again, also if it has started without it', async () => {
   const seesStore = () =>
     third.output('ls /proc/$(systemctl show odradek --value -p MainPID)/root/mnt/backup');
+  await expectRefusal('sed -i s,backup/kafka,backup/kafak, secure/node-300.properties', 'the store changes');
   await third.run('mkdir /mnt/kept; mount --bind /mnt/backup /mnt/kept');
   for (const meanwhile of ['', 'odradek node restart']) {
     await third.run(`until umount /mnt/backup; do sleep 1; done; ${meanwhile}`);
@@ -236,7 +237,7 @@ test('the verdict names a clock that is an hour ahead', async () => {
   await third.run(`apt-get install -y faketime
     printf '[Service]\\nEnvironment=LD_PRELOAD=%s FAKETIME=+1h FAKETIME_DONT_FAKE_MONOTONIC=1\\n' /usr/lib/*/faketime/libfaketimeMT.so.1 >${dropIn}
     systemctl daemon-reload; odradek node restart`);
-  expect(await verdict()).toMatch(/clock.* 300|300.* clock/);
+  expect(await verdict()).toContain('that of broker 300 is 60 min ahead');
   await third.run(`rm ${dropIn}; systemctl daemon-reload; odradek node restart`);
 });
 
@@ -293,6 +294,23 @@ test('a bundle brings a second broker and a PKCS12 store with its password, also
   await administrator.follow('Replace a machine');
   await expectSecondBroker();
 }, 600_000);
+
+test('the second broker and the PKCS12 store go again, in the order that the refusal advises', async () => {
+  await expectRefusal(
+    'rm secure/node-300.host.conf',
+    "broker 301. First roll out a host.conf with '--brokers 1 --resize'",
+  );
+  await operate(`cp secure/node-300.properties with-p12
+    sed -i 's/--brokers 2/--brokers 1 --resize/' secure/node-300.host.conf
+    sed -i -e s/kafka-3.p12/kafka-3.pem/ -e '/company.ssl.keystore.[tp]/d' secure/node-300.properties`);
+  expect(await rollOut(['kafka-3'])).toContain('/etc/odradek/store.password is no longer in the bundle');
+  await expect.poll(() => operate(`odradek cluster status ${ADMIN}`), PATIENCE).not.toMatch(/^301 /m);
+  await operate(
+    'rm secure/node-300.host.conf; cp with-p12 secure/node-300.properties; echo >>secure/store.password',
+  );
+  expect(await rollOut(['kafka-3'])).toContain('host.conf: removed');
+  expect(await third.output('systemctl show odradek -p ExecStart')).toContain(' server start ');
+});
 
 test("the nodes change to the company's certificates among themselves", async () => {
   const trust = `cat ~/root.pem >>secure/authority.pem

@@ -238,3 +238,11 @@ export function storeDirectoryOf(config: KafkaConfig): string | undefined {
   const store = config.processRoles.has('broker') ? tierConfigOf(config)?.store : undefined;
   return store?.kind === 'directory' ? store.root : undefined;
 }
+
+/** The place of a broker's store, as `remote.log.storage.url` would name it; `undefined` without a store. */
+export function storeNameOf(config: KafkaConfig): string | undefined {
+  const tier = config.processRoles.has('broker') ? tierConfigOf(config) : undefined;
+  if (tier === undefined) return undefined;
+  const { store, keyPrefix } = tier;
+  return (store.kind === 'directory' ? store.root : `s3://${store.bucket}`) + (keyPrefix && `/${keyPrefix}`);
+}

@@ -25,6 +25,8 @@ export interface Bundle {
   readonly host: string | undefined;
   /** The ids of the contents that the folder has had for this node, ending with this one. Empty if made by 0.1.0. */
   readonly revisions: readonly string[];
+  /** In a machine's own copy: the names of the files that earlier bundles have left there. */
+  readonly left?: readonly string[];
   /** The content of each file, by its name on the machine. */
   readonly files: ReadonlyMap<string, Buffer>;
 }
@@ -75,7 +77,7 @@ export function readBundle(context: NodeContext, path: string): Bundle {
   } catch {
     throw refusal;
   }
-  const { odradekBundle: format, createdMs, host, revisions = [], files: stored } = content ?? {};
+  const { odradekBundle: format, createdMs, host, revisions = [], left = [], files: stored } = content ?? {};
   if (typeof format === 'number' && format > LATEST_FORMAT)
     throw new ToolError(`${path} was made by a newer version of Odradek. Install that version here first`);
   const files = new Map<string, Buffer>();
@@ -90,5 +92,6 @@ export function readBundle(context: NodeContext, path: string): Bundle {
   const isWhole = files.has(CONFIGURATION_FILE) && files.has(FORMAT_ARGUMENTS_FILE);
   if ((format !== 1 && format !== 2) || typeof createdMs !== 'number' || !isWhole) throw refusal;
   if ((host !== undefined && typeof host !== 'string') || !Array.isArray(revisions)) throw refusal;
-  return { createdMs, host, revisions: revisions.map(String), files };
+  if (!Array.isArray(left) || !left.map(String).every(isBundledName)) throw refusal;
+  return { createdMs, host, revisions: revisions.map(String), left: left.map(String), files };
 }

@@ -4,12 +4,14 @@ import { namedFilesOf } from '../bundle/named-files.ts';
 import { relationOf } from '../bundle/revisions.ts';
 import { inspectFile } from '../check/inspect-file.ts';
 import { configInput } from '../configuration-files.ts';
-import { HOST_FILE, hiddenAbove, installedPath } from '../layout.ts';
+import { hiddenAbove, installedPath } from '../layout.ts';
 import type { Installation } from './installation.ts';
 import type { Finding } from './machine-checks.ts';
+import { leftFiles } from './placed-files.ts';
 
 /** A bundle must not undo one that another administrator has installed. */
-export function checkHistory({ bundle, previous }: Installation): Finding[] {
+export function checkHistory(installation: Installation): Finding[] {
+  const { bundle, previous } = installation;
   if (previous === undefined) return [];
   const relation = relationOf(bundle, previous);
   if (relation === 'older' || relation === 'diverged') {
@@ -20,18 +22,11 @@ export function checkHistory({ bundle, previous }: Installation): Finding[] {
     const message = `${cause}. Get the folder from which the installed bundle was made, make your change there, and run 'odradek cluster bundle'`;
     return [{ check: 'history', message }];
   }
-  // The running node, a dynamic setting or further brokers may still need such a file.
-  return [...previous.files.keys()]
-    .filter(name => !bundle.files.has(name))
-    .map(name => ({
-      check: 'history',
-      isWarning: true,
-      message:
-        `${installedPath(name)} is no longer in the bundle, and stays. Remove it ` +
-        (name === HOST_FILE
-          ? 'when the further brokers have no partitions, as SIZING.md describes'
-          : 'after the restart'),
-    }));
+  return leftFiles(installation).map(name => ({
+    check: 'history',
+    isWarning: true,
+    message: `${installedPath(name)} is no longer in the bundle. Remove it when the node has restarted without it`,
+  }));
 }
 
 /** Runs `odradek config check` with the rights of the service, and opens each file that the configuration names. */

@@ -10,18 +10,47 @@ import { unitProperty } from './service.ts';
 import { BROKERS_MAX, formattedIndexes } from '../host/host-plan.ts';
 import { directoriesOf } from '../format/storage-formatter.ts';
 import { interBrokerListenerOf } from '../node-client.ts';
+import { startCommandsIn } from '../host/host-drop-in.ts';
+import type { Finding } from './machine-checks.ts';
 
 /* The brokers that `odradek host start` runs beside the node of the bundle. They are lost with its disk. */
 
+/** Whether the drop-in of an earlier bundle is to be removed, so that the service runs one broker again. */
+export function endsHost({ bundle, previous }: Installation): boolean {
+  return previous?.files.has(HOST_FILE) === true && !bundle.files.has(HOST_FILE);
+}
+
 /** The command line of the service after this installation, if it runs several brokers. */
-async function hostCommand({ admin, files }: Installation): Promise<string | undefined> {
-  const bundled = files
-    .get(HOST_FILE)
-    ?.toString()
-    .match(/^ExecStart=.*/gm)
-    ?.at(-1);
+async function hostCommand(installation: Installation): Promise<string | undefined> {
+  const { admin, files } = installation;
+  if (endsHost(installation)) return undefined;
+  const bundled = startCommandsIn(files.get(HOST_FILE)?.toString() ?? '').at(-1);
   const command = bundled ?? (await unitProperty(admin, SERVICE, 'ExecStart'));
   return command.includes(' host start ') ? command : undefined;
+}
+
+/** A further broker must leave the cluster before the service stops running it. */
+export function checkFurtherBrokers(installation: Installation): Finding[] {
+  const { context, config, files } = installation;
+  const { disk } = context.runtime;
+  const command = startCommandsIn(files.get(HOST_FILE)?.toString() ?? '').at(-1) ?? '';
+  const count = endsHost(installation) ? 1 : countIn(command);
+  if (count === undefined || command.includes(' --resize')) return [];
+  const surplus = formattedIndexes(disk, config).flatMap(index =>
+    index >= count ? config.nodeId + index : [],
+  );
+  const registered = surplus.length > 0 ? registeredNodes(disk, config.metadataLogDir) : undefined;
+  const left = surplus.filter(id => registered?.has(id) ?? true);
+  if (left.length === 0) return [];
+  const message =
+    `the service would no longer run broker ${left.join(', ')}. First roll out a ${HOST_FILE} with ` +
+    `'--brokers ${count} --resize', and wait until 'odradek cluster status' no longer lists that broker`;
+  return [{ check: 'data', message }];
+}
+
+function countIn(command: string): number | undefined {
+  const [, digits] = / --brokers[ =]+(\d+)/.exec(command) ?? [];
+  return digits === undefined ? undefined : Number(digits);
 }
 
 /** The directories of the further brokers that the service has or will start. They lie beside those of the node. */
@@ -29,7 +58,7 @@ export async function furtherDirectories(installation: Installation, cores: numb
   const { context, config, configuration } = installation;
   const command = await hostCommand(installation);
   if (command === undefined) return [];
-  const wanted = Number(/ --brokers[ =](\d+)/.exec(command)?.[1] ?? cores);
+  const wanted = countIn(command) ?? cores;
   const formatted = formattedIndexes(context.runtime.disk, config).map(index => index + 1);
   const count = Math.min(Math.max(1, wanted, ...formatted), BROKERS_MAX);
   return nodesOf(context, { config: configuration, override: [] }, count)

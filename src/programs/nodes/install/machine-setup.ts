@@ -1,7 +1,7 @@
 import { readMetaProperties } from '../../../broker/log/directories/meta-properties.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { storeDirectoryOf } from '../../../common/config/tier/tier-config.ts';
-import { CONFIGURATION_FILE, DROP_IN, installedPath, SERVICE } from '../layout.ts';
+import { CONFIGURATION_FILE, DROP_IN, HOST_FILE, installedPath, SERVICE } from '../layout.ts';
 import { checkConfiguration, checkHistory } from './bundle-checks.ts';
 import { checkDirectories, handOverDirectories } from './data-directories.ts';
 import { ownDirectories } from './first-format.ts';
@@ -12,8 +12,9 @@ import { checkPeers } from './peer-checks.ts';
 import { placeFiles, presentContent } from './placed-files.ts';
 import { changeLines, type PlannedChanges, plannedChanges } from './planned-changes.ts';
 import { dropInText, mountPointsOfDropIn, runs, unitProperty } from './service.ts';
-import { checkStoreAccess, prepareStoreDirectory } from './store-access.ts';
+import { checkSameStore, checkStoreAccess, prepareStoreDirectory } from './store-access.ts';
 import { stopWaitingUnit, WAITING_UNIT } from './waiting-unit.ts';
+import { checkFurtherBrokers, endsHost } from './further-brokers.ts';
 
 /** Has the id of the service's run whose settings are outdated. */
 const RESTART_MARK = `/run/${SERVICE}-needs-restart`;
@@ -33,8 +34,11 @@ export async function setUpMachine(
   // The waiting unit may start the node and end at any moment.
   const isWaiting = await runs(admin, WAITING_UNIT);
   const isRunning = await isNodeRunning(installation);
-  const wanted = new Map(Array.from(installation.files, ([name, bytes]) => [installedPath(name), bytes]));
+  const wanted = new Map<string, Buffer | undefined>(
+    Array.from(installation.files, ([name, bytes]) => [installedPath(name), bytes]),
+  );
   wanted.set(DROP_IN, Buffer.from(dropInOf(installation, isRunning)));
+  if (endsHost(installation)) wanted.set(installedPath(HOST_FILE), undefined);
   const planned = plannedChanges(
     wanted,
     path => presentContent(context, path),
@@ -48,6 +52,8 @@ export async function setUpMachine(
     ...(await checkMachine(installation, isRunning || isWaiting)),
     ...checkHistory(installation),
     ...checkDirectories(installation, isRunning),
+    ...checkFurtherBrokers(installation),
+    ...(await checkSameStore(installation)),
     ...(await checkConfiguration(installation)),
   ];
   judge(context, findings, ignored);

@@ -5,7 +5,14 @@ import { type NodeContext, readFile } from '../node-context.ts';
 import { type Bundle, bundleText, portableContent } from '../bundle/bundle.ts';
 import { replaceFiles } from '../security/secured-files.ts';
 import type { Installation } from './installation.ts';
-import { CONFIGURATION_PATH, INSTALLED_BUNDLE, installedPath, isWithin, KEY_DIRECTORY } from '../layout.ts';
+import {
+  CONFIGURATION_PATH,
+  HOST_FILE,
+  INSTALLED_BUNDLE,
+  installedPath,
+  isWithin,
+  KEY_DIRECTORY,
+} from '../layout.ts';
 import { relationOf } from '../bundle/revisions.ts';
 
 /** The content of a file of this machine, in the form that it would have in a bundle. */
@@ -27,7 +34,13 @@ export function mergedFiles(
     const path = installedPath(name);
     const present = presentContent(context, path);
     const installed = previous?.files.get(name);
-    if (present === undefined || present.equals(bytes) || installed?.equals(present)) return [name, bytes];
+    if (
+      present === undefined ||
+      previous?.left?.includes(name) ||
+      present.equals(bytes) ||
+      installed?.equals(present)
+    )
+      return [name, bytes];
     if (!installed?.equals(bytes)) conflicts.push(path);
     return [name, present];
   });
@@ -41,8 +54,16 @@ export function mergedFiles(
   return new Map(merged);
 }
 
-/** Writes the files that differ, by path, and remembers the bundle. */
-export function placeFiles(installation: Installation, files: ReadonlyMap<string, Buffer>): void {
+/** The files of earlier bundles that are still there. The running node or a dynamic setting may need them. */
+export function leftFiles({ context, bundle, previous }: Installation): string[] {
+  return [...(previous?.files.keys() ?? []), ...(previous?.left ?? [])].filter(
+    name =>
+      name !== HOST_FILE && !bundle.files.has(name) && context.runtime.disk.statSync(installedPath(name)),
+  );
+}
+
+/** Writes the files that differ, by path, removes those without a content, and remembers the bundle. */
+export function placeFiles(installation: Installation, files: ReadonlyMap<string, Buffer | undefined>): void {
   const { context, account, bundle, previous } = installation;
   context.runtime.disk.makeDirectorySync(KEY_DIRECTORY);
   own(installation, KEY_DIRECTORY, { uid: 0, gid: account.gid, mode: 0o750 });
@@ -52,11 +73,20 @@ export function placeFiles(installation: Installation, files: ReadonlyMap<string
     const access = isWithin(path, KEY_DIRECTORY)
       ? { gid: account.gid, mode: 0o640 }
       : { gid: 0, mode: 0o644 };
-    place(installation, path, files.get(path)!, { uid: 0, ...access });
+    const content = files.get(path);
+    if (content !== undefined) place(installation, path, content, { uid: 0, ...access });
+    else {
+      context.runtime.disk.removeFileSync(path);
+      installation.changed(`removed ${path}`);
+    }
   }
   // The bundle comes last, so that the files of an interrupted run do not count as changed on this machine.
   if (previous === undefined || relationOf(bundle, previous) !== 'same')
-    place(installation, INSTALLED_BUNDLE, bundleText(bundle), { uid: 0, gid: 0, mode: 0o600 });
+    place(installation, INSTALLED_BUNDLE, bundleText({ ...bundle, left: leftFiles(installation) }), {
+      uid: 0,
+      gid: 0,
+      mode: 0o600,
+    });
 }
 
 /** Gives a file its content and its owner. */

@@ -14,7 +14,7 @@ export interface KeyChange {
 
 export interface FileChange {
   readonly path: string;
-  readonly isNew: boolean;
+  readonly kind: 'new' | 'changed' | 'removed';
   /** Whether a running node uses the new content only after its next start. */
   readonly needsRestart: boolean;
 }
@@ -30,7 +30,7 @@ export interface PlannedChanges {
  * a configuration that was moved away.
  */
 export function plannedChanges(
-  wanted: ReadonlyMap<string, Buffer>,
+  wanted: ReadonlyMap<string, Buffer | undefined>,
   present: (path: string) => Buffer | undefined,
   lastConfiguration?: Buffer,
 ): PlannedChanges {
@@ -42,11 +42,12 @@ export function plannedChanges(
     .map(({ path }) => path);
   const files = [...wanted].flatMap(([path, bytes]): FileChange[] => {
     const before = present(path);
+    if (bytes === undefined) return before ? [{ path, kind: 'removed', needsRestart: true }] : [];
     if (before?.equals(bytes)) return [];
-    const isNew = before === undefined;
-    if (path === CONFIGURATION_PATH) return [{ path, isNew, needsRestart: isNew || keys.length > 0 }];
-    if (isWithin(path, KEY_DIRECTORY)) return [{ path, isNew, needsRestart: readOnce.includes(path) }];
-    return [{ path, isNew, needsRestart: unitLinesIn(before) !== unitLinesIn(bytes) }];
+    const kind = before === undefined ? 'new' : 'changed';
+    if (path === CONFIGURATION_PATH) return [{ path, kind, needsRestart: kind === 'new' || keys.length > 0 }];
+    if (isWithin(path, KEY_DIRECTORY)) return [{ path, kind, needsRestart: readOnce.includes(path) }];
+    return [{ path, kind, needsRestart: unitLinesIn(before) !== unitLinesIn(bytes) }];
   });
   return { keys, files };
 }
@@ -86,6 +87,6 @@ function unitLinesIn(bytes: Buffer | undefined): string {
 export function changeLines({ keys, files }: PlannedChanges): string[] {
   return [
     ...keys.map(({ key, before, after }) => `  ${key}: ${before ?? '(not set)'} -> ${after ?? '(not set)'}`),
-    ...files.map(({ path, isNew }) => `  ${path}: ${isNew ? 'new' : 'changed'}`),
+    ...files.map(({ path, kind }) => `  ${path}: ${kind}`),
   ];
 }

@@ -4,7 +4,7 @@ import { openSegmentStore } from '../../../broker/tiered/layout/open-segment-sto
 import { StoreError } from '../../../broker/tiered/store/object-store.ts';
 import { checkStore } from '../../../broker/tiered/store/store-check.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
-import { storeDirectoryOf, tierConfigOf } from '../../../common/config/tier/tier-config.ts';
+import { storeDirectoryOf, storeNameOf, tierConfigOf } from '../../../common/config/tier/tier-config.ts';
 import { attempt, type Installation, succeed } from './installation.ts';
 import type { Finding } from './machine-checks.ts';
 
@@ -57,6 +57,24 @@ export async function prepareStoreDirectory(installation: Installation): Promise
   if (group === '') await succeed(admin, 'groupadd', '--gid', `${store.gid}`, SHARED_GROUP);
   await succeed(admin, 'usermod', '--append', '--groups', SHARED_GROUP, account.name);
   changed(`added ${account.name} to the group of the store, ${SHARED_GROUP} (${store.gid})`);
+}
+
+/** A node with another store finds neither its remote segments nor the backup. A directory may have been moved. */
+export async function checkSameStore({
+  context,
+  admin,
+  account,
+  config,
+  installed,
+}: Installation): Promise<Finding[]> {
+  const [before, after] = [installed && storeNameOf(installed), storeNameOf(config)];
+  if (before === undefined || after === undefined || before === after) return [];
+  const root = storeDirectoryOf(config);
+  const entries =
+    root && (await admin.as(account, () => attempt(() => context.runtime.disk.readDirectorySync(root))));
+  const hasContent = Array.isArray(entries) && entries.some(({ name }) => name !== 'lost+found');
+  const message = `the store changes from ${before} to ${after}. Remote segments and the backup do not move with it, so the new place must have them`;
+  return [{ check: 'store', isWarning: hasContent, message }];
 }
 
 /** Tries all that the node will do with its store, with the rights of the service. */

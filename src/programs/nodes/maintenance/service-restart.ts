@@ -5,7 +5,7 @@ import type { HostAndPort } from '../../../common/config/listeners.ts';
 import type { Administration } from '../../../common/runtime/administration.ts';
 import { isSystemError } from '../../../common/runtime/system-error.ts';
 import { loadConfig } from '../configuration-files.ts';
-import { formattedNodes, hasReplicas, type HostFile } from '../host/host-nodes.ts';
+import { formattedNodes, hasReplicas, type HostFile, supervisorOf } from '../host/host-nodes.ts';
 import { SERVICE, STATE_DIRECTORY } from '../layout.ts';
 import { serviceAccount, serviceEnvironment, serviceFailure, unitProperty } from '../install/service.ts';
 import type { NodeContext } from '../node-context.ts';
@@ -27,10 +27,12 @@ export async function serviceNodes<Context extends NodeContext>(
   const context = { ...caller, workingDirectory: STATE_DIRECTORY, environment };
   const { config } = loadConfig(context, file.config, file.override);
   const isHost = (await unitProperty(admin, SERVICE, 'ExecStart')).includes(' host start ');
-  const nodes = isHost ? formattedNodes(context, file) : [];
+  // The service may still run several brokers although its drop-in is gone.
+  const own = { path: file.config, overrides: file.override, config };
+  const nodes = isHost || supervisorOf(context, own) !== undefined ? formattedNodes(context, file) : [];
   return {
     context,
-    nodes: nodes.length > 0 ? nodes : [{ path: file.config, overrides: file.override, config }],
+    nodes: nodes.length > 0 ? nodes : [own],
   };
 }
 

@@ -9,7 +9,8 @@ import { checkCredentials } from './credential-checks.ts';
 import { FolderFindings } from './folder-findings.ts';
 import type { FolderNode } from './folder-node.ts';
 import type { SecuredDirectory } from './secured-directory.ts';
-import { storeDirectoryOf } from '../../../common/config/tier/tier-config.ts';
+import { storeDirectoryOf, storeNameOf } from '../../../common/config/tier/tier-config.ts';
+import { whyNoHostStarts } from '../host/host-drop-in.ts';
 
 const IMPORT =
   /^(?:import (?!type )(?:[^'";]*\sfrom )?|(?:const|let|var) [^=;]*= require\()['"]([^'"]+)['"]/gm;
@@ -25,6 +26,7 @@ export async function checkFolder(secured: SecuredDirectory): Promise<FolderFind
     checkNode(node, findings);
     checkFiles(secured, node, findings);
   }
+  checkStores(secured, findings);
   checkBackup(secured, findings);
   checkAddresses(secured, findings);
   await checkCredentials(secured, findings);
@@ -69,8 +71,19 @@ function checkFiles({ files }: SecuredDirectory, node: FolderNode, findings: Fol
     );
   }
   const { hostFile } = node;
-  if (hostFile !== undefined && !/^ExecStart=.* host start /m.test(files.read(hostFile).toString()))
-    findings.refuse(node, `${files.pathOf(hostFile)} has no line ExecStart= that runs 'odradek host start'`);
+  if (hostFile === undefined) return;
+  const reason = whyNoHostStarts(files.read(hostFile).toString());
+  if (reason !== undefined) findings.refuse(node, `${files.pathOf(hostFile)} ${reason}`);
+}
+
+function checkStores({ brokers }: SecuredDirectory, findings: FolderFindings): void {
+  const [first, ...others] = brokers.filter(({ config }) => storeNameOf(config) !== undefined);
+  for (const node of others.filter(({ config }) => storeNameOf(config) !== storeNameOf(first!.config))) {
+    // Machines may have mounted one file system at different paths.
+    const mayBeSame = [first!, node].every(({ config }) => storeDirectoryOf(config) !== undefined);
+    const message = `its store is ${storeNameOf(node.config)}, and that of node ${first!.id} is ${storeNameOf(first!.config)}. All brokers must share one store`;
+    findings.add(!mayBeSame, node, message);
+  }
 }
 
 function checkBackup({ brokers }: SecuredDirectory, findings: FolderFindings): void {

@@ -93,7 +93,7 @@ function summaryOf({ nodeId, state, waitsFor, changes, files, needsRestart }: In
   const restart =
     'The new settings apply after a restart, on one machine at a time: sudo odradek node restart';
   if (needsRestart) return [...lines, restart];
-  return files.some(({ isNew }) => !isNew) ? [...lines, 'No restart is needed.'] : lines;
+  return files.some(({ kind }) => kind !== 'new') ? [...lines, 'No restart is needed.'] : lines;
 }
 
 export const NODE_COMMANDS: readonly Command[] = [install];

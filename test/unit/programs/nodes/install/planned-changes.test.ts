@@ -20,7 +20,9 @@ test.each([
   ['server.properties', `# Why.\n${SETTINGS}`, false],
   ['server.properties', `${SETTINGS}num.partitions=3`, true],
 ])('a change of %s to %j needs a restart: %s', (name, text, needsRestart) => {
-  expect(plan({ [name]: text }).files).toEqual([{ path: installedPath(name), isNew: false, needsRestart }]);
+  expect(plan({ [name]: text }).files).toEqual([
+    { path: installedPath(name), kind: 'changed', needsRestart },
+  ]);
 });
 
 test('keys are shown with both values, and no secret is, wherever it stands', () => {

@@ -26,8 +26,10 @@ test('a bundle carries each file that its configuration names, also from a folde
   here.write('secure/tls/one/key store.pem', Buffer.from(`\ufeff${store}`, 'utf16le'));
   here.write('secure/secrets', 'partitions=7\r\n');
   here.write('secure/assertion', keytab);
-  here.write('secure/host.conf', '[Service]\nExecStart=odradek host start -c x\n');
-  here.write('secure/node-200.host.conf', '[Service]\nExecStart=odradek host start --brokers 2\n');
+  const dropIn =
+    '[Service]\nExecStart=\nExecStart=odradek host start --no-format -c /etc/odradek/server.properties';
+  here.write('secure/host.conf', dropIn);
+  here.write('secure/node-200.host.conf', `${dropIn} --brokers 2`);
   here.set([100], ...externalAt('one.example'), `${STORE}.location=secure/tls/one/key store.pem`);
   here.set(
     [100],
@@ -45,7 +47,7 @@ test('a bundle carries each file that its configuration names, also from a folde
     keytab,
     'kafka-1',
   ]);
-  expect(files.get('host.conf')).toContain('-c x');
+  expect(files.get('host.conf')).toBe(dropIn);
   const other = machine(here, 'kafka-2', 'kept').files;
   expect([other.has('secrets'), other.get('host.conf')]).toEqual([
     false,
@@ -120,6 +122,14 @@ test.each<[string, string[], Record<string, string>?]>([
     'another password for the user node',
     [
       'listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="x";',
+    ],
+  ],
+  [
+    'All brokers must share one store',
+    [
+      'remote.log.storage.url=s3://other',
+      'rsm.config.storage.s3.region=a',
+      'rsm.config.storage.aws.credentials.provider.class=DefaultCredentialsProvider',
     ],
   ],
   ['node.id is 100', ['node.id=100']],
