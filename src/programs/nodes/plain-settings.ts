@@ -67,6 +67,9 @@ export function isPlainValue(key: KeyDefinition, value: string): boolean {
   if (!['STRING', 'LIST', 'CLASS'].includes(key.type))
     return parseConfigValue({ ...key, validator: undefined }, value).ok;
   if (PLAIN_KEYS.has(key.name))
-    return !hasKeyMaterial(value) && value.split(/\s*,\s*/).every(each => PLAIN_ELEMENT.test(each));
+    return (
+      !hasKeyMaterial(value) &&
+      value.split(/\s*,\s*/).every(each => PLAIN_ELEMENT.test(each.replaceAll('User:CN=', '')))
+    );
   return key.validator?.isChoice === true && parseConfigValue(key, value).ok;
 }

@@ -27,11 +27,16 @@ export function movedValues(file: PropertiesFile, move: (named: NamedFile) => st
   const values = valuesOf(file);
   const references = new ConfigReferences(NO_MACHINE, '/', key => values.get(key));
   const moved = new Map<string, string>();
+  const referenced = new Set<string>();
   for (const [key, value] of values) {
     if (brokerKeyNamed(key) === undefined) continue;
     const movePath = (path: string): string =>
       path === '' || hasReference(path) || hasKeyMaterial(path) ? path : move({ key, path });
-    let text = references.withMovedFiles(value, movePath);
+    let text = references.withMovedFiles(value, path => {
+      const next = movePath(path);
+      if (next !== path) referenced.add(next);
+      return next;
+    });
     if (PATH_KEY.test(key) || MODULE_KEY.test(key)) text = movePath(text);
     else if (key.endsWith('.endpoint.url'))
       text = text.replace(FILE_URL, (_, scheme, path) => scheme + movePath(path));
@@ -39,6 +44,10 @@ export function movedValues(file: PropertiesFile, move: (named: NamedFile) => st
       text = text.replace(LOGIN_OPTION, (_, option, _quote, path) => option + movePath(path));
     if (text !== value) moved.set(key, text);
   }
+  // A provider that is limited to some paths must reach its files at their new place.
+  for (const [key, value] of values)
+    if (key.endsWith('.param.allowed.paths') && referenced.size > 0)
+      moved.set(key, [value, ...referenced].join());
   return moved;
 }
 

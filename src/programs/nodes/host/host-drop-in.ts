@@ -24,6 +24,12 @@ export function startCommandsIn(dropIn: string): string[] {
   );
 }
 
+/** The number of brokers that a command line names; `undefined` if it depends on the machine's cores. */
+export function brokerCountIn(command: string): number | undefined {
+  const [, digits] = / --brokers[ =]+(\d+)/.exec(command) ?? [];
+  return digits === undefined ? undefined : Number(digits);
+}
+
 /** Why the service would not start with a drop-in, as the rest of a sentence; `undefined` if no reason is known. */
 export function whyNoHostStarts(dropIn: string): string | undefined {
   const commands = startCommandsIn(dropIn);

@@ -10,7 +10,7 @@ import { unitProperty } from './service.ts';
 import { BROKERS_MAX, formattedIndexes } from '../host/host-plan.ts';
 import { directoriesOf } from '../format/storage-formatter.ts';
 import { interBrokerListenerOf } from '../node-client.ts';
-import { startCommandsIn } from '../host/host-drop-in.ts';
+import { brokerCountIn, startCommandsIn } from '../host/host-drop-in.ts';
 import type { Finding } from './machine-checks.ts';
 
 /* The brokers that `odradek host start` runs beside the node of the bundle. They are lost with its disk. */
@@ -34,7 +34,7 @@ export function checkFurtherBrokers(installation: Installation): Finding[] {
   const { context, config, files } = installation;
   const { disk } = context.runtime;
   const command = startCommandsIn(files.get(HOST_FILE)?.toString() ?? '').at(-1) ?? '';
-  const count = endsHost(installation) ? 1 : countIn(command);
+  const count = endsHost(installation) ? 1 : brokerCountIn(command);
   if (count === undefined || command.includes(' --resize')) return [];
   const surplus = formattedIndexes(disk, config).flatMap(index =>
     index >= count ? config.nodeId + index : [],
@@ -48,17 +48,12 @@ export function checkFurtherBrokers(installation: Installation): Finding[] {
   return [{ check: 'data', message }];
 }
 
-function countIn(command: string): number | undefined {
-  const [, digits] = / --brokers[ =]+(\d+)/.exec(command) ?? [];
-  return digits === undefined ? undefined : Number(digits);
-}
-
 /** The directories of the further brokers that the service has or will start. They lie beside those of the node. */
 export async function furtherDirectories(installation: Installation, cores: number): Promise<string[]> {
   const { context, config, configuration } = installation;
   const command = await hostCommand(installation);
   if (command === undefined) return [];
-  const wanted = countIn(command) ?? cores;
+  const wanted = brokerCountIn(command) ?? cores;
   const formatted = formattedIndexes(context.runtime.disk, config).map(index => index + 1);
   const count = Math.min(Math.max(1, wanted, ...formatted), BROKERS_MAX);
   return nodesOf(context, { config: configuration, override: [] }, count)

@@ -11,10 +11,11 @@ export const RULES_FILE = 'prometheus-rules.yml';
 /** A whole configuration of Prometheus for the nodes, and the alert rules of this version. */
 export function prometheusFiles({ files, nodes }: SecuredDirectory): NewFile[] {
   const installation = dirname(createRequire(import.meta.url).resolve('odradek/package.json'));
-  const targets = nodes.flatMap(({ config, host }) => {
-    const port = config.metricsListener?.port;
-    return port === undefined ? [] : [`'${formatHostAndPort({ host, port })}'`];
-  });
+  const targets = nodes.flatMap(node =>
+    (node.machineConfigs() ?? [node.config])
+      .flatMap(({ metricsListener }) => metricsListener ?? [])
+      .map(({ port }) => `'${formatHostAndPort({ host: node.host, port })}'`),
+  );
   const configuration = `# 'odradek cluster add' and 'odradek cluster bundle' write this file anew.
 global:
   scrape_interval: 15s

@@ -3,7 +3,7 @@ import { ToolError } from '../../../common/base/tool-error.ts';
 import { parsePropertiesFile } from '../../../common/config/properties/properties-file.ts';
 import type { Account, Administration } from '../../../common/runtime/administration.ts';
 import type { Bundle } from '../bundle/bundle.ts';
-import { movedValues, valuesOf } from '../bundle/named-files.ts';
+import { movedValues } from '../bundle/named-files.ts';
 import { CONFIGURATION_FILE, CONFIGURATION_PATH, installedPath, KEY_DIRECTORY } from '../layout.ts';
 import type { NodeContext } from '../node-context.ts';
 import { withValues } from '../security/secured-configuration.ts';
@@ -31,8 +31,6 @@ export async function withStagedFiles<T>(
       const name = basename(path);
       return files.has(name) && installedPath(name) === path ? `${folder}/${name}` : path;
     });
-    for (const [key, value] of valuesOf(file))
-      if (key.endsWith('.param.allowed.paths')) moved.set(key, `${value},${folder}`);
     const staged = new Map(files).set(
       CONFIGURATION_FILE,
       Buffer.from(withValues(bytes.toString(), file, moved)),

@@ -12,6 +12,7 @@ import { tryAtPeer } from '../check/peer-trust.ts';
 import type { FolderFindings } from './folder-findings.ts';
 import { type FolderNode, UNKNOWN_VALUE } from './folder-node.ts';
 import type { SecuredDirectory } from './secured-directory.ts';
+import { ADMIN_FILE } from './secured-files.ts';
 
 /** The stores with which one node serves a listener, or connects to it. */
 interface End {
@@ -38,6 +39,14 @@ export async function checkCredentials(secured: SecuredDirectory, findings: Fold
     }
   }
   checkLogins(secured, findings);
+  checkAdministrator(secured, findings);
+}
+
+function checkAdministrator({ files, nodes }: SecuredDirectory, findings: FolderFindings): void {
+  const user =
+    files.has(ADMIN_FILE) && /^[^#\n]*username="([^"]+)"/m.exec(files.read(ADMIN_FILE).toString())?.[1];
+  for (const node of nodes.filter(({ config }) => user && lacksSuperUser(config, user)))
+    findings.warn(node, `super.users lacks User:${user}, so ${ADMIN_FILE} may do only what ACLs allow`);
 }
 
 /** Leaves out the listeners with a store or a password that only the machine has. */

@@ -11,6 +11,8 @@ import type { FolderNode } from './folder-node.ts';
 import type { SecuredDirectory } from './secured-directory.ts';
 import { storeDirectoryOf, storeNameOf } from '../../../common/config/tier/tier-config.ts';
 import { whyNoHostStarts } from '../host/host-drop-in.ts';
+import { HostPlanError } from '../host/host-plan.ts';
+import { ConfigError } from '../../../common/config/loader/config-loader.ts';
 
 const IMPORT =
   /^(?:import (?!type )(?:[^'";]*\sfrom )?|(?:const|let|var) [^=;]*= require\()['"]([^'"]+)['"]/gm;
@@ -25,6 +27,7 @@ export async function checkFolder(secured: SecuredDirectory): Promise<FolderFind
     findings.warnings.push(...node.warnings);
     checkNode(node, findings);
     checkFiles(secured, node, findings);
+    checkHost(secured, node, findings);
   }
   checkStores(secured, findings);
   checkBackup(secured, findings);
@@ -70,10 +73,31 @@ function checkFiles({ files }: SecuredDirectory, node: FolderNode, findings: Fol
         'file, or put it on the machines with its imports, and name its absolute path',
     );
   }
+}
+
+function checkHost({ files, nodes }: SecuredDirectory, node: FolderNode, findings: FolderFindings): void {
   const { hostFile } = node;
   if (hostFile === undefined) return;
+  const path = files.pathOf(hostFile);
   const reason = whyNoHostStarts(files.read(hostFile).toString());
-  if (reason !== undefined) findings.refuse(node, `${files.pathOf(hostFile)} ${reason}`);
+  if (reason !== undefined) {
+    findings.refuse(node, `${path} ${reason}`);
+    return;
+  }
+  try {
+    const configs = node.machineConfigs();
+    const taken = nodes.find(({ id }) => id > node.id && id < node.id + (configs?.length ?? 2));
+    if (taken !== undefined)
+      findings.refuse(node, `with ${path}, a further broker would get the id of node ${taken.id}`);
+    if (configs === undefined)
+      findings.warn(
+        node,
+        `without --brokers in ${path}, the ports to open and the targets of Prometheus lack the further brokers`,
+      );
+  } catch (error) {
+    if (!(error instanceof HostPlanError || error instanceof ConfigError)) throw error;
+    findings.refuse(node, `with ${path}: ${error.message}`);
+  }
 }
 
 function checkStores({ brokers }: SecuredDirectory, findings: FolderFindings): void {

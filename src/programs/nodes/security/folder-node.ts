@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { formatConfigMessage } from '../../../common/config/config-message.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
-import type { ConfigInput } from '../../../common/config/loader/config-loader.ts';
+import { type ConfigInput, loadKafkaConfig } from '../../../common/config/loader/config-loader.ts';
 import { ConfigReferences } from '../../../common/config/properties/config-references.ts';
 import {
   type PropertiesFile,
@@ -16,6 +16,9 @@ import { CONFIGURATION_FILE, HOST_FILE, installedPath, STATE_DIRECTORY } from '.
 import type { FolderFiles } from './folder-files.ts';
 import { withValues } from './secured-configuration.ts';
 import { ADMIN_FILE, AUTHORITY_KEY_FILE } from './secured-files.ts';
+import { brokerCountIn, startCommandsIn } from '../host/host-drop-in.ts';
+import { planHost } from '../host/host-plan.ts';
+import { parseOverride } from '../configuration-files.ts';
 
 /** Stands for a referenced secret that only the machine has. It is long enough for the key of a backup. */
 export const UNKNOWN_VALUE = 'a-value-that-only-the-machine-knows';
@@ -83,6 +86,18 @@ export class FolderNode {
     return [`node-${this.id}.${HOST_FILE}`, HOST_FILE].find(name => this.folder.has(name));
   }
 
+  /** The configurations of all nodes of the machine; `undefined` if their number depends on its cores. */
+  machineConfigs(): KafkaConfig[] | undefined {
+    const { folder, hostFile, config } = this;
+    if (hostFile === undefined) return [config];
+    const count = brokerCountIn(startCommandsIn(folder.read(hostFile).toString()).at(-1) ?? '');
+    if (count === undefined) return undefined;
+    const input = this.inputOn(this.host);
+    return planHost(config, count).map(
+      own => loadKafkaConfig({ ...input, overrides: own.map(parseOverride) }).config,
+    );
+  }
+
   /** The files of the node's bundle, by their names on the machine. */
   bundledFiles(): Map<string, Buffer> {
     const { folder, hostFile } = this;
@@ -101,7 +116,7 @@ export class FolderNode {
 
   /** The file of the folder that the machine has at `path`. */
   carriedAt(path: string): CarriedFile | undefined {
-    return this.carried.find(({ name }) => installedPath(name) === path);
+    return this.carried.find(({ name }) => resolve(installedPath(name)) === resolve(path));
   }
 
   /** Reads a file by its path on the machine. Throws {@link ToolError} unless the bundle carries it. */
@@ -126,7 +141,7 @@ export class FolderNode {
     const readFile = (path: string): Buffer =>
       this.carriedAt(path) ? this.readCarried(path) : runtime.disk.readFileSync(path);
     const machine = { ...bundled, environment, readFile };
-    const values = valuesOf(this.file);
+    const values = new Map([...valuesOf(this.file), ...this.moved]);
     const entries = this.file.entries.map(entry => {
       // A key or a certificate of this workstation says nothing about the file at the same path on the machine.
       const known = isTlsKey(entry.key) ? bundled : machine;

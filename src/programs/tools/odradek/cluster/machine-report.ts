@@ -24,17 +24,20 @@ export function reportMachines(context: ToolContext, { directory, json, step, id
   const { nodes } = secured;
   const machines = nodes
     .filter(({ id }) => ids?.includes(id) ?? true)
-    .map(({ id, config, host, bundlePath }) => ({
-      host,
-      nodeId: id,
-      roles: [...config.processRoles],
-      bundle: bundlePath,
-      ports: {
-        clients: config.brokerListeners.map(({ port }) => port),
-        nodes: config.listeners.map(({ port }) => port),
-        prometheus: config.metricsListener === undefined ? [] : [config.metricsListener.port],
-      },
-    }));
+    .map(node => {
+      const configs = node.machineConfigs() ?? [node.config];
+      return {
+        host: node.host,
+        nodeId: node.id,
+        roles: [...node.config.processRoles],
+        bundle: node.bundlePath,
+        ports: {
+          clients: configs.flatMap(({ brokerListeners }) => brokerListeners.map(({ port }) => port)),
+          nodes: configs.flatMap(({ listeners }) => listeners.map(({ port }) => port)),
+          prometheus: configs.flatMap(({ metricsListener }) => metricsListener?.port ?? []),
+        },
+      };
+    });
   const [admin, prometheus, rules] = [ADMIN_FILE, PROMETHEUS_FILE, RULES_FILE].map(name =>
     join(directory, name),
   );

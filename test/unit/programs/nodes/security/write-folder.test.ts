@@ -36,6 +36,7 @@ test('a bundle carries each file that its configuration names, also from a folde
     `num.partitions=\${file:./secure/secrets:partitions}`,
     'sasl.oauthbearer.assertion.file=/etc/odradek/assertion',
   );
+  here.set([100], 'config.providers=file', 'config.providers.file.param.allowed.paths=secure');
   renameSync(join(here.root, 'secure'), join(here.root, 'kept'));
   expect(await here.odradek('cluster bundle -d kept')).toContain('other brokers have the listener EXTERNAL');
   const { files, bundle } = machine(here, 'kafka-1', 'kept');
@@ -53,6 +54,7 @@ test('a bundle carries each file that its configuration names, also from a folde
     false,
     expect.stringContaining('--brokers 2'),
   ]);
+  expect(here.read('kept/prometheus.yml')).toContain("'kafka-2:9404', 'kafka-2:9405', 'kafka-3:9404']");
   expect(here.read('kept/kafka-2.bundle')).toContain('"odradekBundle": 2');
 });
 
@@ -74,6 +76,16 @@ test('the files and variables of a machine are named, and left to its own check'
   for (const name of ['kafka.p12', 'k.key'])
     expect(text).toContain(`/etc/ssl/${name} is not in secure, so the bundle does not carry it`);
   expect(machine(here, 'kafka-1').files.get('server.properties')).toContain('{env:SECRET}');
+});
+
+test.each([
+  ['super.users=User:node;User:CN=node', 'super.users lacks User:admin'],
+  ['super.users=User:admin;User:CN=node', 'brokers log in as User:node'],
+  ['remote.log.storage.url=/mnt/other', 'All brokers must share one store'],
+])('%s may be meant, and gets a warning', async (line, warning) => {
+  const here = await initialized();
+  here.set([200], line);
+  expect(await here.odradek('cluster bundle')).toContain(warning);
 });
 
 const EXTERNAL = externalAt('e#.example');
