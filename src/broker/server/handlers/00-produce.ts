@@ -16,7 +16,7 @@ import type { TransactionalEntry } from '../../replication/replica-manager.ts';
 import type { TransactionalBatch } from '../../replication/append/transactional-appends.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
-import { CLOSING, RefusedBatches } from '../../replication/partition/refused-batches.ts';
+import { CLOSING } from '../../replication/partition/refused-batches.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
 import { isChecked, producedBatches } from './produce-checks.ts';
@@ -76,7 +76,7 @@ export const produceHandler = defineHandler({
       const onWritten = (): void => context.onHandled?.();
       const { replicaManager } = broker;
       const { timeoutMs, transactionalId } = request;
-      const refusedBatches = refusedBatchesOf(context);
+      const refusedBatches = context.connection?.refusedBatches;
       const onFailed = (index: number, errorCode: number): void => {
         const { topicPartition, records } = entries[index]!;
         if (refusedBatches?.onFailure(topicPartition, records, errorCode) !== true) return;
@@ -98,7 +98,7 @@ export const produceHandler = defineHandler({
   failure(request, errorCode, message, context) {
     for (const { name: topic, partitionData } of request.topicData) {
       for (const { index, records } of partitionData)
-        refusedBatchesOf(context)?.onFailure({ topic, partition: index }, records, errorCode);
+        context.connection?.refusedBatches?.onFailure({ topic, partition: index }, records, errorCode);
     }
     // With acks=0 there is no answer. The connection is closed, so that the client refreshes its metadata.
     if (request.acks === 0) return undefined;
@@ -113,15 +113,6 @@ export const produceHandler = defineHandler({
     };
   },
 });
-
-const refusedByConnection = new WeakMap<object, RefusedBatches>();
-
-function refusedBatchesOf({ connection }: RequestContext): RefusedBatches | undefined {
-  if (connection === undefined) return undefined;
-  let refused = refusedByConnection.get(connection);
-  if (refused === undefined) refusedByConnection.set(connection, (refused = new RefusedBatches()));
-  return refused;
-}
 
 /**
  * The one transactional producer of all records, NO_PRODUCER_ID outside transactions, or `undefined` for a mixture.

@@ -4,6 +4,7 @@ import { FrameDecoder, FrameError } from '../../../common/protocol/frame-decoder
 import type { FileRange, Runtime, Socket, Timer } from '../../../common/runtime/runtime.ts';
 import type { CallShare } from '../../../common/runtime/turn-budget.ts';
 import type { Identity } from '../../access/modules/module-types.ts';
+import { RefusedBatches } from '../../replication/partition/refused-batches.ts';
 import type { RequestAccount, RequestBudget } from './request-budget.ts';
 import type { Outcome, Peer, RequestRouter, RoutedContext, RoutedRequest } from './request-router.ts';
 import { UnanswerableRequestError } from './request-codec.ts';
@@ -179,6 +180,8 @@ export class Connection implements Peer {
   private lastReadMs = 0;
   /** Called when the connection closes; `undefined` until the first callback is added. */
   private disconnectCallbacks: Set<() => void> | undefined;
+  /** `undefined` until the first Produce request. */
+  private refused: RefusedBatches | undefined;
 
   constructor(runtime: Runtime, socket: Socket, peer: ConnectionPeer, owner: ConnectionOwner) {
     this.runtime = runtime;
@@ -213,6 +216,10 @@ export class Connection implements Peer {
 
   get peerRole(): PeerRole {
     return this.role;
+  }
+
+  get refusedBatches(): RefusedBatches {
+    return (this.refused ??= new RefusedBatches());
   }
 
   get sendsFiles(): boolean {

@@ -1,5 +1,6 @@
 import type { Requester } from '../../access/requester.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
+import type { RefusedBatches } from '../../replication/partition/refused-batches.ts';
 
 /** The kind of an endpoint: `broker` for clients and brokers, `controller` for the metadata quorum. */
 export type ListenerKind = 'broker' | 'controller';
@@ -8,6 +9,14 @@ export type ListenerKind = 'broker' | 'controller';
 export interface ClientSoftware {
   readonly name: string;
   readonly version: string;
+}
+
+/** The parts of a connection that its requests share. A peer without a connection of its own has none of them. */
+export interface SharedConnection {
+  /** The batches that were refused on this connection, and that later batches must not overtake. */
+  readonly refusedBatches?: RefusedBatches;
+  /** Logs a warning, and closes the connection without further answers. */
+  drop?(warning: string, fields: Record<string, unknown>): void;
 }
 
 /** The properties of a request that a handler gets beside the body. */
@@ -28,7 +37,7 @@ export interface RequestContext extends Requester {
   /** A name of the connection that is unique in this process. */
   readonly connectionId: string;
   /** The client's connection, which all its requests share. Undefined if the client has none of its own. */
-  readonly connection?: { drop?(warning: string, fields: Record<string, unknown>): void } | undefined;
+  readonly connection?: SharedConnection | undefined;
   /** Whether the records of the answer may be ranges of files. */
   readonly sendsFiles?: boolean | undefined;
   /** The time at which the frame was complete, monotonic, ms. */

@@ -6,7 +6,7 @@ import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/err
 import type { FileRange } from '../../../common/runtime/runtime.ts';
 import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
 import type { AuthorizingNode, Handler } from './served-api.ts';
-import type { ClientSoftware, ListenerKind, RequestContext } from './request-context.ts';
+import type { ClientSoftware, ListenerKind, RequestContext, SharedConnection } from './request-context.ts';
 import type { HandlerTable } from './handler-table.ts';
 import type { RequestRecorder, RequestTimes } from './request-recorder.ts';
 import type { RequestTimeQuota } from '../quotas/request-time-quota.ts';
@@ -25,7 +25,7 @@ import {
 import { JoinedAnswer, partsOf } from './request-parts.ts';
 
 /** The properties of a connection that handlers and authorization need. */
-export interface Peer {
+export interface Peer extends SharedConnection {
   readonly principal: string;
   readonly groups?: readonly string[] | undefined;
   readonly isTokenAuthenticated?: boolean | undefined;
@@ -37,8 +37,6 @@ export interface Peer {
   /** See `RequestContext.onDisconnect`. Left out if the peer has no connection of its own. */
   onDisconnect?(callback: () => void): () => void;
   readonly clientPort?: number | undefined;
-  /** Logs a warning, and closes the connection without further answers. */
-  drop?(warning: string, fields: Record<string, unknown>): void;
   /** See `RequestContext.sendsFiles`. */
   readonly sendsFiles?: boolean | undefined;
   software?: ClientSoftware | undefined;
