@@ -1,6 +1,6 @@
 import { KafkaConfig } from '../../../src/common/config/kafka-config.ts';
 import { FairSlots } from '../../../src/broker/log/disk/fair-slots.ts';
-import { Connection } from '../../../src/broker/server/network/connection.ts';
+import { InFlightRequests } from '../../../src/broker/server/network/in-flight-requests.ts';
 import { ConnectionLimits } from '../../../src/broker/server/network/connection-limits.ts';
 import { RequestFence } from '../../../src/broker/server/handlers/request-fence.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
@@ -28,7 +28,7 @@ export const serverMutants: readonly Mutant[] = [
     name: 'requests-overlap',
     description: 'A request starts before the earlier ones of its connection have their answers.',
     caughtBy: ['stale-read'],
-    apply: () => patch(Connection, 'mayOverlap', () => () => true),
+    apply: () => patch(InFlightRequests, 'mayOverlap', () => () => true),
   },
   {
     name: 'writes-go-first',
