@@ -8,7 +8,7 @@ import type { Lineage } from '../tiered/lineage.ts';
 import type { ObjectStore } from '../tiered/store/object-store.ts';
 import type { BackupFolder } from './format/backup-folder.ts';
 import type { BackupKey } from './format/backup-key.ts';
-import type { CleanerHolds } from './copy/cleaner-holds.ts';
+import type { CleanerHolds } from './upload/cleaner-holds.ts';
 
 export interface BackupWriterOptions {
   readonly brokerId: number;

@@ -7,7 +7,7 @@ import { BackupFolder, backupName } from './format/backup-folder.ts';
 import { BackupInspector } from './rounds/backup-inspector.ts';
 import { BackupRounds } from './rounds/backup-rounds.ts';
 import type { BackupStatus } from './backup-status.ts';
-import { RECENT_MS } from './copy/copy-plan.ts';
+import { RECENT_MS } from './upload/upload-plan.ts';
 import { Leaderships } from './rounds/leaderships.ts';
 import { durationText } from '../../common/base/text/time-text.ts';
 import { isStoreReadOnly } from './store-read-only.ts';

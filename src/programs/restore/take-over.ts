@@ -1,5 +1,5 @@
 import { BackupFolder, listBackups } from '../../broker/backup/format/backup-folder.ts';
-import { RECENT_MS } from '../../broker/backup/copy/copy-plan.ts';
+import { RECENT_MS } from '../../broker/backup/upload/upload-plan.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
 import { sleep } from '../../common/runtime/waits.ts';
 

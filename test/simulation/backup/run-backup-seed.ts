@@ -1,4 +1,4 @@
-import { copySizes } from '../../../src/broker/backup/copy/partition-copier.ts';
+import { uploadSizes } from '../../../src/broker/backup/upload/partition-uploader.ts';
 import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import type { RunOptions, SeedResult } from '../run-seed.ts';
 import { ClusterLife, switchOff } from './cluster-life.ts';
@@ -17,8 +17,8 @@ export async function runBackupSeed(
   await prepareCodecs();
   const stage = new BackupStage(seed);
   const { options } = stage;
-  const usualSizes = { ...copySizes };
-  Object.assign(copySizes, { objectBytes: options.objectBytes, sealedMinBytes: options.objectBytes / 2 });
+  const usualSizes = { ...uploadSizes };
+  Object.assign(uploadSizes, { objectBytes: options.objectBytes, sealedMinBytes: options.objectBytes / 2 });
   const usualRunBytes = runSize.bytes;
   runSize.bytes = options.objectBytes / 4;
   const { topics, ...rest } = options;
@@ -26,7 +26,7 @@ export async function runBackupSeed(
   try {
     return await stage.play(() => new Story(stage).play(), heading, run);
   } finally {
-    Object.assign(copySizes, usualSizes);
+    Object.assign(uploadSizes, usualSizes);
     runSize.bytes = usualRunBytes;
   }
 }

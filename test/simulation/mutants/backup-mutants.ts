@@ -1,4 +1,4 @@
-import { CleanerHolds } from '../../../src/broker/backup/copy/cleaner-holds.ts';
+import { CleanerHolds } from '../../../src/broker/backup/upload/cleaner-holds.ts';
 import { CompactionCheck } from '../../../src/programs/restore/cut/compaction-check.ts';
 import { OwnSegments } from '../../../src/programs/restore/source/own-segments.ts';
 import { Lineage } from '../../../src/broker/tiered/lineage.ts';

@@ -1,4 +1,4 @@
-import { CheckedCopy } from '../../../src/broker/healing/repair/checked-copy.ts';
+import { CheckedSource } from '../../../src/broker/healing/repair/checked-source.ts';
 import { SegmentRepair } from '../../../src/broker/healing/repair/segment-repair.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
@@ -8,7 +8,7 @@ export const repairMutants: readonly Mutant[] = [
     name: 'takes-unverified-copy',
     description: 'A repair does not check the checksums of its copy.',
     caughtBy: ['bad-repair'],
-    apply: () => patch(CheckedCopy, 'isSound', () => () => true),
+    apply: () => patch(CheckedSource, 'isSound', () => () => true),
   },
   {
     name: 'repair-cuts-corruption',

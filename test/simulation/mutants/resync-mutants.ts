@@ -20,7 +20,7 @@ export const resyncMutants: readonly Mutant[] = [
         'onMissed',
         original =>
           function (this: Inner, state: Inner, ...rest: Inner[]) {
-            return state.isCopy ? undefined : original.call(this, state, ...rest);
+            return state.isReplacement ? undefined : original.call(this, state, ...rest);
           },
       ),
   },

@@ -117,7 +117,7 @@ export function entryKey({ topicId, partition }: EntryId): string {
 }
 
 /**
- * The entry of a partition whose first copy has failed. A restore would take a partition without any entry for a new
+ * The entry of a partition whose first upload has failed. A restore would take a partition without any entry for a new
  * and empty one. Every real entry has a higher leader epoch, and replaces this one.
  */
 export function failedEntry({ topicId, partition }: EntryId): PartitionEntry {

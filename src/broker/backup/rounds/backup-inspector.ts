@@ -6,7 +6,7 @@ import type { BackupSurvey } from '../format/backup-folder.ts';
 import type { BackupRounds } from './backup-rounds.ts';
 import { Leftovers } from './leftovers.ts';
 import { OtherKeys } from './other-keys.ts';
-import { RECENT_MS } from '../copy/copy-plan.ts';
+import { RECENT_MS } from '../upload/upload-plan.ts';
 
 const USUAL_PERIOD_MS = 120_000;
 /** A large backup is inspected less often: S3 lists 1,000 objects with one request, so a broker sends one in 2 s. */

@@ -14,18 +14,18 @@ import {
   SEALED,
   sizeOfPieces,
 } from '../format/backup-format.ts';
-import { levelOfRound } from '../copy/copy-plan.ts';
+import { levelOfRound } from '../upload/upload-plan.ts';
 import type { Capture, Leaderships } from './leaderships.ts';
 import { lostObjects, type ObjectPart } from '../format/lost-objects.ts';
 import { LostRecords } from './lost-records.ts';
 import { type Gap, NextEntries, type Surveyed } from './next-entries.ts';
-import { type LedPartition, PartitionCopier } from '../copy/partition-copier.ts';
+import { type LedPartition, PartitionUploader } from '../upload/partition-uploader.ts';
 import { keepSettingsOf } from '../points/point-keeping.ts';
-import { UnpublishedPieces } from '../copy/unpublished-pieces.ts';
+import { UnpublishedPieces } from '../upload/unpublished-pieces.ts';
 import { Uploads } from './uploads.ts';
 import { RESTORE_MARK_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 
-const COPIES_AT_ONCE = 4;
+const UPLOADS_AT_ONCE = 4;
 /** After this time a round goes on without the partitions that need a survey. */
 const SURVEY_WAIT_MS = 3_000;
 const SURVEYS_AT_ONCE = 3;
@@ -40,7 +40,7 @@ export interface RoundResult {
 }
 
 /**
- * The rounds of one broker in one backup. A round reads all high watermarks at one moment, copies the records that the
+ * The rounds of one broker in one backup. A round reads all high watermarks at one moment, uploads the records that the
  * store lacks, and ends with a manifest. A round that fails changes no restore, and the next one uses its uploads.
  */
 export class BackupRounds {
@@ -185,7 +185,7 @@ export class BackupRounds {
     unpublished.keep(({ object }) => !missing.has(object));
     unpublished.keepFor(led);
     this.reusable = unpublished.all;
-    const copier = new PartitionCopier({
+    const uploader = new PartitionUploader({
       level: levelOfRound(round),
       capturedMs,
       missing,
@@ -199,14 +199,14 @@ export class BackupRounds {
     const { surveyed, lostRecords } = this;
     const next = new NextEntries(context, {
       capture,
-      copier,
+      uploader,
       before: this.entries,
       surveyed,
       unsurveyed,
     });
-    await mapLimited(led, COPIES_AT_ONCE, each => next.add(each).then(pause));
+    await mapLimited(led, UPLOADS_AT_ONCE, each => next.add(each).then(pause));
     const { entries, losses } = next;
-    await copier.flush();
+    await uploader.flush();
     if (losses.length > 0) await lostRecords.keep(losses);
 
     const metadata = await this.storeMetadata(round, image);
@@ -301,9 +301,9 @@ export class BackupRounds {
   private dateFrom(survey: BackupSurvey, led: readonly LedPartition[]): void {
     const known = this.metadata?.image.topics;
     for (const each of led) {
-      const isCopied = this.entries.get(entryKey(each))?.leaderEpoch === each.leaderEpoch;
+      const isUploaded = this.entries.get(entryKey(each))?.leaderEpoch === each.leaderEpoch;
       const isYoung = known?.topicById(each.topicId)?.partitions[each.partition] === undefined;
-      if (known !== undefined && (isCopied || isYoung)) continue;
+      if (known !== undefined && (isUploaded || isYoung)) continue;
       const capturedMs = realEntry(survey.entries.get(entryKey(each)))?.capturedMs ?? -Infinity;
       this.coveredAtMs = Math.min(this.coveredAtMs, this.monotonicOf(capturedMs));
     }

@@ -5,7 +5,7 @@ import type { Partition } from '../../replication/partition/partition.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { BackupWriterOptions } from '../backup-context.ts';
 import { entryKey } from '../format/backup-format.ts';
-import type { LedPartition } from '../copy/partition-copier.ts';
+import type { LedPartition } from '../upload/partition-uploader.ts';
 import { isRestoring } from '../../replication/partition/restoring-log.ts';
 import { RESTORE_MARK_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 
@@ -24,8 +24,8 @@ interface Leadership extends Pick<LedPartition, 'leaderEpoch' | 'epochStartOffse
 }
 
 /**
- * Tells a round which partitions to copy. A controlled shutdown ends all leaderships before the last round, and the
- * next leader may stop too, or not exist. So the last round also copies the partitions that were just given away.
+ * Tells a round which partitions to upload. A controlled shutdown ends all leaderships before the last round, and the
+ * next leader may stop too, or not exist. So the last round also uploads the partitions that were just given away.
  */
 export class Leaderships {
   private readonly clock: Clock;

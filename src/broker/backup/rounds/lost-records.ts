@@ -7,9 +7,9 @@ import { logDirectoryName } from '../../log/format/log-file-names.ts';
 import type { BackupContext } from '../backup-context.ts';
 import type { BackupFolder } from '../format/backup-folder.ts';
 import { entryKey, type PartitionEntry } from '../format/backup-format.ts';
-import { isInLog } from '../copy/copy-plan.ts';
+import { isInLog } from '../upload/upload-plan.ts';
 import { beginsWithin, hasRecords } from '../format/entry-losses.ts';
-import { type LedPartition, readBatches } from '../copy/partition-copier.ts';
+import { type LedPartition, readBatches } from '../upload/partition-uploader.ts';
 import type { Pin } from '../format/point-format.ts';
 import { pinState } from '../points/restore-points.ts';
 

@@ -7,9 +7,9 @@ import { entryKey, failedEntry, type PartitionEntry, realEntry } from '../format
 import { isUnpinnedLoss, lacksRecords } from '../format/entry-losses.ts';
 import type { Capture } from './leaderships.ts';
 import { hasLost, type Loss } from './lost-records.ts';
-import type { LedPartition, PartitionCopier } from '../copy/partition-copier.ts';
+import type { LedPartition, PartitionUploader } from '../upload/partition-uploader.ts';
 
-/** Retention has deleted records during the copy, the catalog is being read, or the leader epoch has changed. */
+/** Retention has deleted records during the upload, the catalog is being read, or the leader epoch has changed. */
 const USUAL_ERRORS: readonly number[] = [
   Errors.OFFSET_OUT_OF_RANGE,
   Errors.REPLICA_NOT_AVAILABLE,
@@ -35,7 +35,7 @@ export interface Surveyed {
 
 export interface RoundFacts {
   readonly capture: Capture;
-  readonly copier: PartitionCopier;
+  readonly uploader: PartitionUploader;
   /** The entries of the broker's last manifest. */
   readonly before: ReadonlyMap<string, PartitionEntry>;
   readonly surveyed: Surveyed;
@@ -67,13 +67,13 @@ export class NextEntries {
     this.entries = new Map([...facts.before].filter(isCurrent));
   }
 
-  /** Copies a partition. Trouble with its log becomes a gap; trouble with the store rejects. */
+  /** Uploads a partition. Trouble with its log becomes a gap; trouble with the store rejects. */
   async add(led: LedPartition): Promise<void> {
     const key = entryKey(led);
     const [own, other] = [this.entries.get(key), this.facts.surveyed.entries.get(key)].map(realEntry);
     const previous = other !== undefined && isNewer(other, own) ? other : own;
     try {
-      await this.copy(led, previous);
+      await this.upload(led, previous);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       if (previous === undefined) this.entries.set(key, failedEntry(led));
@@ -85,8 +85,8 @@ export class NextEntries {
     }
   }
 
-  private async copy(led: LedPartition, previous: PartitionEntry | undefined): Promise<void> {
-    const { capture, copier, surveyed, unsurveyed } = this.facts;
+  private async upload(led: LedPartition, previous: PartitionEntry | undefined): Promise<void> {
+    const { capture, uploader, surveyed, unsurveyed } = this.facts;
     const { leaderEpoch, log } = led;
     const key = entryKey(led);
     const isFirst = previous?.leaderEpoch !== leaderEpoch;
@@ -108,7 +108,7 @@ export class NextEntries {
     // Without an earlier entry there is no time until which the records are known to be complete.
     if (isBehind && previous === undefined && !isLeftOut)
       throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, behind);
-    const entry = isLeftOut ? copier.leftOut(led) : await copier.copy(led, previous);
+    const entry = isLeftOut ? uploader.leftOut(led) : await uploader.upload(led, previous);
     if (isLoss) this.losses.push({ led, previous, isLate: false });
     const lacked = surveyed.allEntries.get(key)?.filter(each => lacksRecords(entry, each)) ?? [];
     for (const each of lacked) {

@@ -1,5 +1,5 @@
 import { sleep } from '../../../common/runtime/waits.ts';
-import { CopyQuota } from '../../tiered/manager/copy-quota.ts';
+import { UploadQuota } from '../../tiered/manager/upload-quota.ts';
 import { StoreError } from '../../tiered/store/object-store.ts';
 import type { BackupContext } from '../backup-context.ts';
 
@@ -12,14 +12,14 @@ export class Uploads {
   /** The bytes that the current round has written. */
   sentBytes = 0;
   private readonly context: BackupContext;
-  private readonly quota: CopyQuota;
+  private readonly quota: UploadQuota;
   /** A write that was given up before a restart may still arrive. The random start keeps it off the new objects. */
   private serial: number;
   private throttledBeforeMs = 0;
 
   constructor(context: BackupContext) {
     this.context = context;
-    this.quota = new CopyQuota(context.runtime, context.currentConfig, 'backup.max.bytes.per.second');
+    this.quota = new UploadQuota(context.runtime, context.currentConfig, 'backup.max.bytes.per.second');
     this.serial = context.runtime.random.below(FIRST_SERIAL_BOUND);
   }
 

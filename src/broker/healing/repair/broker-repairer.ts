@@ -9,12 +9,12 @@ import {
 import { sleep } from '../../../common/runtime/waits.ts';
 import {
   AbsentError,
-  type Copy,
-  type CopySource,
-  CorruptCopyError,
-  NoCopyError,
+  type SourceRead,
+  type RepairSource,
+  CorruptSourceError,
+  UnfitSourceError,
   RepairRefusedError,
-} from './copy-source.ts';
+} from './repair-source.ts';
 import { LogRepairer } from './log-repairer.ts';
 import { asFetch, FETCH_VERSION_MIN, fromFetchResponse } from './read-replica-as-fetch.ts';
 import { THIS_BROKER } from './repair-attempt.ts';
@@ -36,8 +36,8 @@ export interface RepairingBroker {
   metadata(): MetadataImage;
   readonly logManager: WatchedLogs;
   readonly replicaManager: ReplicaManager;
-  /** The copies in the tier and the backup; `undefined` if the broker has no tiered storage. */
-  readonly tier?: { copiesOf(log: UnifiedLog): CopySource[] } | undefined;
+  /** The sources in the tier and the backup; `undefined` if the broker has no tiered storage. */
+  readonly tier?: { repairSourcesOf(log: UnifiedLog): RepairSource[] } | undefined;
 }
 
 const READ_REPLICA = { request: ReadReplicaRequest, response: ReadReplicaResponse };
@@ -74,7 +74,7 @@ export class BrokerRepairer {
       isOfCoordinator: log => isInternalTopic(log.topicPartition.topic),
       isCurrent: log =>
         replicaManager.partition(log.topicPartition.topic, log.topicPartition.partition)?.log === log,
-      sourcesOf: log => [...this.replicasOf(log), ...(services.tier?.copiesOf(log) ?? [])],
+      sourcesOf: log => [...this.replicasOf(log), ...(services.tier?.repairSourcesOf(log) ?? [])],
     });
   }
 
@@ -109,7 +109,7 @@ export class BrokerRepairer {
   }
 
   /** The members of the ISR come first. */
-  private replicasOf(log: UnifiedLog): CopySource[] {
+  private replicasOf(log: UnifiedLog): RepairSource[] {
     const { topic, partition } = log.topicPartition;
     const { topicId = ZERO_UUID } = log;
     const { isr = [], replicas = [] } = this.services.metadata().topics.partition(topic, partition) ?? {};
@@ -122,17 +122,17 @@ export class BrokerRepairer {
   }
 
   /** Waits while the source withholds records that it has, because of a quota or a download from the tier. */
-  private async read(brokerId: number, request: ReadReplicaRequest): Promise<Copy> {
+  private async read(brokerId: number, request: ReadReplicaRequest): Promise<SourceRead> {
     const { topicId, offset } = request;
     if (topicId === ZERO_UUID) throw new Error('the corrupt log has no topic id');
     for (let withheld = 1; ; withheld++) {
       const response = await this.send(this.addressOf(brokerId), request);
       const { errorCode, throttleTimeMs, startOffset, highWatermark, removals } = response;
       const refusal = `it answers ${errorName(errorCode)} at offset ${offset}`;
-      if (errorCode === Errors.CORRUPT_MESSAGE) throw new CorruptCopyError(refusal, startOffset);
+      if (errorCode === Errors.CORRUPT_MESSAGE) throw new CorruptSourceError(refusal, startOffset);
       if (errorCode === Errors.OFFSET_OUT_OF_RANGE) {
         throw startOffset < 0
-          ? new NoCopyError(refusal)
+          ? new UnfitSourceError(refusal)
           : new AbsentError(offset, startOffset > offset ? startOffset : undefined);
       }
       if (errorCode !== Errors.NONE) throw new RepairRefusedError(refusal);

@@ -2,7 +2,7 @@ import { isDiskError } from '../../log/disk/log-directory-state.ts';
 import { BLOCK_BYTES } from '../../log/segment/batch-reader.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import { RepairRefusedError } from './copy-source.ts';
+import { RepairRefusedError } from './repair-source.ts';
 
 /** Reads the bytes [`from`, `to`) of a .log, which may be corrupt. Zeros stand for unreadable or missing corrupt bytes. */
 export async function readBytes(

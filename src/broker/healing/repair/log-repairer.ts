@@ -12,8 +12,8 @@ import { isFoundByLoading } from '../../log/state/log-corruption.ts';
 import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import type { LogSegment, Corruption } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import { OTHER_HISTORY } from './checked-copy.ts';
-import { type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
+import { OTHER_HISTORY } from './checked-source.ts';
+import { type RepairSource, UnfitSourceError, RepairRefusedError } from './repair-source.ts';
 import { resyncLog } from './log-resync.ts';
 import {
   compactedEnd,
@@ -49,7 +49,7 @@ export interface LogRepairerOptions {
   /** Whether a coordinator loads the log, and waits at its corruption. */
   isOfCoordinator?(log: UnifiedLog): boolean;
   /** In the order in which to try them. */
-  sourcesOf(log: UnifiedLog): readonly CopySource[];
+  sourcesOf(log: UnifiedLog): readonly RepairSource[];
   /** The name of the source that leads the partition, {@link THIS_BROKER}, or `undefined` if there is no leader. */
   leaderOf(log: UnifiedLog): string | undefined;
   /** How long an unsynced range waits for unavailable sources, once the partition has a leader. */
@@ -191,7 +191,7 @@ export class LogRepairer {
   }
 
   private postpone(attempt: RepairAttempt, startMs: number, before: Failure | undefined): void {
-    const { log, refusals, copies } = attempt;
+    const { log, refusals, sources } = attempt;
     const { count = 0, sinceMs = startMs } = before ?? {};
     const restMs = Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (this.nowMs - startMs));
     const retryAtMs =
@@ -199,7 +199,7 @@ export class LogRepairer {
       (awaitsRepair(log) ? URGENT_RETRIES.delayMs(count) : Math.max(RETRIES.delayMs(count), restMs));
     this.failures.set(log, { count: count + 1, sinceMs, retryAtMs, refusals });
     for (const corruption of corruptionsOf(log)) {
-      const now = copies.length === 0 ? attempt.refusalsOf(corruption) : refusals.get(corruption.endOffset);
+      const now = sources.length === 0 ? attempt.refusalsOf(corruption) : refusals.get(corruption.endOffset);
       const earlier = before?.refusals.get(corruption.endOffset);
       if (now === undefined || (earlier && reasonsOf(earlier).join()) === reasonsOf(now).join()) continue;
       this.logger.warn(`${NOT_REPAIRED}: nothing is cut, and the repair is tried again`, {
@@ -246,7 +246,7 @@ export class LogRepairer {
         'after healing.election.loss.wait.ms at most, or at once with unclean.leader.election.enable=true on the topic. ' +
         'healing.repair.enable=false ends the wait for sources. The log is then truncated, which can lose acknowledged records.'
       );
-    if (!hasNoCopy(refusals))
+    if (!hasNoFitSource(refusals))
       return 'A copy may still exist, so do not give these records up. Remove the causes that the reasons name.';
     const rebuild =
       corruption.kind === 'epoch' || reasonsOf(refusals).some(each => each.includes(OTHER_HISTORY))
@@ -286,8 +286,8 @@ function awaitsRepair(log: UnifiedLog): boolean {
 }
 
 /** Whether every source has responded, and lacks the records. */
-function hasNoCopy(refusals: Refusals): boolean {
-  return [...refusals.values()].every(error => error instanceof NoCopyError);
+function hasNoFitSource(refusals: Refusals): boolean {
+  return [...refusals.values()].every(error => error instanceof UnfitSourceError);
 }
 
 function reasonsOf(refusals: Refusals): string[] {

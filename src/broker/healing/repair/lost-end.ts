@@ -4,7 +4,7 @@ import { checkerOf } from '../corruption/log-checker.ts';
 import { NO_COPY, reportLoss } from '../../log/recovery/log-recovery.ts';
 import type { Corruption, LogSegment } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import { NoCopyError } from './copy-source.ts';
+import { UnfitSourceError } from './repair-source.ts';
 import { hasRecords, type RepairAttempt, startOf } from './repair-attempt.ts';
 import type { TransactionRebuild } from './transaction-rebuild.ts';
 
@@ -57,22 +57,22 @@ export async function acceptLoss(
  * compaction may have left is no loss: a resync copies it, since it may stand for a tombstone.
  */
 export async function absentUpTo(
-  { log, copies }: Pick<RepairAttempt, 'log' | 'copies'>,
+  { log, sources }: Pick<RepairAttempt, 'log' | 'sources'>,
   from: Offset,
   to: Offset,
 ): Promise<Offset> {
   let end = to;
-  for (const copy of copies) {
+  for (const source of sources) {
     for (let offset = from; offset < end; ) {
       try {
         // Only at `from` have the other sources been asked, which must come before an epoch is corrected.
-        const { batches, removals } = await copy.read(offset, false, offset === from);
+        const { batches, removals } = await source.read(offset, false, offset === from);
         const isCompacted =
           removals === undefined || offset < max64(removals.endOffset, removals.cleanOffset);
         end = log.mayBeCompacted && isCompacted ? offset : min64(end, firstOffsetOf(batches[0]!));
         break;
       } catch (error) {
-        if (error instanceof NoCopyError && error.endOffset > offset) offset = error.endOffset;
+        if (error instanceof UnfitSourceError && error.endOffset > offset) offset = error.endOffset;
         else end = offset;
       }
     }

@@ -3,8 +3,8 @@ import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import type { Corruption } from '../../log/segment/log-segment.ts';
 import { mayHaveValidBatch } from '../../log/recovery/set-aside-tail.ts';
 import { checkedSteps, runInTurns } from '../../log/segment/read-steps.ts';
-import { type CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
-import { CorruptCopyError, NoCopyError, RepairRefusedError } from './copy-source.ts';
+import { type CheckedSource, isWholeFrom, leading } from './checked-source.ts';
+import { CorruptSourceError, UnfitSourceError, RepairRefusedError } from './repair-source.ts';
 import { compactedEnd, hasRecords, type RepairAttempt, startOf, THIS_BROKER } from './repair-attempt.ts';
 
 /** Verified batches in the new file of a segment, which take the place of corrupt bytes. */
@@ -22,8 +22,8 @@ export interface Patch {
 }
 
 /**
- * Writes the records of `corruption` to `file` at `position`, as far as the sources have every one of them. Resolves with
- * `undefined` if no patch fits.
+ * Writes the records of `corruption` to `file` at `position`, as far as the sources have every one of them. Resolves
+ * with `undefined` if no patch fits.
  */
 export async function writePatch(
   attempt: RepairAttempt,
@@ -31,7 +31,7 @@ export async function writePatch(
   file: DiskFile,
   position: number,
 ): Promise<Patch | undefined> {
-  const { log, copies } = attempt;
+  const { log, sources } = attempt;
   const { segment, firstOffset, endOffset, endPosition } = corruption;
   const emptyPatch = (end: Offset): Patch => {
     return {
@@ -57,7 +57,7 @@ export async function writePatch(
   const isCompacted = firstOffset < compactedEnd(log) || (log.mayBeCompacted && !corruption.isUnsynced);
   // The size proves nothing if the file has lost bytes, or if the copy lacks the batches below the log start.
   const hasSize = oldBytes > 0 && endPosition < segment.writtenBytes && firstOffset >= log.logStartOffset;
-  for (let left = copies; left.length > 0; ) {
+  for (let left = sources; left.length > 0; ) {
     const patch = emptyPatch(startOf(log, corruption));
     await fill(attempt, left, patch, file, isCompacted || hasSize ? oldBytes : Infinity);
     const bytes = patch.borders.at(-1)! - position;
@@ -72,7 +72,7 @@ export async function writePatch(
     const [first] = patch.sources;
     attempt
       .refusalsOf(corruption)
-      .set(first!, new NoCopyError('its batches are not those that were corrupt'));
+      .set(first!, new UnfitSourceError('its batches are not those that were corrupt'));
     left = left.filter(({ name }) => name !== first);
   }
   return undefined;
@@ -81,7 +81,7 @@ export async function writePatch(
 /** Extends `patch` until it has the range or `bytesMax`, fills the segment, or no source has the next record. */
 async function fill(
   attempt: RepairAttempt,
-  copies: readonly CheckedCopy[],
+  sources: readonly CheckedSource[],
   patch: Patch,
   file: DiskFile,
   bytesMax: number,
@@ -94,7 +94,7 @@ async function fill(
   const sizeMax = maySplit ? Math.max(log.config.segmentBytes, segment.writtenBytes) : Infinity;
   while (patch.endOffset < endOffset && borders.at(-1)! - borders[0]! < bytesMax && !patch.isFull) {
     const offset = patch.endOffset;
-    const read = await attempt.read(copies, offset, corruption, ({ batches }) => {
+    const read = await attempt.read(sources, offset, corruption, ({ batches }) => {
       const whole = leading(
         batches,
         (batch, from = offset) =>
@@ -103,7 +103,7 @@ async function fill(
           batch.lastOffset < endOffset,
       );
       if (whole.length > 0) return whole;
-      throw new CorruptCopyError('its batches are not those that were corrupt');
+      throw new CorruptSourceError('its batches are not those that were corrupt');
     });
     if (read === undefined) return;
     let end = borders.at(-1)!;
@@ -118,6 +118,6 @@ async function fill(
     if (attempt.lacksRoom) throw new RepairRefusedError('the disk is full');
     await file.write([Buffer.concat(taken.map(batch => batch.bytes))], borders.at(-1)!);
     borders.push(end);
-    patch.sources.add(read.copy.name);
+    patch.sources.add(read.source.name);
   }
 }

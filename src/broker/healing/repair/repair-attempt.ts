@@ -8,8 +8,8 @@ import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import type { Corruption } from '../../log/segment/log-segment.ts';
 import { checkedSteps, runInTurns } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import { type CheckedBatches, CheckedCopy, OtherEpochError } from './checked-copy.ts';
-import { type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
+import { type CheckedBatches, CheckedSource, OtherEpochError } from './checked-source.ts';
+import { type RepairSource, UnfitSourceError, RepairRefusedError } from './repair-source.ts';
 
 /** Why a range was not repaired, by the name of the source, or {@link THIS_BROKER}. */
 export type Refusals = Map<string, Error>;
@@ -20,7 +20,7 @@ export const THIS_BROKER = 'this broker';
 export class RepairAttempt {
   readonly environment: LogEnvironment;
   readonly log: UnifiedLog;
-  readonly copies: readonly CheckedCopy[];
+  readonly sources: readonly CheckedSource[];
   /** By the end offset of the range, which a partial repair does not change. */
   readonly refusals = new Map<Offset, Refusals>();
   /** The expected `life` of the log. */
@@ -29,12 +29,12 @@ export class RepairAttempt {
   isOverdue = false;
   private readonly isWanted: () => boolean;
 
-  constructor(log: UnifiedLog, sources: readonly CopySource[], isWanted: () => boolean) {
+  constructor(log: UnifiedLog, sources: readonly RepairSource[], isWanted: () => boolean) {
     this.environment = log.environment;
     this.log = log;
     this.life = log.life;
     this.isWanted = isWanted;
-    this.copies = sources.map(source => new CheckedCopy(log, source, this.pause));
+    this.sources = sources.map(source => new CheckedSource(log, source, this.pause));
   }
 
   get isOver(): boolean {
@@ -66,36 +66,38 @@ export class RepairAttempt {
   /** Whether no better responses are to be waited for than those that were noted for `corruption`. */
   isFinal({ endOffset }: Corruption): boolean {
     const refusals = this.refusals.get(endOffset);
-    return this.isOverdue || this.copies.every(({ name }) => refusals?.get(name) instanceof NoCopyError);
+    return (
+      this.isOverdue || this.sources.every(({ name }) => refusals?.get(name) instanceof UnfitSourceError)
+    );
   }
 
   /**
-   * Reads at `offset` from the first of `copies` whose batches `select` takes; it throws `RepairRefusedError` to refuse
-   * them. Resolves with `undefined` if there is none, and the reasons are then noted for `corruption`.
+   * Reads at `offset` from the first of `sources` whose batches `select` takes; it throws `RepairRefusedError` to
+   * refuse them. Resolves with `undefined` if there is none, and the reasons are then noted for `corruption`.
    */
   async read(
-    copies: readonly CheckedCopy[],
+    sources: readonly CheckedSource[],
     offset: Offset,
     corruption: Corruption,
-    select: (read: CheckedBatches, copy: CheckedCopy) => CheckedBatches['batches'],
+    select: (read: CheckedBatches, source: CheckedSource) => CheckedBatches['batches'],
     isLastResort = false,
-  ): Promise<(CheckedBatches & { readonly copy: CheckedCopy }) | undefined> {
-    const order = [...new Set(copies)];
-    for (const [turn, copy] of order.entries()) {
+  ): Promise<(CheckedBatches & { readonly source: CheckedSource }) | undefined> {
+    const order = [...new Set(sources)];
+    for (const [turn, source] of order.entries()) {
       try {
-        const read = await copy.read(offset, isLastResort, turn > order.indexOf(copy));
+        const read = await source.read(offset, isLastResort, turn > order.indexOf(source));
         if (read.batches[0]!.baseOffset < offset && offset > this.log.logStartOffset)
-          throw new NoCopyError(`it has another history: no batch begins at offset ${offset}`);
-        return { ...read, batches: select(read, copy), copy };
+          throw new UnfitSourceError(`it has another history: no batch begins at offset ${offset}`);
+        return { ...read, batches: select(read, source), source };
       } catch (error) {
         // Its own epoch may be the corrupt one, so the sources that agree with the log come first.
-        if (error instanceof OtherEpochError) order.push(copy);
+        if (error instanceof OtherEpochError) order.push(source);
         else if (this.isOver || !(error instanceof RepairRefusedError)) throw error;
-        else this.refusalsOf(corruption).set(copy.name, error);
+        else this.refusalsOf(corruption).set(source.name, error);
       }
     }
     if (isLastResort || !corruption.isUnsynced || !this.isFinal(corruption)) return undefined;
-    return this.read(copies, offset, corruption, select, true);
+    return this.read(sources, offset, corruption, select, true);
   }
 
   /** Writes the bytes of `corruption` to a file. Resolves with its path, unless they are all zero. */

@@ -3,7 +3,7 @@ import { checkerOf } from '../corruption/log-checker.ts';
 import { DELETED_SUFFIX } from '../../log/format/log-file-names.ts';
 import type { LogSegment, Corruption } from '../../log/segment/log-segment.ts';
 import { runInTurns } from '../../log/segment/read-steps.ts';
-import { NoCopyError, RepairRefusedError } from './copy-source.ts';
+import { UnfitSourceError, RepairRefusedError } from './repair-source.ts';
 import { readBytes } from './local-bytes.ts';
 import { acceptLoss, moveLostEnd } from './lost-end.ts';
 import { type Patch, writePatch } from './patch.ts';
@@ -44,7 +44,9 @@ export class SegmentRepair {
     );
     // A patch crosses no gap. A partial one could put the true batch in front of the moved one, where both look sound.
     if (segment.movedRange !== undefined)
-      throw new NoCopyError('a batch has moved within a gap, which only a new copy of the whole log repairs');
+      throw new UnfitSourceError(
+        'a batch has moved within a gap, which only a new copy of the whole log repairs',
+      );
   };
 
   /**

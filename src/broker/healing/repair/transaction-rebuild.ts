@@ -9,7 +9,7 @@ import type { LogSegment } from '../../log/segment/log-segment.ts';
 import { checkedSteps, type ReadSteps, runInTurns, runNow } from '../../log/segment/read-steps.ts';
 import { walkSegment } from '../../log/segment/segment-walk.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import { RepairRefusedError } from './copy-source.ts';
+import { RepairRefusedError } from './repair-source.ts';
 import { furtherCorruption } from './local-bytes.ts';
 import type { Patch } from './patch.ts';
 

@@ -3,7 +3,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { deleteDirectoryName, futureDirectoryName, logDirectoryName } from '../format/log-file-names.ts';
-import { createCopy, reopenCopy, takeOver, type RemoveReplaced, uniqueId } from './log-copying.ts';
+import { createSuccessor, reopenSuccessor, takeOver, type RemoveReplaced, uniqueId } from './log-copying.ts';
 import type { LogRegistry } from './log-registry.ts';
 import type { TopicPartition } from '../format/topic-partition.ts';
 import type { UnifiedLog, UnifiedLogEnvironment } from '../unified-log.ts';
@@ -82,7 +82,7 @@ export class FutureLogs {
       throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${logDir} has a directory of that name already`);
     }
     const path = `${logDir}/${this.nameFor(topicPartition)}`;
-    const log = createCopy(this.environment, current, directory.state, path);
+    const log = createSuccessor(this.environment, current, directory.state, path);
     this.registry.add(log);
     directory.partitions++;
     return log;
@@ -111,7 +111,7 @@ export class FutureLogs {
       future.local.closeNow();
       disk.renameSync(future.directory, path);
       disk.syncDirectorySync(target.path);
-      const moved = reopenCopy(this.environment, current, future, target.state);
+      const moved = reopenSuccessor(this.environment, current, future, target.state);
       moved.producerState.takeOver(current.producerState);
       moved.local.removals.takeOver(current.local.removals);
       moved.local.cleanerCheckpoint = current.local.cleanerCheckpoint;

@@ -18,7 +18,7 @@ export function uniqueId({ runtime }: Pick<UnifiedLogEnvironment, 'runtime'>): s
 }
 
 /** Creates an empty log in the new `directory`, which will replace the given one. Throws KAFKA_STORAGE_ERROR. */
-export function createCopy(
+export function createSuccessor(
   environment: UnifiedLogEnvironment,
   { topicPartition, topicId, config }: UnifiedLog,
   state: LogDirectoryState,
@@ -41,11 +41,11 @@ export function createCopy(
   });
 }
 
-/** Opens the closed `copy` as the log in place of `current`, after its rename. The caller gives it its producers. */
-export function reopenCopy(
+/** Opens the closed `successor` as the log in place of `current`, after its rename. The caller gives it its producers. */
+export function reopenSuccessor(
   environment: UnifiedLogEnvironment,
   current: UnifiedLog,
-  copy: UnifiedLog,
+  successor: UnifiedLog,
   state: LogDirectoryState,
 ): UnifiedLog {
   const { topicPartition, config, logStartOffset } = current;
@@ -55,10 +55,10 @@ export function reopenCopy(
     isFuture: false,
     config,
     hadCleanShutdown: true,
-    recoveryPoint: copy.logEndOffset,
+    recoveryPoint: successor.logEndOffset,
     inheritsProducers: true,
     logStartOffset,
-    remoteStart: copy.logEndOffset === current.logEndOffset && environment.hasTier ? 'given' : undefined,
+    remoteStart: successor.logEndOffset === current.logEndOffset && environment.hasTier ? 'given' : undefined,
   });
   const log = new UnifiedLog(environment, state, loaded);
   log.local.lossEpochs = current.local.lossEpochs;
@@ -76,28 +76,28 @@ export function takeOver(log: UnifiedLog, from: UnifiedLog): void {
   if (from.local.readLimit !== undefined) log.local.readLimit?.takeOver(from.local.readLimit);
 }
 
-/** Appends records to `copy`, which will replace `current`. Resolves with the byte count once they are written. */
+/** Appends records to `successor`, which will replace `current`. Resolves with the byte count once they are written. */
 export async function appendCopied(
   current: UnifiedLog,
-  copy: UnifiedLog,
+  successor: UnifiedLog,
   parts: readonly Buffer[],
 ): Promise<number> {
   // Copy the bytes: the buffers may belong to the current log.
   const records = Buffer.concat(parts);
   await new Promise<void>((resolve, reject) => {
-    const info = copy.appendAsFollower(records);
-    copy.local.writeStaged();
+    const info = successor.appendAsFollower(records);
+    successor.local.writeStaged();
     info.onWritten(error => (error === undefined ? resolve() : reject(error)));
   });
-  // The copy has no high watermark, and would otherwise keep all its ended transactions in memory.
-  copy.producerState.onHighWatermarkUpdated(min64(current.highWatermark, copy.logEndOffset));
+  // The successor has no high watermark, and would otherwise keep all its ended transactions in memory.
+  successor.producerState.onHighWatermarkUpdated(min64(current.highWatermark, successor.logEndOffset));
   return records.length;
 }
 
-/** Appends the remaining records of `current` to `copy`, if they are in memory. Returns whether both logs end alike. */
-export function copyRestNow(current: UnifiedLog, copy: UnifiedLog): boolean {
-  while (copy.logEndOffset < current.logEndOffset) {
-    const { slices } = current.read(copy.logEndOffset, CHUNK_BYTES, 'logEnd', true);
+/** Appends the remaining records of `current` to `successor`, if they are in memory. Returns whether both logs end alike. */
+export function copyRestNow(current: UnifiedLog, successor: UnifiedLog): boolean {
+  while (successor.logEndOffset < current.logEndOffset) {
+    const { slices } = current.read(successor.logEndOffset, CHUNK_BYTES, 'logEnd', true);
     const parts: Buffer[] = [];
     for (const slice of slices) {
       const loaded = slice.load();
@@ -107,10 +107,10 @@ export function copyRestNow(current: UnifiedLog, copy: UnifiedLog): boolean {
       }
       parts.push(loaded);
     }
-    const before = copy.logEndOffset;
-    copy.appendAsFollower(Buffer.concat(parts));
-    copy.local.finishAppends();
-    if (copy.logEndOffset === before) return false;
+    const before = successor.logEndOffset;
+    successor.appendAsFollower(Buffer.concat(parts));
+    successor.local.finishAppends();
+    if (successor.logEndOffset === before) return false;
   }
-  return current.stagedEndOffset === copy.logEndOffset && !copy.local.isDiskSlow;
+  return current.stagedEndOffset === successor.logEndOffset && !successor.local.isDiskSlow;
 }

@@ -9,17 +9,20 @@ import {
   strayDirectoryName,
 } from '../format/log-file-names.ts';
 import type { UnifiedLog, UnifiedLogEnvironment } from '../unified-log.ts';
-import { createCopy, reopenCopy, takeOver, uniqueId } from './log-copying.ts';
+import { createSuccessor, reopenSuccessor, takeOver, uniqueId } from './log-copying.ts';
 import type { KeptFiles } from './kept-files.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { isSetAside } from '../recovery/set-aside-tail.ts';
 import type { LogRegistry } from './log-registry.ts';
 
-/** A copy needs this multiple of its estimated size, so that it does not use up the room of producers. */
+/** A replacement needs this multiple of its estimated size, so that it does not use up the room of producers. */
 const HEADROOM = 1.1;
 
-/** `wait`: room is being used or freed, so ask again. `full`: there is no room, although no copy runs. */
+/**
+ * `wait`: room is being used or freed, so ask again. `full`: there is no room, although no replacement is being
+ * filled.
+ */
 export type Admission = 'admitted' | 'wait' | 'full';
 
 /** The parts of the log manager that {@link ReplacementLogs} uses. */
@@ -33,7 +36,7 @@ export interface ReplacementOwner {
 }
 
 /**
- * New copies of replicas, each in the log directory of the log that it will replace. The old log stays in use and
+ * New logs of replicas, each in the log directory of the log that it will replace. The old log stays in use and
  * unchanged until its replacement is at least as long, and on disk:
  *
  * ```text
@@ -54,7 +57,7 @@ export class ReplacementLogs {
   private readonly owner: ReplacementOwner;
   /** The replacements, by the log that they will replace. */
   private readonly replacements = new Map<UnifiedLog, UnifiedLog>();
-  /** For each log directory, the expected size of each admitted copy, by the log that it will replace. */
+  /** For each log directory, the expected size of each admitted replacement, by the log that it will replace. */
   private readonly admitted = new Map<LogDirectory, Map<UnifiedLog, number>>();
 
   constructor(
@@ -80,8 +83,8 @@ export class ReplacementLogs {
   }
 
   /**
-   * Decides whether the log directory has room for a copy of `current` beside the rest of the running ones. The room
-   * stays reserved until {@link promote} or {@link discard}.
+   * Decides whether the log directory has room for a replacement of `current` beside the rest of the running ones. The
+   * room stays reserved until {@link promote} or {@link discard}.
    */
   admit(current: UnifiedLog, bytes = current.sizeInBytes): Admission {
     const running = this.admittedBeside(current);
@@ -100,7 +103,7 @@ export class ReplacementLogs {
    * Empties `current`, so that its replica is copied in its place, and reserves `bytes` for that until {@link discard}.
    * Enough other replicas must be in sync, and this one must not. Throws KAFKA_STORAGE_ERROR.
    */
-  emptyForCopy(current: UnifiedLog, startOffset: Offset, bytes: number): void {
+  emptyForResync(current: UnifiedLog, startOffset: Offset, bytes: number): void {
     current.truncateFullyAndStartAt(startOffset);
     this.admittedBeside(current).set(current, bytes);
   }
@@ -113,10 +116,10 @@ export class ReplacementLogs {
 
   /** Creates an empty replacement at `startOffset`, in place of an earlier one. Throws KAFKA_STORAGE_ERROR. */
   create(current: UnifiedLog, startOffset: Offset): UnifiedLog {
-    this.removeCopy(current);
+    this.removeReplacement(current);
     const { state } = this.directoryOf(current);
     const path = `${state.path}/${deleteDirectoryName(current.topicPartition, uniqueId(this.environment))}`;
-    const log = createCopy(this.environment, current, state, path);
+    const log = createSuccessor(this.environment, current, state, path);
     this.replacements.set(current, log);
     if (startOffset > 0) state.onDiskWithRoom(() => log.truncateFullyAndStartAt(startOffset));
     return log;
@@ -125,10 +128,10 @@ export class ReplacementLogs {
   /** Removes the replacement of `current`, if it has one, and gives up its room. */
   discard(current: UnifiedLog): void {
     this.admittedBeside(current).delete(current);
-    this.removeCopy(current);
+    this.removeReplacement(current);
   }
 
-  private removeCopy(current: UnifiedLog): void {
+  private removeReplacement(current: UnifiedLog): void {
     const log = this.replacements.get(current);
     if (log === undefined) return;
     this.replacements.delete(current);
@@ -170,15 +173,15 @@ export class ReplacementLogs {
 
   /**
    * Replaces `current` after {@link prepare}, and returns the partition's new log. The disk must not be slow. Throws
-   * KAFKA_STORAGE_ERROR. `isRepair`: the copy has the history and the end of `current`.
+   * KAFKA_STORAGE_ERROR. `isRepair`: the replacement has the history and the end of `current`.
    */
   promote(current: UnifiedLog, { isRepair = false } = {}): UnifiedLog {
-    const copy = this.replacements.get(current)!;
+    const replacement = this.replacements.get(current)!;
     invariant(
-      copy.logEndOffset >= current.stagedEndOffset && current.local.cleanerCheckpoint === 0,
+      replacement.logEndOffset >= current.stagedEndOffset && current.local.cleanerCheckpoint === 0,
       'R14',
       () =>
-        `the copy of ${current.directory} ends at ${copy.logEndOffset}, the log at ${current.stagedEndOffset}`,
+        `the copy of ${current.directory} ends at ${replacement.logEndOffset}, the log at ${current.stagedEndOffset}`,
     );
     const { topicPartition, directory: path } = current;
     const directory = this.directoryOf(current);
@@ -189,31 +192,31 @@ export class ReplacementLogs {
     const retired = isRepair ? deleteDirectoryName(topicPartition, id) : old;
     if (isRepair) {
       // The batches show neither the epochs nor the producers whose records are gone.
-      copy.local.leaderEpochCache.clear();
+      replacement.local.leaderEpochCache.clear();
       for (const { epoch, startOffset } of current.epochEntries)
-        copy.local.leaderEpochCache.assign(epoch, startOffset);
-      copy.producerState.recall(current.producerState.activeProducers);
+        replacement.local.leaderEpochCache.assign(epoch, startOffset);
+      replacement.producerState.recall(current.producerState.activeProducers);
     }
     const swap = (): UnifiedLog => {
-      copy.local.closeNow();
+      replacement.local.closeNow();
       current.local.moveAside(`${directory.path}/${aside}`);
-      disk.renameSync(copy.directory, path);
+      disk.renameSync(replacement.directory, path);
       disk.syncDirectorySync(directory.path);
       moveSetAside(this.environment, current.directory, path);
       if (retired !== aside) current.local.moveAside(`${directory.path}/${retired}`);
-      return reopenCopy(this.environment, current, copy, directory.state);
+      return reopenSuccessor(this.environment, current, replacement, directory.state);
     };
-    const log = directory.state.onDisk(() => directory.state.onLoop(copy.directory, swap));
-    log.producerState.takeOver(copy.producerState);
-    log.local.removals.takeOver(copy.local.removals);
+    const log = directory.state.onDisk(() => directory.state.onLoop(replacement.directory, swap));
+    log.producerState.takeOver(replacement.producerState);
+    log.local.removals.takeOver(replacement.local.removals);
     log.local.cleanerCheckpoint = 0;
     if (isRepair) takeOver(log, current);
-    else log.updateHighWatermark(max64(copy.highWatermark, current.highWatermark));
+    else log.updateHighWatermark(max64(replacement.highWatermark, current.highWatermark));
     this.replacements.delete(current);
     this.registry.set(log);
     const running = this.admittedBeside(current);
     if (isRepair) {
-      // Other copies wait for the room of the old log.
+      // Other replacements wait for the room of the old log.
       running.set(current, 0);
       void this.owner
         .removeRepaired(current, directory)

@@ -199,7 +199,7 @@ export class MirrorPuller implements CopyOwner {
 
   private place(copy: PartitionCopy, topic: SourceTopic | undefined, started: FetchLoop[]): void {
     const { partition, link } = copy;
-    const obstacle = topic && this.obstacleOf(copy, topic);
+    const obstacle = topic && this.reasonNotToFetch(copy, topic);
     const leader = topic?.leaders[partition.topicPartition.partition];
     if (obstacle !== undefined) copy.fail(...obstacle);
     else if (leader === undefined) copy.fail('the partition has no leader at the source');
@@ -221,7 +221,7 @@ export class MirrorPuller implements CopyOwner {
     }
   }
 
-  private obstacleOf(
+  private reasonNotToFetch(
     { partition, record }: PartitionCopy,
     topic: SourceTopic,
   ): [string, 'stopped'?] | undefined {

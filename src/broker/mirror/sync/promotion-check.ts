@@ -63,7 +63,7 @@ export class PromotionCheck {
       for (let partition = 0; partition < Math.max(partitions.length, counts.get(topic) ?? 0); partition++) {
         const key = partitionKey(topic, partition);
         const ends = { before: before.offsets.get(key), after: after.offsets.get(key), elapsedMs };
-        const obstacle = obstacleOf(progress.get(key), ends);
+        const obstacle = reasonNotToPromote(progress.get(key), ends);
         if (obstacle !== undefined)
           notes.push(note('problem', `partition ${partition}: ${obstacle}`, { topic }));
       }
@@ -112,8 +112,8 @@ export class PromotionCheck {
   }
 
   /**
-   * Names the groups that still read the topics at the source. `first` is the reading of the last checkpoint. A consumer
-   * need not be a member of its group, so the offsets must stand still too.
+   * Names the groups that still read the topics at the source. `first` is the reading of the last checkpoint. A
+   * consumer need not be a member of its group, so the offsets must stand still too.
    */
   private async runningGroups(first: GroupReading, originals: readonly SourceTopic[]): Promise<MirrorNote[]> {
     const { broker, source, mirror } = this.term;
@@ -152,7 +152,10 @@ interface Ends {
 }
 
 /** Why a planned promotion of a partition would lose records; `undefined` if the copy is complete. */
-function obstacleOf(copy: CopyProgress | undefined, { before, after, elapsedMs }: Ends): string | undefined {
+function reasonNotToPromote(
+  copy: CopyProgress | undefined,
+  { before, after, elapsedMs }: Ends,
+): string | undefined {
   if (copy === undefined) return NO_LEADER_HERE;
   if (copy.state !== 'copying') return copy.reason || `it is ${copy.state}`;
   if (before === undefined || after === undefined) return 'the source does not tell its end';

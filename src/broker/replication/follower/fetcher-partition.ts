@@ -25,8 +25,8 @@ export class FetcherPartition {
   readonly partition: Partition;
   /** The log that gets the records. */
   readonly log: UnifiedLog;
-  /** {@link log} is a new copy that will replace the partition's log: see `ReplicaResyncs`. */
-  readonly isCopy: boolean;
+  /** {@link log} is a new log that will replace the partition's log: see `ReplicaResyncs`. */
+  readonly isReplacement: boolean;
   readonly leaderId: number;
   readonly leaderEpoch: LeaderEpoch;
   status: FetcherPartitionStatus = 'fetching';
@@ -59,7 +59,7 @@ export class FetcherPartition {
   constructor(partition: Partition, log: UnifiedLog) {
     this.partition = partition;
     this.log = log;
-    this.isCopy = log !== partition.log;
+    this.isReplacement = log !== partition.log;
     this.leaderId = partition.leaderId;
     this.leaderEpoch = partition.leaderEpoch;
   }
@@ -72,9 +72,12 @@ export class FetcherPartition {
     return this.log.logEndOffset;
   }
 
-  /** The log start offset that the leader may rely on. A copy does not survive a crash, so its start does not count. */
+  /**
+   * The log start offset that the leader may rely on. A replacement does not survive a crash, so its start does not
+   * count.
+   */
   get durableStartOffset(): Offset {
-    if (this.isCopy) return this.partition.anyLog().logStartOffset;
+    if (this.isReplacement) return this.partition.anyLog().logStartOffset;
     return this.savedStartOffset ?? this.log.logStartOffset;
   }
 

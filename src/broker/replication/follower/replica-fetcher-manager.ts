@@ -27,7 +27,7 @@ export interface ReplicaFetcherManagerOptions {
   /** The traffic counters for all topics together. */
   readonly traffic: TopicTraffic;
   readonly replacements: ReplacementLogs;
-  /** Called after a new copy from the leader has become the partition's log. */
+  /** Called after a replacement from the leader has become the partition's log. */
   readonly onReplaced: (partition: Partition) => void;
   readonly healing: HealingRecorder | undefined;
 }
@@ -55,7 +55,8 @@ export class ReplicaFetcherManager {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
-    const fetchInto = (partition: Partition, copy?: UnifiedLog): void => this.assign(partition, copy);
+    const fetchInto = (partition: Partition, replacement?: UnifiedLog): void =>
+      this.assign(partition, replacement);
     this.resyncs = new ReplicaResyncs(runtime, logger, { ...options, fetchInto });
     this.fetcherCount = options.config().int('num.replica.fetchers');
   }

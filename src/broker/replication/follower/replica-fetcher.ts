@@ -520,7 +520,7 @@ export class ReplicaFetcher {
   }
 
   private takeOffsets(state: FetcherPartition, fetched: FetchedPartition): void {
-    if (state.isCopy) {
+    if (state.isReplacement) {
       state.onLeaderOffsets(fetched);
       return;
     }

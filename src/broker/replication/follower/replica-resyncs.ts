@@ -16,9 +16,9 @@ export interface ReplicaResyncsOptions {
   readonly brokerId: number;
   readonly config: () => KafkaConfig;
   readonly replacements: ReplacementLogs;
-  /** Lets the partition's fetcher append to `copy` from now on; without it, to the partition's own log. */
-  readonly fetchInto: (partition: Partition, copy?: UnifiedLog) => void;
-  /** Called after a copy has become the partition's log. */
+  /** Lets the partition's fetcher append to `replacement` from now on; without it, to the partition's own log. */
+  readonly fetchInto: (partition: Partition, replacement?: UnifiedLog) => void;
+  /** Called after a replacement has become the partition's log. */
   readonly onReplaced: (partition: Partition) => void;
   readonly healing: HealingRecorder | undefined;
 }
@@ -28,15 +28,18 @@ interface Resync {
   readonly partition: Partition;
   /** The log that may lack tombstones or markers. */
   readonly current: UnifiedLog;
-  /** The end of the leader's removals. The copy replaces the log when it reaches this offset. */
+  /** The end of the leader's removals. The new log replaces the log when it reaches this offset. */
   goal: Offset;
-  /** The estimated size of the copy, in bytes. */
+  /** The estimated size of the replacement, in bytes. */
   neededBytes: number;
-  /** The number of copies that were begun. */
+  /** The number of replacements that were begun. */
   attempts: number;
   /** The latest of them. Any other replacement of the log belongs to a repair. */
-  copy?: UnifiedLog;
-  /** Set while the disk has no room for a copy, and too few other replicas are in sync for the log to go first. */
+  replacement?: UnifiedLog;
+  /**
+   * Set while the disk has no room for a replacement, and too few other replicas are in sync for the log to go
+   * first.
+   */
   isBlocked?: boolean;
   /** Set while the emptied log itself is fetched anew. */
   isInPlace?: boolean;
@@ -44,7 +47,7 @@ interface Resync {
 
 /** The wait for new metadata, room, a cleaning or a slow disk, and the period of {@link ReplicaResyncs.review}. */
 const RETRY_MS = 500;
-/** After a copy has run out of space, the next one needs this many times the size that it had reached. */
+/** After a replacement has run out of space, the next one needs this many times the size that it had reached. */
 const ROOM_GROWTH = 1.25;
 
 /**
@@ -59,10 +62,10 @@ const ROOM_GROWTH = 1.25;
  *         removed nothing that it lacks
  * ```
  *
- * If the disk has room for no copy, the log is emptied, provided that `min.insync.replicas` others are in sync.
+ * If the disk has room for no replacement, the log is emptied, provided that `min.insync.replicas` others are in sync.
  *
- * The leader sees the fetch offsets of the copy. They cannot bring the replica into the ISR, because they are below the
- * goal, and the goal is at most the leader's high watermark or the start of its epoch (R6).
+ * The leader sees the fetch offsets of the replacement. They cannot bring the replica into the ISR, because they are
+ * below the goal, and the goal is at most the leader's high watermark or the start of its epoch (R6).
  */
 export class ReplicaResyncs {
   private readonly runtime: Runtime;
@@ -96,7 +99,7 @@ export class ReplicaResyncs {
     if (mayHaveMissed(log, leaderEpoch, leader) && this.isOn(log))
       return this.onMissed(state, leader, logStartOffset);
     const resync = this.resyncs.get(partition);
-    if (!state.isCopy && resync?.isInPlace !== true) this.cancel(partition);
+    if (!state.isReplacement && resync?.isInPlace !== true) this.cancel(partition);
     else if (leader.endOffset > log.logEndOffset) resync!.goal = leader.endOffset;
     return noteRemovals(log, leaderEpoch, leader);
   }
@@ -126,21 +129,21 @@ export class ReplicaResyncs {
       if (admission === 'admitted' || replacements.of(current) !== undefined) break;
       if (admission === 'full' && !resync.isBlocked) return this.refill(resync, startOffset());
     }
-    let copy = replacements.of(current) === resync.copy ? resync.copy : undefined;
-    // The copy from an earlier leader goes on, if this leader can still check it before it replaces the log.
-    if (copy === undefined || state.isCopy || copy.logEndOffset >= resync.goal) {
+    let replacement = replacements.of(current) === resync.replacement ? resync.replacement : undefined;
+    // The new log from an earlier leader goes on, if this leader can still check it before it replaces the log.
+    if (replacement === undefined || state.isReplacement || replacement.logEndOffset >= resync.goal) {
       if (resync.attempts++ > 0)
         this.logger.info('the new copy of a replica begins again', evidenceOf(resync));
       try {
-        copy = replacements.create(current, startOffset());
+        replacement = replacements.create(current, startOffset());
       } catch (error) {
         replacements.discard(current);
-        if (state.isCopy) fetchInto(partition);
+        if (state.isReplacement) fetchInto(partition);
         throw error;
       }
     }
-    resync.copy = copy;
-    fetchInto(partition, copy);
+    resync.replacement = replacement;
+    fetchInto(partition, replacement);
   }
 
   private begin({ partition, log, leaderId }: FetcherPartition, leader: Removals): Resync {
@@ -175,19 +178,19 @@ export class ReplicaResyncs {
     invariant(!isNeeded, 'R4', 'the log of a member of the ISR is emptied');
     const message = 'the disk has no room for a new copy of a replica, so its old log is deleted first';
     this.logger.warn(message, { ...evidenceOf(resync), logDir: current.logDirectory, neededBytes });
-    this.options.replacements.emptyForCopy(current, startOffset, neededBytes);
+    this.options.replacements.emptyForResync(current, startOffset, neededBytes);
     resync.isInPlace = true;
     this.options.fetchInto(partition);
   }
 
-  /** Whether `state` has a copy that must replace the log before it is fetched again: see {@link finish}. */
+  /** Whether `state` has a new log that must replace the log before it is fetched again: see {@link finish}. */
   isComplete(state: FetcherPartition): boolean {
-    return state.isCopy && state.fetchOffset >= this.resyncs.get(state.partition)!.goal;
+    return state.isReplacement && state.fetchOffset >= this.resyncs.get(state.partition)!.goal;
   }
 
-  /** Replaces the log of a waiting partition by its complete copy. Rejects with KAFKA_STORAGE_ERROR. */
+  /** Replaces the log of a waiting partition by its complete new log. Rejects with KAFKA_STORAGE_ERROR. */
   async finish(state: FetcherPartition): Promise<void> {
-    const { partition, log: copy } = state;
+    const { partition, log: replacement } = state;
     const { replacements, fetchInto, onReplaced } = this.options;
     const resync = this.resyncs.get(partition)!;
     const { current } = resync;
@@ -197,10 +200,10 @@ export class ReplicaResyncs {
       await this.runtime.turns.background.next();
       if (state.status !== 'waiting') return;
       // On a slow disk the swap would hold up the event loop.
-      if (isPrepared && !copy.disk.isDiskSlow) break;
+      if (isPrepared && !replacement.disk.isDiskSlow) break;
     }
-    copy.disk.checkSpace();
-    const evidence = { ...evidenceOf(resync), bytes: copy.sizeInBytes };
+    replacement.disk.checkSpace();
+    const evidence = { ...evidenceOf(resync), bytes: replacement.sizeInBytes };
     partition.replaceLog(replacements.promote(current));
     this.resyncs.delete(partition);
     this.logger.info('a new copy has replaced the log of a replica', evidence);
@@ -208,7 +211,7 @@ export class ReplicaResyncs {
     onReplaced(partition);
   }
 
-  /** Removes the partition's copy, if it has one. No fetcher may append to the copy afterwards. */
+  /** Removes the partition's replacement, if it has one. No fetcher may append to the replacement afterwards. */
   cancel(partition: Partition): void {
     const resync = this.resyncs.get(partition);
     if (resync === undefined) return;
@@ -232,36 +235,37 @@ export class ReplicaResyncs {
     });
   }
 
-  /** Gives a copy the current configuration, or removes it if it is unwanted or takes the room of other logs. */
+  /** Gives a replacement the current configuration, or removes it if it is unwanted or takes the room of other logs. */
   private review(resync: Resync): void {
     const { partition, current } = resync;
     const { replacements, fetchInto, brokerId } = this.options;
-    const copy = replacements.of(current);
+    const replacement = replacements.of(current);
     if (resync.isInPlace) {
       if (current.logEndOffset >= resync.goal || partition.isInSync(brokerId)) this.cancel(partition);
     } else if (!this.isOn(current)) {
       fetchInto(partition);
       this.cancel(partition);
-    } else if (copy?.isShortOfSpace === true) {
-      resync.neededBytes = Math.max(resync.neededBytes, Math.ceil(copy.sizeInBytes * ROOM_GROWTH));
+    } else if (replacement?.isShortOfSpace === true) {
+      resync.neededBytes = Math.max(resync.neededBytes, Math.ceil(replacement.sizeInBytes * ROOM_GROWTH));
       fetchInto(partition);
       replacements.discard(current);
       this.logger.warn(
         'the new copy of a replica is removed, because its disk is short of space',
         evidenceOf(resync),
       );
-    } else if (copy !== undefined && copy.config !== current.config) copy.updateConfig(current.config);
+    } else if (replacement !== undefined && replacement.config !== current.config)
+      replacement.updateConfig(current.config);
   }
 
   private describe(resync: Resync): OpenHealing {
     const { partition, current, neededBytes } = resync;
     const { replacements } = this.options;
-    const copy = replacements.of(current);
+    const replacement = replacements.of(current);
     const common = {
       act: 'resync',
       subject: { type: 'topic', name: partition.topicPartition.topic },
     } as const;
-    const evidence = { ...evidenceOf(resync), copiedTo: copy?.logEndOffset ?? 0 };
+    const evidence = { ...evidenceOf(resync), copiedTo: replacement?.logEndOffset ?? 0 };
     if (resync.isBlocked !== true)
       return { ...common, state: 'working', message: 'a replica is being copied anew', evidence };
     return {

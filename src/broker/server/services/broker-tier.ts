@@ -1,5 +1,5 @@
 import type { BackupStatus } from '../../backup/backup-status.ts';
-import type { CopySource } from '../../healing/repair/copy-source.ts';
+import type { RepairSource } from '../../healing/repair/repair-source.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { SegmentCatalog } from '../../tiered/catalog/segment-catalog.ts';
 import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
@@ -27,7 +27,7 @@ export interface BrokerTier {
   /** The finished remote segments that agree with a replica; `undefined` until the broker has read them. */
   lineageOf(log: UnifiedLog): Lineage | undefined;
   /** The tier and the backup, as far as they can have records for the repair of a replica. */
-  copiesOf(log: UnifiedLog): CopySource[];
+  repairSourcesOf(log: UnifiedLog): RepairSource[];
   /** As of the last round of the manager. */
   readonly unknownTopics: readonly UnknownTopic[];
 }

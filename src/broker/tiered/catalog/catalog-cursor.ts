@@ -120,7 +120,7 @@ export class CatalogCursor implements CatalogPosition, StoredPosition {
         'until another broker writes them again. Keep retention.ms=-1 on this topic',
       { partition: this.name, from: this.offset, to: logStartOffset },
     );
-    this.forgetUnfinishedCopies();
+    this.forgetUnfinishedUploads();
     // A broker that has read nothing has nothing to write again.
     if (this.offset === 0) this.logStartOffset = logStartOffset;
     this.offset = logStartOffset;
@@ -134,7 +134,7 @@ export class CatalogCursor implements CatalogPosition, StoredPosition {
       "the tier's catalog has lost records that this broker had read: it writes the segments that it knows again",
       { partition: this.name, readUpTo: this.offset },
     );
-    this.forgetUnfinishedCopies();
+    this.forgetUnfinishedUploads();
     this.unreadable.clear();
     this.offset = 0;
     this.lastEpoch = -1;
@@ -210,13 +210,13 @@ export class CatalogCursor implements CatalogPosition, StoredPosition {
     for (const [entry, { offset }] of this.unreadable) {
       if (offset >= logStartOffset) continue;
       this.unreadable.delete(entry);
-      if (entry === undefined) this.forgetUnfinishedCopies();
-      else entry.forgetUnfinishedCopies();
+      if (entry === undefined) this.forgetUnfinishedUploads();
+      else entry.forgetUnfinishedUploads();
     }
   }
 
-  private forgetUnfinishedCopies(): void {
-    for (const entry of this.entries()) entry.forgetUnfinishedCopies();
+  private forgetUnfinishedUploads(): void {
+    for (const entry of this.entries()) entry.forgetUnfinishedUploads();
   }
 
   private rejectWaiters(): void {

@@ -135,7 +135,7 @@ export class CatalogReader {
         'that it knows to it',
       { topic: InternalTopic.REMOTE_LOG_METADATA, formerId: basis.topicId, id },
     );
-    for (const entry of table.entries()) entry.forgetUnfinishedCopies();
+    for (const entry of table.entries()) entry.forgetUnfinishedUploads();
     for (const cursor of this.cursors) cursor.needsRepair = true;
     this.unsavedRecords++;
   }

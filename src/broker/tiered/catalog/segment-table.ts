@@ -60,7 +60,7 @@ export class PartitionEntry {
    * Drops the segments in the state COPY_STARTED, after records were lost. A lost record may have finished one of them,
    * and the leader deletes the objects of unfinished copies.
    */
-  forgetUnfinishedCopies(): void {
+  forgetUnfinishedUploads(): void {
     this.segments = this.view.segments.filter(({ state }) => state !== SegmentState.COPY_STARTED);
     this.shown = undefined;
   }

@@ -1,7 +1,7 @@
 import { ByteReader } from '../../../common/base/bytes/byte-reader.ts';
 import { continueCrc32c, crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { prepareCodecs } from '../../../common/compression/codecs.ts';
-import type { SegmentIndexFiles } from '../local/segment-copy.ts';
+import type { SegmentIndexFiles } from '../local/segment-upload.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
 import { type ObjectSource, type ObjectStore, StoreError } from '../store/object-store.ts';
 import {

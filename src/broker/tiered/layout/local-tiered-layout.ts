@@ -1,6 +1,6 @@
 import { add64, max64, type Offset, readInt64, type Timestamp } from '../../../common/base/int64.ts';
 import { type EpochEntry, parseEpochs } from '../../log/state/leader-epoch-file-cache.ts';
-import type { SegmentIndexFiles } from '../local/segment-copy.ts';
+import type { SegmentIndexFiles } from '../local/segment-upload.ts';
 import {
   BATCH_LENGTH_POSITION,
   LAST_OFFSET_DELTA_POSITION,

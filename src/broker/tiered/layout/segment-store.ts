@@ -1,4 +1,4 @@
-import type { SegmentIndexFiles } from '../local/segment-copy.ts';
+import type { SegmentIndexFiles } from '../local/segment-upload.ts';
 import type { RemoteSegment, TopicIdPartition } from '../remote-segment.ts';
 import type { ObjectSource, ObjectStore } from '../store/object-store.ts';
 
@@ -13,8 +13,8 @@ export interface OpenSegment {
   /** Returns `undefined` if the segment was stored without this index. Verifies the checksum if there is one. */
   index(kind: IndexKind): Promise<Buffer | undefined>;
   /**
-   * Yields an index in pieces of `pieceBytes`; nothing if the segment was stored without it. A wrong checksum rejects in
-   * place of the last piece, so no piece may be trusted before the end.
+   * Yields an index in pieces of `pieceBytes`; nothing if the segment was stored without it. A wrong checksum rejects
+   * in place of the last piece, so no piece may be trusted before the end.
    */
   scanIndex(kind: IndexKind, pieceBytes: number): AsyncIterable<Buffer>;
   /** Fills `target` with the bytes of an index from `position` on. The caller must verify them. */
@@ -29,7 +29,8 @@ export interface SegmentStore {
   open(segment: RemoteSegment): Promise<OpenSegment>;
   /**
    * Returns a reason for each of `segments` that lacks an object, or whose records have another size than they were
-   * stored with. It lists objects, and reads no records. `isThorough` may add a request for each segment, for its indexes.
+   * stored with. It lists objects, and reads no records. `isThorough` may add a request for each segment, for its
+   * indexes.
    */
   findLost(
     segments: readonly RemoteSegment[],

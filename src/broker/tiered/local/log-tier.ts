@@ -11,7 +11,7 @@ import {
   type TimestampAndOffset,
 } from '../../log/read/log-offset-lookup.ts';
 import type { RemoteLog, RemoteRecordSource } from './remote-log.ts';
-import type { SegmentCopy, ClosedSegment } from './segment-copy.ts';
+import type { SegmentUpload, ClosedSegment } from './segment-upload.ts';
 import { type FetchIsolation, isReadCommitted } from '../../log/state/read-limit.ts';
 import type { RemotePart, RemoteState } from '../../log/remote-part.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -19,7 +19,7 @@ import { checkedSnapshot, logChangedError, snapshotAt } from './boundary-snapsho
 import { beyondLocalRetention } from './local-retention.ts';
 import { bestOfBoth, earliestPendingUpload, latestTiered, tierNotReadyError } from './remote-lookup.ts';
 import { type RemoteReads, withoutRecords } from './remote-reads.ts';
-import { closedSegments, openCopy } from './segment-copies.ts';
+import { closedSegments, openUpload } from './segment-uploads.ts';
 
 /** Shared by the logs of a broker with tiered storage. */
 export interface TierEnvironment {
@@ -167,10 +167,10 @@ export class LogTier implements RemotePart {
    * Opens the closed segment at `baseOffset` for an upload, with verified indexes; `undefined` if the log does not have
    * it any more. A missing producer snapshot is replayed. Records without a leader epoch get epoch 0.
    */
-  openCopy(baseOffset: Offset): Promise<SegmentCopy | undefined> {
+  openUpload(baseOffset: Offset): Promise<SegmentUpload | undefined> {
     return this.onDisk(() => {
       this.completeEpochs();
-      return openCopy(this.log, baseOffset);
+      return openUpload(this.log, baseOffset);
     });
   }
 

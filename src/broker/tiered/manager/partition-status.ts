@@ -1,7 +1,7 @@
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Lineage } from '../lineage.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
-import { firstUncopied, isCopying } from './copy-rules.ts';
+import { firstUncopied, isUploadEnabled } from './upload-rules.ts';
 import type { PartitionTierStatus } from './tier-status.ts';
 
 /** `segments` are all of the partition, in any state. `lineage` is `undefined` until the catalog is loaded. */
@@ -19,7 +19,7 @@ export function partitionStatus(
   );
   const { active } = log.segments;
   const from =
-    lineage !== undefined && isCopying(log.config) ? firstUncopied(log, lineage) : active.baseOffset;
+    lineage !== undefined && isUploadEnabled(log.config) ? firstUncopied(log, lineage) : active.baseOffset;
   const toCopy = from < active.baseOffset ? log.segments.overlapping(from, active.baseOffset) : [];
   return {
     isLoaded: lineage !== undefined,

@@ -12,7 +12,7 @@ import { ReplicaRemoteLog } from '../read/replica-remote-log.ts';
 import { tierConfigOf } from '../../../common/config/tier/tier-config.ts';
 import { clusterIdInKeys, listNotes } from '../layout/deletion-notes.ts';
 import type { RemoteSegment } from '../remote-segment.ts';
-import { CopyQuota } from './copy-quota.ts';
+import { UploadQuota } from './upload-quota.ts';
 import { DeletedTopics, type PendingDeletion } from './deleted-topics.ts';
 import { FailureReporter } from './failure-reporter.ts';
 import { HistoryRepair } from './history-repair.ts';
@@ -20,7 +20,7 @@ import { partitionStatus } from './partition-status.ts';
 import { ReplicaTerm, Superseded, type TierReplica, WORK_KINDS, type WorkKind } from './replica-term.ts';
 import { SeenTopics } from './seen-topics.ts';
 import { SegmentAudit } from './segment-audit.ts';
-import { SegmentCopier } from './segment-copier.ts';
+import { SegmentUploader } from './segment-uploader.ts';
 import { SegmentExpirer } from './segment-expirer.ts';
 import { type SwitchedReplica, SwitchFence } from './switch-fence.ts';
 import { roundMs, type TierContext } from './tier-context.ts';
@@ -55,8 +55,8 @@ export class RemoteLogManager {
   private readonly context: TierContext;
   private readonly remotes = new WeakMap<UnifiedLog, ReplicaRemoteLog>();
   private readonly terms = new Map<TierReplica, ReplicaTerm>();
-  private readonly quota: CopyQuota;
-  private readonly copier: SegmentCopier;
+  private readonly quota: UploadQuota;
+  private readonly uploader: SegmentUploader;
   private readonly expirer: SegmentExpirer;
   private readonly audit: SegmentAudit;
   private readonly repair: HistoryRepair;
@@ -88,9 +88,9 @@ export class RemoteLogManager {
     const context = { ...options, totals, readDeletions: () => readDeletions(options) };
     this.options = options;
     this.context = context;
-    this.quota = new CopyQuota(runtime, config);
-    this.copier = new SegmentCopier(context, this.quota);
-    this.expirer = new SegmentExpirer(context, this.copier);
+    this.quota = new UploadQuota(runtime, config);
+    this.uploader = new SegmentUploader(context, this.quota);
+    this.expirer = new SegmentExpirer(context, this.uploader);
     this.audit = new SegmentAudit(
       context,
       term => term.isLeader && term.isCurrent && this.expirer.obstacle(term) === undefined,
@@ -99,7 +99,7 @@ export class RemoteLogManager {
     this.fence = new SwitchFence(context, options.directory);
     this.untieredStart = new UntieredStart(context);
     this.failures = new FailureReporter(context);
-    const copiers = () => config().int('remote.log.manager.copier.thread.pool.size');
+    const uploaders = () => config().int('remote.log.manager.copier.thread.pool.size');
     const expirers = () => config().int('remote.log.manager.expiration.thread.pool.size');
     const catchUp = async (term: ReplicaTerm): Promise<boolean> => {
       if (term.isCaughtUp) return false;
@@ -112,7 +112,7 @@ export class RemoteLogManager {
       // Without a limit, so that an offline partition of the catalog holds up only the replicas that need it.
       catalog: this.queue('catalog', () => Number.POSITIVE_INFINITY, catchUp),
       history: this.queue('history', expirers, term => this.repair.step(term)),
-      copy: this.queue('copy', copiers, term => this.copier.step(term)),
+      copy: this.queue('copy', uploaders, term => this.uploader.step(term)),
       audit: this.queue('audit', expirers, term => this.audit.step(term)),
       deletion: this.queue('deletion', expirers, term => this.expirer.step(term)),
     };
@@ -269,7 +269,7 @@ export class RemoteLogManager {
 
   private look(replica: TierReplica): void {
     const term = this.termOf(replica);
-    const { queues, copier, expirer, repair } = this;
+    const { queues, uploader, expirer, repair } = this;
     if (term !== undefined) this.fence.look(term.remote.partition);
     const expired = term && expirer.expiredUpTo(term);
     if (expired !== undefined && term?.isCaughtUp) expirer.moveLogStart(term, expired);
@@ -283,7 +283,7 @@ export class RemoteLogManager {
     else term.problems.audit = undefined;
     const hasWork = {
       history: repair.hasWork(term),
-      copy: copier.hasWork(term),
+      copy: uploader.hasWork(term),
       deletion: expirer.hasWork(term),
     };
     if (!term.isCaughtUp) {

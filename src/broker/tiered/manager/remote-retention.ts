@@ -8,7 +8,7 @@ import {
   type Offset,
 } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
-import type { ClosedSegment } from '../local/segment-copy.ts';
+import type { ClosedSegment } from '../local/segment-upload.ts';
 import type { Lineage } from '../lineage.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
 

@@ -11,7 +11,7 @@ import {
   type SizedRange,
 } from './remote-retention.ts';
 import type { ReplicaTerm } from './replica-term.ts';
-import type { SegmentCopier } from './segment-copier.ts';
+import type { SegmentUploader } from './segment-uploader.ts';
 import { graceMs, type TierContext } from './tier-context.ts';
 
 /** The number of segments that one partition removes before the next partition has its turn. */
@@ -25,11 +25,11 @@ const DELETIONS_PER_STEP = 100;
  */
 export class SegmentExpirer {
   private readonly context: TierContext;
-  private readonly copier: SegmentCopier;
+  private readonly uploader: SegmentUploader;
 
-  constructor(context: TierContext, copier: SegmentCopier) {
+  constructor(context: TierContext, uploader: SegmentUploader) {
     this.context = context;
-    this.copier = copier;
+    this.uploader = uploader;
   }
 
   /** Why a leader deletes nothing in the tier now, as a sentence; `undefined` if it may delete. */
@@ -148,7 +148,7 @@ export class SegmentExpirer {
     const { remoteStorageEnable, remoteDeleteOnDisable } = log.config;
     const { clock } = context.runtime;
     const uploadOf = ({ id, brokerId }: RemoteSegment): 'running' | 'over' | 'failed' => {
-      if (this.copier.isUploading(id)) return 'running';
+      if (this.uploader.isUploading(id)) return 'running';
       if (term.failedUploads.includes(id)) return 'failed';
       const isOver = brokerId === context.brokerId || clock.monotonicMs() - term.beganMs >= graceMs(context);
       return isOver ? 'over' : 'running';

@@ -87,7 +87,7 @@ export async function listConfigResources(client: ClusterClient, type: ConfigTyp
   return configResources.map(({ resourceName }) => resourceName).sort();
 }
 
-interface DescribeOptions {
+export interface DescribeOptions {
   readonly from?: HostAndPort | undefined;
   /** Default: all keys. */
   readonly keys?: readonly string[];

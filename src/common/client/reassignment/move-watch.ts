@@ -87,7 +87,7 @@ export class MoveWatch {
         move.written += written;
         move.copied += growth(
           id,
-          this.copyOn(id, change).map(({ bytes }) => bytes),
+          this.replicaOn(id, change).map(({ bytes }) => bytes),
         );
       }
       if (move.copied > move.written) Object.assign(move, { gainMs: nowMs, written: 0, copied: 0 });
@@ -114,7 +114,7 @@ export class MoveWatch {
     });
   }
 
-  private copyOn(id: number, change: PlannedChange) {
+  private replicaOn(id: number, change: PlannedChange) {
     const path = movedWithin(change).find(({ broker }) => broker === id)?.to;
     return logsOf(this.disks, id, change).filter(each => path === undefined || each.directory.path === path);
   }
@@ -131,7 +131,7 @@ export class MoveWatch {
     const down = awaited.filter(id => !running.has(id));
     if (down.length > 0) return ['down', `waits for broker ${down.join(', ')}, which is not running`];
     for (const id of awaited) {
-      const full = this.copyOn(id, change).find(
+      const full = this.replicaOn(id, change).find(
         ({ directory }) => directory.usableBytes < (reserves.get(id) ?? 0),
       );
       if (full !== undefined)

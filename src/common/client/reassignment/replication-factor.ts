@@ -1,4 +1,4 @@
-import { ConfigType, describeConfigs } from '../admin/configs.ts';
+import { minInsyncReplicasOf } from '../admin/min-insync-replicas.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import type { Plan } from './plan.ts';
 import { type ExecutionOptions, ReassignmentExecutor } from './reassignment-executor.ts';
@@ -26,14 +26,4 @@ export async function changeReplicationFactor(
   if (plan.changes.length === 0) return;
   options.onPlanned(plan);
   await executor.execute(plan.changes);
-}
-
-async function minInsyncReplicasOf(
-  client: ClusterClient,
-  topics: readonly string[],
-): Promise<Map<string, number>> {
-  const configs = await describeConfigs(client, ConfigType.topic, topics);
-  const minimumOf = (topic: string) =>
-    configs.get(topic)?.find(({ name }) => name === 'min.insync.replicas')?.value;
-  return new Map(topics.map(topic => [topic, Number(minimumOf(topic) ?? 1)]));
 }

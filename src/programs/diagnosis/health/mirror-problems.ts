@@ -15,7 +15,7 @@ export function* mirrorProblems({ mirrors }: Survey, suggest: Suggest): Iterable
   for (const mirror of mirrors) {
     const { name, state } = mirror;
     const details = `For details, run: ${suggest('odradek mirror status', [name])}`;
-    const [first, ...more] = obstaclesOf(mirror);
+    const [first, ...more] = problemTextsOf(mirror);
     if (first !== undefined) {
       yield problem(
         'mirror-blocked',
@@ -49,7 +49,7 @@ function checkpointAgeOf({ checkpointAgeMs, partitions, topics }: MirrorStatus):
   );
 }
 
-function obstaclesOf({ partitions, notes }: MirrorStatus): string[] {
+function problemTextsOf({ partitions, notes }: MirrorStatus): string[] {
   const stopped = partitions.filter(({ state }) => state === 'stopped');
   const waiting = partitions.filter(({ state, lagMs }) => state === 'waiting' && lagMs > WAITING_LAG_MS);
   return [

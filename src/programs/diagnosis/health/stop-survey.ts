@@ -1,5 +1,5 @@
 import type { StopFacts, StopPartition } from '../../../broker/metadata/stop-rule.ts';
-import { minInsyncReplicasOf } from '../../../common/client/admin/cluster-status.ts';
+import { minInsyncReplicasOf } from '../../../common/client/admin/min-insync-replicas.ts';
 import { describeLogDirs } from '../../../common/client/admin/log-dirs.ts';
 import { isSilent, healthOf } from '../../../common/client/admin/quorum-health.ts';
 import {
@@ -92,7 +92,8 @@ async function viewOf(client: ClusterClient, { broker, directories }: BrokerRepo
     });
   }
   const held = partitions.filter(({ replicas }) => replicas.includes(broker.id));
-  return { partitions, minimums: await minInsyncReplicasOf(client, held, broker) };
+  const topics = held.map(({ topic }) => topic);
+  return { partitions, minimums: await minInsyncReplicasOf(client, topics, { from: broker }) };
 }
 
 function merged(survey: Survey, views: readonly BrokerView[]): StopSurvey['partitions'] {

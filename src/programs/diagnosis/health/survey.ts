@@ -3,6 +3,7 @@ import { ConfigType, describeConfigs } from '../../../common/client/admin/config
 import { type ClockOffset, describeBroker } from '../../../common/client/admin/describe-broker.ts';
 import { askApiVersions } from '../../../common/client/admin/features.ts';
 import { describeLogDirs, type LogDirDescription } from '../../../common/client/admin/log-dirs.ts';
+import { minInsyncReplicasOf } from '../../../common/client/admin/min-insync-replicas.ts';
 import { type MirrorStatus, mergeReports } from '../../../common/client/admin/mirrors.ts';
 import { configuredVoters as readVoters } from '../../../common/client/admin/quorum.ts';
 import { type QuorumHealth, quorumHealth } from '../../../common/client/admin/quorum-health.ts';
@@ -62,7 +63,6 @@ const VOTER_LIST_MS = 2_000;
 /** A broker that is about to start refuses connections, so they are tried for this long. */
 const REFUSED_MS = 3_000;
 const RETRY_MS = 250;
-const MIN_ISR_KEY = 'min.insync.replicas';
 
 /** The answers of a broker that is not fenced. A `KafkaError` stands for an answer that it has not given. */
 export interface BrokerReport {
@@ -135,6 +135,7 @@ export async function surveyCluster(client: ClusterClient): Promise<Survey | Unr
     voterListsOf(client, hasQuorum && quorum.observers.length > 0 ? reports : []),
   ]);
   const { clusterId, brokers } = given(cluster) ?? entry.answer;
+  const topics = given(partitions)?.map(({ topic }) => topic) ?? [];
   return {
     clusterId,
     brokers,
@@ -144,7 +145,8 @@ export async function surveyCluster(client: ClusterClient): Promise<Survey | Unr
     configuredVoters: given(configuredVoters),
     voterLists,
     partitions,
-    minimums: given(await inTime(minimumsOf(client, from, given(partitions) ?? []))) ?? new Map(),
+    minimums:
+      given(await inTime(minInsyncReplicasOf(client, topics, { from, skipsRefused: true }))) ?? new Map(),
     reassigning: given(reassigning),
     mirrors: mirrorsOf(reports),
   };
@@ -229,17 +231,6 @@ async function askQuorum(client: ClusterClient, addresses: readonly HostAndPort[
   if (!Array.isArray(found)) return { from: found.from, quorum: found.answer };
   const late = new KafkaError(Errors.REQUEST_TIMED_OUT, 'No active controller has answered');
   return { quorum: found.find(error => error !== undefined && !isPassing(error)) ?? late };
-}
-
-async function minimumsOf(
-  client: ClusterClient,
-  from: HostAndPort,
-  partitions: readonly PartitionDescription[],
-): Promise<Map<string, number>> {
-  const topics = [...new Set(partitions.map(({ topic }) => topic))];
-  const options = { from, keys: [MIN_ISR_KEY], skipsRefused: true };
-  const configs = await describeConfigs(client, ConfigType.topic, topics, options);
-  return new Map(Array.from(configs, ([topic, [entry]]) => [topic, Number(entry?.value ?? 1)]));
 }
 
 async function configuredVotersOf(client: ClusterClient, reports: readonly BrokerReport[]) {

@@ -1,5 +1,5 @@
 import { entryKey, type PartitionEntry } from '../../../broker/backup/format/backup-format.ts';
-import { followsGap } from '../../../broker/backup/copy/offset-gaps.ts';
+import { followsGap } from '../../../broker/backup/upload/offset-gaps.ts';
 import { min64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';

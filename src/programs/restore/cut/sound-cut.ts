@@ -6,7 +6,7 @@ import {
   type PartitionEntry,
   realEntry,
 } from '../../../broker/backup/format/backup-format.ts';
-import { startAt } from '../../../broker/backup/copy/earlier-starts.ts';
+import { startAt } from '../../../broker/backup/upload/earlier-starts.ts';
 import { add64, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import { mapLimited } from '../../../common/base/slots.ts';
 import { epochAt } from '../../../broker/tiered/lineage.ts';

@@ -1,6 +1,6 @@
 import type { BackupState } from '../../../broker/backup/format/backup-folder.ts';
 import { entryKey } from '../../../broker/backup/format/backup-format.ts';
-import { RECENT_MS } from '../../../broker/backup/copy/copy-plan.ts';
+import { RECENT_MS } from '../../../broker/backup/upload/upload-plan.ts';
 import type { MetadataImage } from '../../../broker/metadata/image/metadata-image.ts';
 import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 

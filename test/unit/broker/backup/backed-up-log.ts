@@ -2,7 +2,7 @@ import { BackupFolder, backupName } from '../../../../src/broker/backup/format/b
 import type { PartitionEntry, Piece } from '../../../../src/broker/backup/format/backup-format.ts';
 import { BackupKey } from '../../../../src/broker/backup/format/backup-key.ts';
 import { BackupWriter } from '../../../../src/broker/backup/backup-writer.ts';
-import { CleanerHolds } from '../../../../src/broker/backup/copy/cleaner-holds.ts';
+import { CleanerHolds } from '../../../../src/broker/backup/upload/cleaner-holds.ts';
 import { silentLogger } from '../../../../src/common/base/logger.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import { metadataRecord } from '../../../../src/broker/metadata/records/metadata-record.ts';

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { BackupKey } from '../../../../src/broker/backup/format/backup-key.ts';
 import { BackupWriter } from '../../../../src/broker/backup/backup-writer.ts';
-import { CleanerHolds } from '../../../../src/broker/backup/copy/cleaner-holds.ts';
+import { CleanerHolds } from '../../../../src/broker/backup/upload/cleaner-holds.ts';
 import { RESTORED_FROM_KEY } from '../../../../src/broker/backup/store-read-only.ts';
 import { silentLogger } from '../../../../src/common/base/logger.ts';
 import {

@@ -2,7 +2,7 @@ import { BackupFolder, backupName } from '../../../../src/broker/backup/format/b
 import { entryKey } from '../../../../src/broker/backup/format/backup-format.ts';
 import { BackupKey } from '../../../../src/broker/backup/format/backup-key.ts';
 import { BackupWriter } from '../../../../src/broker/backup/backup-writer.ts';
-import { CleanerHolds } from '../../../../src/broker/backup/copy/cleaner-holds.ts';
+import { CleanerHolds } from '../../../../src/broker/backup/upload/cleaner-holds.ts';
 import { type Logger, silentLogger } from '../../../../src/common/base/logger.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import type { MetadataImage } from '../../../../src/broker/metadata/image/metadata-image.ts';

@@ -2,7 +2,7 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFile
 import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { RECENT_MS } from '../../../../src/broker/backup/copy/copy-plan.ts';
+import { RECENT_MS } from '../../../../src/broker/backup/upload/upload-plan.ts';
 import { listAcls } from '../../../../src/common/client/admin/acls.ts';
 import { deleteRecords } from '../../../../src/common/client/admin/delete-records.ts';
 import { describeScramUsers } from '../../../../src/common/client/admin/scram-users.ts';

@@ -4,7 +4,7 @@ import { randomUuid } from '../../../../src/common/base/uuid.ts';
 import { type EpochEntry, formatEpochs } from '../../../../src/broker/log/state/leader-epoch-file-cache.ts';
 import { ProducerSnapshotFile } from '../../../../src/broker/log/producers/producer-snapshot-file.ts';
 import type { ProducerStateEntry } from '../../../../src/broker/log/producers/producer-state-entry.ts';
-import type { SegmentIndexFiles } from '../../../../src/broker/tiered/local/segment-copy.ts';
+import type { SegmentIndexFiles } from '../../../../src/broker/tiered/local/segment-upload.ts';
 import { metadataRecord } from '../../../../src/broker/metadata/records/metadata-record.ts';
 import { planPartition } from '../../../../src/programs/restore/source/partition-plan.ts';
 import type { RestoreSource } from '../../../../src/programs/restore/source/restore-source.ts';

@@ -1,7 +1,7 @@
 import { backupRootOf } from '../../../backup/format/backup-folder.ts';
 import { backupKeyOf } from '../../../backup/format/backup-key.ts';
 import { BackupWriter } from '../../../backup/backup-writer.ts';
-import { CleanerHolds } from '../../../backup/copy/cleaner-holds.ts';
+import { CleanerHolds } from '../../../backup/upload/cleaner-holds.ts';
 import type { TierConfig } from '../../../../common/config/tier/tier-config.ts';
 import type { BrokerServices } from '../../services/broker-services.ts';
 import type { BrokerTier } from '../../services/broker-tier.ts';

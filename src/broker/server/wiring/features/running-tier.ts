@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { backupCopy } from '../../../backup/backup-copy.ts';
+import { backupRepairSource } from '../../../backup/backup-repair-source.ts';
 import { BackupFolder, backupName, backupRootOf } from '../../../backup/format/backup-folder.ts';
 import { hasBackupKey } from '../../../backup/format/backup-key.ts';
 import { SegmentKeeper } from '../../../backup/segments/segment-keeper.ts';
@@ -8,7 +8,7 @@ import type { BackupStatus } from '../../../backup/backup-status.ts';
 import { isStoreReadOnly } from '../../../backup/store-read-only.ts';
 import type { TierConfig } from '../../../../common/config/tier/tier-config.ts';
 import type { RemoteLog } from '../../../tiered/local/remote-log.ts';
-import type { CopySource } from '../../../healing/repair/copy-source.ts';
+import type { RepairSource } from '../../../healing/repair/repair-source.ts';
 import type { UnifiedLog } from '../../../log/unified-log.ts';
 import type { MetadataDelta } from '../../../metadata/image/metadata-delta.ts';
 import type { MetadataImage } from '../../../metadata/image/metadata-image.ts';
@@ -26,7 +26,7 @@ import type { PartitionTierStatus, TierTotals, UnknownTopic } from '../../../tie
 import { OwnerRecords } from '../../../tiered/owner/owner-records.ts';
 import { StoreOwnership } from '../../../tiered/owner/store-ownership.ts';
 import { RemoteReader } from '../../../tiered/read/remote-reader.ts';
-import { tierCopy } from '../../../tiered/read/tier-copy.ts';
+import { tierRepairSource } from '../../../tiered/read/tier-repair-source.ts';
 import type { Permit } from '../../../tiered/store/read-only-guard.ts';
 import { checkFolderOf } from '../../../tiered/store/store-check.ts';
 import type { BrokerServices } from '../../services/broker-services.ts';
@@ -189,18 +189,18 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     return this.manager.remoteOf(log)?.soundLineage;
   }
 
-  copiesOf(log: UnifiedLog): CopySource[] {
+  repairSourcesOf(log: UnifiedLog): RepairSource[] {
     const { runtime, clusterId } = this.services;
     const { topicId } = log;
     const lineage = this.manager.remoteOf(log)?.repairLineage;
-    const copies = log.isTiered ? [tierCopy(this.reader, lineage)] : [];
+    const copies = log.isTiered ? [tierRepairSource(this.reader, lineage)] : [];
     const catalog = this.services.metadata().topics.topic(InternalTopic.REMOTE_LOG_METADATA);
     // The backup in a store that this cluster does not own may be of another cluster with the same name.
     const hasBackup = this.backupWriter.status.state === 'on' && !this.ownership.isFenced;
     if (!hasBackup || catalog === undefined || topicId === undefined) return copies;
     const folder = new BackupFolder(this.store.objects, this.backupRoot, backupName(clusterId, catalog.id));
     const { partition } = log.topicPartition;
-    return [...copies, backupCopy(folder, { topicId, partition }, runtime.turns.background.pause)];
+    return [...copies, backupRepairSource(folder, { topicId, partition }, runtime.turns.background.pause)];
   }
 
   remoteOf(log: UnifiedLog): RemoteLog | undefined {

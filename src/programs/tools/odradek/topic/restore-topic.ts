@@ -19,7 +19,7 @@ import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 import { printReport, restoreProgress } from '../cluster/restore-output.ts';
 import { untilMsOf } from '../cluster/until-option.ts';
-import { RECENT_MS } from '../../../../broker/backup/copy/copy-plan.ts';
+import { RECENT_MS } from '../../../../broker/backup/upload/upload-plan.ts';
 import { restoreMarks } from '../../../../common/client/admin/configs.ts';
 import { RETENTION_PAUSED_KEY } from '../../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { checksumOf, LOG_FORMAT, parseMark, type RestoreMark } from '../../../restore/topic/restore-mark.ts';

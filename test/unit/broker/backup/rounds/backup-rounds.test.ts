@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { CleanerHolds } from '../../../../../src/broker/backup/copy/cleaner-holds.ts';
-import { PartitionCopier } from '../../../../../src/broker/backup/copy/partition-copier.ts';
-import { UnpublishedPieces } from '../../../../../src/broker/backup/copy/unpublished-pieces.ts';
+import { CleanerHolds } from '../../../../../src/broker/backup/upload/cleaner-holds.ts';
+import { PartitionUploader } from '../../../../../src/broker/backup/upload/partition-uploader.ts';
+import { UnpublishedPieces } from '../../../../../src/broker/backup/upload/unpublished-pieces.ts';
 import { brokerConfig } from '../../../../support/broker-config.ts';
 import type { StoreRequest } from '../../../../support/memory-store.ts';
 import { ledBy } from '../backup-samples.ts';
@@ -153,7 +153,7 @@ describe('a complete backup', () => {
     const holds = new CleanerHolds(site.runtime.clock, 30_000);
     holds.beginRound([log]);
     log.maybeIncrementLogStartOffset(2, 'DeleteRecords', 'request');
-    const copier = new PartitionCopier({
+    const uploader = new PartitionUploader({
       level: 0,
       capturedMs: 1,
       missing: new Set(),
@@ -173,7 +173,7 @@ describe('a complete backup', () => {
       epochStartOffset: 0,
       isStillLed: () => true,
     };
-    expect(await copier.copy(led, undefined)).toMatchObject({
+    expect(await uploader.upload(led, undefined)).toMatchObject({
       logStartOffset: 0,
       baseOffset: 2,
       endOffset: 3,

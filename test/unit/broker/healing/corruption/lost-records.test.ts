@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { offsetPrefix } from '../../../../../src/broker/log/format/log-file-names.ts';
 import { tierOf } from '../../../../../src/broker/tiered/local/log-tier.ts';
-import { AbsentError } from '../../../../../src/broker/healing/repair/copy-source.ts';
+import { AbsentError } from '../../../../../src/broker/healing/repair/repair-source.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { NOW_MS } from '../../../../support/manual-runtime.ts';
@@ -442,7 +442,7 @@ test('a truncation into lost records that nobody has missed yet leaves no gap', 
 test('a segment that has lost its end is not uploaded', async () => {
   const before = await filled();
   const own = await before.restart('stop', () => cut(before, 10, 3), before.log.config, { hasTier: true });
-  await expect(tierOf(own.log).openCopy(10)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+  await expect(tierOf(own.log).openUpload(10)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
 });
 
 test('a look-up by time does not skip lost records', async () => {

@@ -4,9 +4,9 @@ import {
   formatEpochs,
   LeaderEpochFileCache,
 } from '../../../../../src/broker/log/state/leader-epoch-file-cache.ts';
-import type { CopySource } from '../../../../../src/broker/healing/repair/copy-source.ts';
+import type { RepairSource } from '../../../../../src/broker/healing/repair/repair-source.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
-import { openCopy } from '../../../../../src/broker/tiered/local/segment-copies.ts';
+import { openUpload } from '../../../../../src/broker/tiered/local/segment-uploads.ts';
 import { finished, rangesOf } from '../corruption/corruption-fixture.ts';
 import { batchOf, DIRECTORY, readAll } from '../../log/log-fixture.ts';
 import { Replica, uncheckedSource } from './repair-fixture.ts';
@@ -49,7 +49,7 @@ async function withStaleBatch(epoch: number): Promise<Replica> {
   return before.restart('stop', () => before.runtime.disk.corrupt(path, position, stale.bytes));
 }
 
-function uncommittedSource(bytes: Buffer): CopySource {
+function uncommittedSource(bytes: Buffer): RepairSource {
   const { name, read } = uncheckedSource(bytes);
   return { name, read: async offset => ({ ...(await read(offset)), highWatermark: 12 }) };
 }
@@ -114,13 +114,13 @@ test('a recorded epoch that is too high lets no other history replace a sound ba
 });
 
 /** A source whose batch at offset 16 has a flipped bit in byte `at`. */
-function flippedAt16(replica: Replica, at: number): CopySource {
+function flippedAt16(replica: Replica, at: number): RepairSource {
   const { bytes } = replica;
   bytes[8 * SIZE + at]! ^= 0x10;
   return uncheckedSource(bytes, replica.bytes);
 }
 
-test.each<[string, (other: Replica) => CopySource]>([
+test.each<[string, (other: Replica) => RepairSource]>([
   ['is down', other => ({ ...other.source, read: () => Promise.reject(new Error('it is not running')) })],
   ['is corrupt there', other => flippedAt16(other, 70)],
   ['has a corrupt epoch there', other => flippedAt16(other, 15)],
@@ -243,7 +243,7 @@ test.each(['4 13', '4 16', '4 06'])(
   async wrong => {
     const own = await withEntry('4 12', wrong);
     await own.scrub();
-    await expect(finished(own.runtime, openCopy(own.log, wrong === '4 06' ? 0 : 10))).rejects.toThrow(
+    await expect(finished(own.runtime, openUpload(own.log, wrong === '4 06' ? 0 : 10))).rejects.toThrow(
       'remove that file',
     );
   },

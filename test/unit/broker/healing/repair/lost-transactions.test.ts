@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { AbsentError } from '../../../../../src/broker/healing/repair/copy-source.ts';
+import { AbsentError } from '../../../../../src/broker/healing/repair/repair-source.ts';
 import { keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
 import { markerOf } from '../../log/log-fixture.ts';
 import { rangesOf } from '../corruption/corruption-fixture.ts';

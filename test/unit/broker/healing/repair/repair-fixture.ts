@@ -3,10 +3,10 @@ import { checkerOf } from '../../../../../src/broker/healing/corruption/log-chec
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { removalsOf } from '../../../../../src/broker/log/state/removal-history.ts';
 import {
-  type CopySource,
-  CorruptCopyError,
-  NoCopyError,
-} from '../../../../../src/broker/healing/repair/copy-source.ts';
+  type RepairSource,
+  CorruptSourceError,
+  UnfitSourceError,
+} from '../../../../../src/broker/healing/repair/repair-source.ts';
 import { LogRepairer } from '../../../../../src/broker/healing/repair/log-repairer.ts';
 import { THIS_BROKER } from '../../../../../src/broker/healing/repair/repair-attempt.ts';
 import { HealingJournal } from '../../../../../src/common/base/cause-journal.ts';
@@ -31,7 +31,7 @@ export class Replica {
   readonly logger: MemoryLogger;
   readonly healing: HealingJournal;
   readonly repairer: LogRepairer;
-  sources: CopySource[] = [];
+  sources: RepairSource[] = [];
   isEnabled = true;
   leader: string | undefined = THIS_BROKER;
 
@@ -162,7 +162,7 @@ export class Replica {
   }
 
   /** Finds the corruption, and lets the repairer make its first attempts. */
-  async repairFrom(...sources: CopySource[]): Promise<void> {
+  async repairFrom(...sources: RepairSource[]): Promise<void> {
     this.sources = sources;
     await this.scrub();
     this.repairer.start();
@@ -185,7 +185,7 @@ export class Replica {
   }
 
   /** This replica as a repair reads it. */
-  get source(): CopySource {
+  get source(): RepairSource {
     const read = async (offset: Offset) => {
       const { log } = this;
       const known = { highWatermark: log.highWatermark, removals: removalsOf(log.local) };
@@ -194,7 +194,10 @@ export class Replica {
       } catch (error) {
         const [range] = log.corruption.overlapping(offset, Number(offset) + 1);
         const lostUpTo = range && range.position === range.endPosition ? range.endOffset : -1;
-        throw new (offset < log.logEndOffset ? CorruptCopyError : NoCopyError)(String(error), lostUpTo);
+        throw new (offset < log.logEndOffset ? CorruptSourceError : UnfitSourceError)(
+          String(error),
+          lostUpTo,
+        );
       }
     };
     return { name: 'broker 2', read };
@@ -202,7 +205,7 @@ export class Replica {
 }
 
 /** A source that serves `bytes` without a check, as Apache Kafka does. `pristine` gives the positions of the batches. */
-export function uncheckedSource(bytes: Buffer, pristine = bytes): CopySource {
+export function uncheckedSource(bytes: Buffer, pristine = bytes): RepairSource {
   const read = async (offset: Offset) =>
     bytes.subarray(
       [...batchesOf(pristine)].find(batch => batch.lastOffset >= offset)?.position ?? bytes.length,

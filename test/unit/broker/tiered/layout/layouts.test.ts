@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { MalformedError } from '../../../../../src/common/base/bytes/byte-reader.ts';
 import { compress, prepareCodecs } from '../../../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
-import type { SegmentIndexFiles } from '../../../../../src/broker/tiered/local/segment-copy.ts';
+import type { SegmentIndexFiles } from '../../../../../src/broker/tiered/local/segment-upload.ts';
 import { AivenLayout } from '../../../../../src/broker/tiered/layout/aiven-layout.ts';
 import { decodeManifest } from '../../../../../src/broker/tiered/layout/aiven-manifest.ts';
 import { LocalTieredLayout } from '../../../../../src/broker/tiered/layout/local-tiered-layout.ts';

@@ -4,14 +4,14 @@ import type { EpochEntry } from '../../../../../src/broker/log/state/leader-epoc
 import { type AbortedTransaction, LoadedSlice } from '../../../../../src/broker/log/read/fetch-data-info.ts';
 import type { TimestampAndOffset } from '../../../../../src/broker/log/read/log-offset-lookup.ts';
 import type { RemoteLog, RemoteRead } from '../../../../../src/broker/tiered/local/remote-log.ts';
-import type { SegmentCopy } from '../../../../../src/broker/tiered/local/segment-copy.ts';
+import type { SegmentUpload } from '../../../../../src/broker/tiered/local/segment-upload.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import { batchesOf, type RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 
 interface StoredSegment {
   readonly partition: number;
-  readonly copy: SegmentCopy;
+  readonly copy: SegmentUpload;
   readonly batches: readonly RecordBatch[];
   readonly history: readonly EpochEntry[];
 }
@@ -32,7 +32,7 @@ export class FakeTier {
     const { partition } = log.topicPartition;
     for (const { baseOffset, nextOffset } of tierOf(log).closedSegments(log.logStartOffset)) {
       if (nextOffset > upTo || this.of(log).isCopied(baseOffset, nextOffset)) continue;
-      const copy = (await tierOf(log).openCopy(baseOffset))!;
+      const copy = (await tierOf(log).openUpload(baseOffset))!;
       const bytes = Buffer.alloc(copy.sizeInBytes);
       await copy.read(bytes, 0);
       copy.close();

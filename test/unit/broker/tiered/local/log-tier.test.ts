@@ -137,7 +137,7 @@ describe('local retention', () => {
     expect(starts(log)).toEqual([0, 4]);
     expect(() => log.read(0, 10_000, 'txnCommitted', true)).toThrow('may hide the end of the transaction');
     log.roll();
-    await expect(tierOf(log).openCopy(6)).rejects.toThrow('no later segment is copied');
+    await expect(tierOf(log).openUpload(6)).rejects.toThrow('no later segment is copied');
   });
 
   it('waits for the repair of any corruption that a start has skipped, which may begin a transaction', async () => {
@@ -149,7 +149,7 @@ describe('local retention', () => {
     await manager.cleanupLogs();
     expect(starts(log)).toEqual([0, 4]);
     log.roll();
-    await expect(tierOf(log).openCopy(6)).rejects.toThrow('no later segment is copied');
+    await expect(tierOf(log).openUpload(6)).rejects.toThrow('no later segment is copied');
   });
 
   it('keeps the producers of remote segments if a power loss undoes a part of a deletion', async () => {
@@ -341,7 +341,7 @@ describe('a copy of a segment', () => {
       [2, 4],
       [4, 6],
     ]);
-    const copy = (await tierOf(log).openCopy(2))!;
+    const copy = (await tierOf(log).openUpload(2))!;
     const bytes = Buffer.alloc(copy.sizeInBytes);
     await copy.read(bytes, 0);
     const file = (suffix: string) => runtime.disk.contentOf(snapshotPath(2).replace('snapshot', suffix));
@@ -350,7 +350,7 @@ describe('a copy of a segment', () => {
     );
     expect(copy).toMatchObject({ maxTimestamp: NOW_MS, epochs: [{ epoch: 1, startOffset: 2 }] });
     expect(copy.indexes.leaderEpochs.toString()).toBe('0\n2\n0 0\n1 2\n');
-    expect(await tierOf(log).openCopy(6)).toBeUndefined();
+    expect(await tierOf(log).openUpload(6)).toBeUndefined();
     log.truncateTo(3);
     await expect(copy.read(bytes, 0)).rejects.toMatchObject({ code: Errors.REPLICA_NOT_AVAILABLE });
     copy.close();
@@ -364,7 +364,7 @@ describe('a copy of a segment', () => {
     disk.removeFileSync(snapshotPath(4));
     disk.corrupt(snapshotPath(2), 12, Buffer.of(0xff));
     const { log } = await open(before.tier, {}, disk);
-    const { producerSnapshot } = (await tierOf(log).openCopy(2))!.indexes;
+    const { producerSnapshot } = (await tierOf(log).openUpload(2))!.indexes;
     expect(ProducerSnapshotFile.parse(producerSnapshot)[0]!.lastSequence).toBe(3);
     expect(producerSnapshot).toEqual(expected);
   });
@@ -377,7 +377,7 @@ describe('a copy of a segment', () => {
       await closeManager(before);
       disk.corrupt(snapshotPath(0).replace('snapshot', 'log'), at, Buffer.of(0xff));
       const { log } = await open(before.tier, {}, disk);
-      await expect(tierOf(log).openCopy(0)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+      await expect(tierOf(log).openUpload(0)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
       log.maybeIncrementLogStartOffset(2, 'DeleteRecords');
       await before.tier.copy(log);
       expect(before.tier.segments.map(({ copy }) => copy.baseOffset)).toEqual([2, 4]);
@@ -390,7 +390,7 @@ describe('a copy of a segment', () => {
     log.appendAsLeader(batchOf(), 3);
     log.roll();
     await runtime.settle();
-    expect((await tierOf(log).openCopy(0))!.epochs).toEqual([
+    expect((await tierOf(log).openUpload(0))!.epochs).toEqual([
       { epoch: 0, startOffset: 0 },
       { epoch: 3, startOffset: 1 },
     ]);

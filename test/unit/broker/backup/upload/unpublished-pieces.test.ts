@@ -1,4 +1,4 @@
-import { copySizes } from '../../../../../src/broker/backup/copy/partition-copier.ts';
+import { uploadSizes } from '../../../../../src/broker/backup/upload/partition-uploader.ts';
 import { afterAll, beforeEach, expect, test } from 'vitest';
 import type { StoreFault } from '../../../../support/memory-store.ts';
 import { broker } from '../../server/handlers/cluster-image.ts';
@@ -12,9 +12,9 @@ const DATA_BYTES = TEXTS.length * RECORD_BYTES;
 let site: BackupSite;
 let replica: Replica;
 
-const usualSizes = { ...copySizes };
-Object.assign(copySizes, { sealedMinBytes: 4_000, objectBytes: 8_000 });
-afterAll(() => void Object.assign(copySizes, usualSizes));
+const usualSizes = { ...uploadSizes };
+Object.assign(uploadSizes, { sealedMinBytes: 4_000, objectBytes: 8_000 });
+afterAll(() => void Object.assign(uploadSizes, usualSizes));
 
 beforeEach(async () => {
   site = new BackupSite();

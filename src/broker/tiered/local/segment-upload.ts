@@ -24,13 +24,13 @@ export interface SegmentIndexFiles {
 }
 
 /** A closed segment that is held open for an upload. */
-export interface SegmentCopy extends ClosedSegment {
+export interface SegmentUpload extends ClosedSegment {
   /** The leader epochs of the segment. The first starts at `baseOffset`, or at the log start if that is higher. */
   readonly epochs: readonly EpochEntry[];
   readonly indexes: SegmentIndexFiles;
   /**
-   * Fills `target` with the bytes of the `.log` file from `position` on. Rejects with `KafkaError` if the disk fails, or
-   * if the log was truncated or closed since the copy was opened.
+   * Fills `target` with the bytes of the `.log` file from `position` on. Rejects with `KafkaError` if the disk fails,
+   * or if the log was truncated or closed since the upload was opened.
    */
   read(target: Buffer, position: number): Promise<void>;
   close(): void;

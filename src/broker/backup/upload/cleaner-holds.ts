@@ -4,7 +4,7 @@ import type { Hold } from '../../log/state/holds.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
-import { type Compaction, hasTransactions, RECENT_MS } from './copy-plan.ts';
+import { type Compaction, hasTransactions, RECENT_MS } from './upload-plan.ts';
 import type { CapturedStart } from './earlier-starts.ts';
 
 /** As a rule, a restore turns a log back by less than one interval and this time. */

@@ -25,7 +25,7 @@ async function filled(tier = new FakeTier()): Promise<Replica> {
 }
 
 const copyOf = ({ log, runtime }: Replica, baseOffset: number) =>
-  finished(runtime, tierOf(log).openCopy(baseOffset));
+  finished(runtime, tierOf(log).openUpload(baseOffset));
 
 test.each([
   ['checksum', 70],

@@ -1,8 +1,8 @@
 import { INT64_MAX, type Offset } from '../../../common/base/int64.ts';
 import type { Removals } from '../../log/state/removal-history.ts';
 
-/** The result of one read from a {@link CopySource}. */
-export interface Copy {
+/** The result of one read from a {@link RepairSource}. */
+export interface SourceRead {
   /** Unchecked batches. The last one may be incomplete. Empty if the source ends below the offset. */
   readonly records: Buffer;
   /** The records from this offset on may be uncommitted. Left out if all are committed. */
@@ -12,21 +12,21 @@ export interface Copy {
 }
 
 /** A place that may have a good copy of a log's records. It holds only records of the same topic id and cluster. */
-export interface CopySource {
+export interface RepairSource {
   /** For messages: `broker 2`, `the tier`, `the backup`. */
   readonly name: string;
   /**
-   * Reads from the batch that holds or follows `offset`. Rejects with {@link NoCopyError} if the source lacks it. Any
-   * other error means that the source is unavailable.
+   * Reads from the batch that holds or follows `offset`. Rejects with {@link UnfitSourceError} if the source lacks it.
+   * Any other error means that the source is unavailable.
    */
-  read(offset: Offset): Promise<Copy>;
+  read(offset: Offset): Promise<SourceRead>;
 }
 
 /** A repair cannot be done now. The log is unchanged, and the message tells the operator why. */
 export class RepairRefusedError extends Error {}
 
-/** A source has responded, and has no copy that fits. */
-export class NoCopyError extends RepairRefusedError {
+/** A source has responded, and has no records that fit. */
+export class UnfitSourceError extends RepairRefusedError {
   /** The source is known to have no byte from the wanted offset up to this one. */
   readonly endOffset: Offset;
 
@@ -37,11 +37,11 @@ export class NoCopyError extends RepairRefusedError {
 }
 
 /** The wanted offset is outside the records of a source. */
-export class AbsentError extends NoCopyError {
+export class AbsentError extends UnfitSourceError {
   constructor(offset: Offset, endOffset: Offset = INT64_MAX) {
     super(`it does not have offset ${offset}`, endOffset);
   }
 }
 
 /** The source's own log has a corrupt or lost range there, which it may still fill. */
-export class CorruptCopyError extends NoCopyError {}
+export class CorruptSourceError extends UnfitSourceError {}

@@ -11,7 +11,7 @@ const WAIT_STEP_MS = 500;
  * Limits the bytes that a broker uploads (KIP-956). Apache Kafka waits before a segment and then sends all of it. Here
  * each piece of an upload waits, so a burst is at most one window of the quota and one piece.
  */
-export class CopyQuota {
+export class UploadQuota {
   /** The sum of all waits. */
   throttledMs = 0;
   private readonly runtime: Runtime;

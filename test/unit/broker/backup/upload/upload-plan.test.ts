@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { type Piece, SEALED } from '../../../../../src/broker/backup/format/backup-format.ts';
 import {
-  type CopyRequest,
+  type UploadRequest,
   levelOfRound,
   type PlannedLog,
-  planCopy,
+  planUpload,
   RECENT_MS,
   TOP_LEVEL,
-} from '../../../../../src/broker/backup/copy/copy-plan.ts';
+} from '../../../../../src/broker/backup/upload/upload-plan.ts';
 import { Lineage } from '../../../../../src/broker/tiered/lineage.ts';
 import { type RemoteSegment, SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
 import { entry, NOW_MS, piece } from '../backup-samples.ts';
@@ -18,8 +18,8 @@ const PIECES = [piece(0, 10), piece(10, 20), piece(20, 30)];
 const COMPACTED = { cleanupPolicy: new Set(['compact']) } as PlannedLog['config'];
 
 /** The plan for a log of 40 records, of which 30 are backed up: base offset, ends of the kept pieces, start of the copy. */
-function plan(log: Partial<PlannedLog> = {}, more: Partial<CopyRequest> = {}) {
-  const { baseOffset, kept, ...rest } = planCopy({
+function plan(log: Partial<PlannedLog> = {}, more: Partial<UploadRequest> = {}) {
+  const { baseOffset, kept, ...rest } = planUpload({
     log: {
       logStartOffset: 0,
       localLogStartOffset: log.logStartOffset ?? 0,

@@ -1,6 +1,6 @@
 import { max64, type Offset } from '../../../common/base/int64.ts';
 import type { PartitionEntry } from '../format/backup-format.ts';
-import { type DeletedRecords, RECENT_MS } from './copy-plan.ts';
+import { type DeletedRecords, RECENT_MS } from './upload-plan.ts';
 
 /*
  * Kafka Streams deletes the records of a repartition topic when it has committed their results, and the share

@@ -1,12 +1,12 @@
 import { diff64, max64, type Offset } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
-import type { ClosedSegment } from '../local/segment-copy.ts';
+import type { ClosedSegment } from '../local/segment-upload.ts';
 import { tierOf } from '../local/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Lineage } from '../lineage.ts';
 
 /** Whether the closed segments of a topic go to the tier. */
-export function isCopying({ remoteStorageEnable, remoteCopyDisable }: LogConfig): boolean {
+export function isUploadEnabled({ remoteStorageEnable, remoteCopyDisable }: LogConfig): boolean {
   return remoteStorageEnable && !remoteCopyDisable;
 }
 
@@ -16,7 +16,7 @@ export function firstUncopied(log: UnifiedLog, lineage: Lineage): Offset {
 }
 
 /** The oldest closed segment that the tier lacks, if it has no open transaction and has waited long enough. */
-export function nextToCopy(log: UnifiedLog, lineage: Lineage, nowMs: number): ClosedSegment | undefined {
+export function nextToUpload(log: UnifiedLog, lineage: Lineage, nowMs: number): ClosedSegment | undefined {
   const from = firstUncopied(log, lineage);
   if (from >= log.segments.active.baseOffset) return undefined;
   const [segment] = tierOf(log).closedSegments(from);
@@ -37,7 +37,7 @@ function hasWaited(config: LogConfig, ageMs: number, newerBytes: () => number): 
   const lagMs = lagOf(config.remoteCopyLagMs, config.localRetentionMs, config.retentionMs);
   const lagBytes = lagOf(config.remoteCopyLagBytes, config.localRetentionBytes, config.retentionBytes);
   if (lagMs === 0 || lagBytes === 0) return true;
-  // A timestamp of the future would hold back the copy for an unknown time.
+  // A timestamp of the future would hold back the upload for an unknown time.
   if (lagMs > 0 && (ageMs < 0 || ageMs >= lagMs)) return true;
   return lagBytes > 0 && newerBytes() >= lagBytes;
 }

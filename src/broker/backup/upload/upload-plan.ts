@@ -53,7 +53,7 @@ export interface DeletedRecords {
   readonly readableFrom: Offset;
 }
 
-export interface CopyRequest {
+export interface UploadRequest {
   readonly log: PlannedLog;
   readonly compaction: Pick<Compaction, 'knownTo' | 'isSettled'>;
   /** The finished remote segments; `undefined` if the topic is not tiered. */
@@ -71,15 +71,15 @@ export interface CopyRequest {
 }
 
 /** The next entry of a partition has the pieces `kept`, and new ones with the records in [`from`, `endOffset`). */
-export interface CopyPlan {
+export interface UploadPlan {
   readonly baseOffset: Offset;
   readonly kept: readonly Piece[];
   readonly from: Offset;
   readonly endOffset: Offset;
 }
 
-/** Decides what a round copies from a log. Pieces are merged by copying their records from the log again. */
-export function planCopy(request: CopyRequest): CopyPlan {
+/** Decides what a round uploads from a log. Pieces are merged by copying their records from the log again. */
+export function planUpload(request: UploadRequest): UploadPlan {
   const { log, compaction, deleted, previous, missing, level } = request;
   const old = previous?.pieces ?? [];
   const agreeing = leading(old, piece => isInLog(piece.endOffset, previous!, log));
@@ -126,7 +126,7 @@ export function isInLog(endOffset: Offset, entry: PartitionEntry, log: PlannedLo
 }
 
 /** The offset from which the backup must hold the records: the log start, or the end of a remote segment. */
-function baseOf(request: CopyRequest, pieces: readonly Piece[], committed: Offset): Offset {
+function baseOf(request: UploadRequest, pieces: readonly Piece[], committed: Offset): Offset {
   const { log, lineage, previous, nowMs } = request;
   const { logStartOffset, localLogStartOffset } = log;
   if (lineage === 'not-loaded') {
@@ -152,13 +152,16 @@ function baseOf(request: CopyRequest, pieces: readonly Piece[], committed: Offse
   return max64(boundaryUpTo(settled), min64(previous.baseOffset, copiedTo));
 }
 
-/** No marker of the segment is newer. The time of its copy bounds timestamps that producers have set in the future. */
+/**
+ * No marker of the segment is newer. The time of its upload bounds timestamps that producers have set in the
+ * future.
+ */
 function lastMarkerMs({ maxTimestamp, changedMs }: RemoteSegment): number {
   return Number(changedMs < 0 ? maxTimestamp : min64(maxTimestamp, changedMs));
 }
 
 /** Whether the pieces of a compacted log take so much room that it is copied from its start. */
-function isWasteful({ log, compaction, nowMs }: CopyRequest, kept: readonly Piece[]): boolean {
+function isWasteful({ log, compaction, nowMs }: UploadRequest, kept: readonly Piece[]): boolean {
   if (!log.config.cleanupPolicy.has('compact')) return false;
   // Small pieces keep their shared objects alive.
   const unmerged = kept.filter(

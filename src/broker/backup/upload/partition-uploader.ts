@@ -7,7 +7,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { Lineage } from '../../tiered/lineage.ts';
 import { type PartitionEntry, type Piece, SEALED } from '../format/backup-format.ts';
-import { type CopyPlan, hasTransactions, planCopy, TOP_LEVEL } from './copy-plan.ts';
+import { type UploadPlan, hasTransactions, planUpload, TOP_LEVEL } from './upload-plan.ts';
 import type { CleanerHolds } from './cleaner-holds.ts';
 import { startsOf } from './earlier-starts.ts';
 import { namedSegments } from '../format/named-segments.ts';
@@ -23,10 +23,10 @@ const MIXED_MAX_BYTES = 256 * 1024;
 const ALL_TOPICS = '';
 
 /** The simulator lowers these sizes, because its logs are small. */
-export const copySizes = {
+export const uploadSizes = {
   /** A piece of this size gets an object to itself, so that its space is freed as soon as its records go. */
   sealedMinBytes: 4 * 1024 * 1024,
-  /** When the unwritten objects have this size together, the largest is written. It bounds the memory of a copy. */
+  /** When the unwritten objects have this size together, the largest is written. It bounds the memory of an upload. */
   objectBytes: 8 * 1024 * 1024,
 };
 
@@ -43,7 +43,7 @@ export interface LedPartition {
   isStillLed(): boolean;
 }
 
-export interface CopyRound {
+export interface UploadRound {
   readonly level: number;
   readonly capturedMs: number;
   readonly missing: ReadonlySet<string>;
@@ -67,16 +67,16 @@ interface SharedObject {
   sizeInBytes: number;
 }
 
-/** Copies the records of one round into objects. Small pieces share objects, but a busy topic gets its own. */
-export class PartitionCopier {
-  private readonly round: CopyRound;
+/** Uploads the records of one round into objects. Small pieces share objects, but a busy topic gets its own. */
+export class PartitionUploader {
+  private readonly round: UploadRound;
   /** The objects that are being filled, by topic id or {@link ALL_TOPICS}. */
   private readonly shared = new Map<string, SharedObject>();
   private unwrittenBytes = 0;
   /** The size of all small pieces of each topic. */
   private readonly smallBytes = new Map<Uuid, number>();
 
-  constructor(round: CopyRound) {
+  constructor(round: UploadRound) {
     this.round = round;
   }
 
@@ -84,10 +84,10 @@ export class PartitionCopier {
    * Returns the next entry of a partition, which is valid after {@link flush}. Rejects with `KafkaError` if the log
    * cannot be read, and with `StoreError`.
    */
-  async copy(led: LedPartition, previous: PartitionEntry | undefined): Promise<PartitionEntry> {
+  async upload(led: LedPartition, previous: PartitionEntry | undefined): Promise<PartitionEntry> {
     const { round } = this;
     const { log, highWatermark } = led;
-    // A deletion of records during the copy moves the log start, and cuts the epochs with it.
+    // A deletion of records during the upload moves the log start, and cuts the epochs with it.
     const start = round.holds.startOf(log);
     const firstOffset = log.isTiered ? 0 : log.segments.first!.baseOffset;
     const allStarts = start && startsOf(start, firstOffset, previous, round.capturedMs);
@@ -106,25 +106,25 @@ export class PartitionCopier {
     const request = { log, lineage, highWatermark, isTransactional, previous, missing: round.missing };
     const compaction = round.holds.compactionOf(log);
     const deleted = starts && { ...starts, isSameEpoch: previous?.leaderEpoch === led.leaderEpoch };
-    const planAt = (level: number): CopyPlan =>
-      planCopy({ ...request, compaction, deleted, level, nowMs: round.capturedMs });
+    const planAt = (level: number): UploadPlan =>
+      planUpload({ ...request, compaction, deleted, level, nowMs: round.capturedMs });
     let plan = planAt(round.level);
     let chunk = await this.read(log, plan.from, plan.endOffset);
-    const isLarge = chunk.bytes.length >= copySizes.sealedMinBytes;
+    const isLarge = chunk.bytes.length >= uploadSizes.sealedMinBytes;
     if (isLarge && plan.kept.length > 0 && plan.kept.at(-1)!.level !== SEALED) {
       // Small pieces before a sealed one would never be merged, and would keep their shared objects alive.
       plan = planAt(TOP_LEVEL);
       chunk = await this.read(log, plan.from, plan.endOffset);
     }
-    let copied = await this.copyFrom(chunk, led, plan);
-    if (copied === undefined) {
+    let uploaded = await this.uploadFrom(chunk, led, plan);
+    if (uploaded === undefined) {
       plan = { ...plan, kept: [], from: starts?.readableFrom ?? plan.baseOffset };
-      copied = (await this.copyFrom(await this.read(log, plan.from, plan.endOffset), led, plan))!;
+      uploaded = (await this.uploadFrom(await this.read(log, plan.from, plan.endOffset), led, plan))!;
     }
-    const cleanedTo = copied.hasGap ? this.cleanedTo(log) : plan.kept.length > 0 ? previous!.cleanedTo : 0;
+    const cleanedTo = uploaded.hasGap ? this.cleanedTo(log) : plan.kept.length > 0 ? previous!.cleanedTo : 0;
     if (!led.isStillLed()) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
     const { baseOffset } = plan;
-    const endOffset = max64(plan.endOffset, copied.pieces.at(-1)?.endOffset ?? 0);
+    const endOffset = max64(plan.endOffset, uploaded.pieces.at(-1)?.endOffset ?? 0);
     return {
       ...this.leftOut(led),
       isLeftOut: false,
@@ -133,7 +133,7 @@ export class PartitionCopier {
       baseOffset,
       endOffset,
       epochs,
-      pieces: [...plan.kept, ...copied.pieces],
+      pieces: [...plan.kept, ...uploaded.pieces],
       cleanedTo,
       earlierStarts: allStarts?.earlierStarts ?? [],
       ...namedSegments(lineage, { logStartOffset, baseOffset }, previous),
@@ -187,10 +187,10 @@ export class PartitionCopier {
    * Stores `first` and the rest of the plan. Resolves with `undefined` if the new pieces cannot follow the kept ones:
    * compaction may have removed a tombstone or a marker that the kept records need.
    */
-  private async copyFrom(first: Chunk, led: LedPartition, plan: CopyPlan) {
+  private async uploadFrom(first: Chunk, led: LedPartition, plan: UploadPlan) {
     const { log } = led;
     const { unpublished, capturedMs } = this.round;
-    const isLarge = first.bytes.length >= copySizes.sealedMinBytes;
+    const isLarge = first.bytes.length >= uploadSizes.sealedMinBytes;
     const pieces: Piece[] = [];
     let hasGap = false;
     for (let chunk = first; ; chunk = await this.read(log, pieces.at(-1)!.endOffset, plan.endOffset)) {
@@ -206,7 +206,7 @@ export class PartitionCopier {
     }
   }
 
-  /** Call it after the last read of a copy that has gaps. */
+  /** Call it after the last read of an upload that has gaps. */
   private cleanedTo(log: UnifiedLog): Offset {
     const { upperBound, isOverrun } = this.round.holds.compactionOf(log);
     if (isOverrun) throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'it was compacted during the copy');
@@ -244,7 +244,7 @@ export class PartitionCopier {
     shared.parts.push(bytes);
     shared.sizeInBytes += bytes.length;
     this.unwrittenBytes += bytes.length;
-    if (this.unwrittenBytes >= copySizes.objectBytes)
+    if (this.unwrittenBytes >= uploadSizes.objectBytes)
       await this.write([...this.shared].reduce((a, b) => (b[1].sizeInBytes > a[1].sizeInBytes ? b : a)));
     return { ...piece, object: shared.name, position, level: round.level };
   }
@@ -255,7 +255,7 @@ export class PartitionCopier {
     let size = 0;
     let endOffset = startOffset;
     let hasGap = false;
-    while (endOffset < limit && size < copySizes.objectBytes) {
+    while (endOffset < limit && size < uploadSizes.objectBytes) {
       let bytes = await readBatches(log, endOffset, limit);
       // A read returns nothing if the cleaner replaces its segment meanwhile.
       for (let retry = 0; bytes.length === 0 && retry < EMPTY_READ_RETRIES; retry++)

@@ -1,28 +1,28 @@
 import { add64 } from '../../../common/base/int64.ts';
 import { randomUuid, type Uuid } from '../../../common/base/uuid.ts';
-import type { ClosedSegment, SegmentCopy } from '../local/segment-copy.ts';
+import type { ClosedSegment, SegmentUpload } from '../local/segment-upload.ts';
 import { tierOf } from '../local/log-tier.ts';
 import { isInLineage } from '../lineage.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
 import type { ObjectSource } from '../store/object-store.ts';
-import type { CopyQuota } from './copy-quota.ts';
-import { isCopying, nextToCopy } from './copy-rules.ts';
+import type { UploadQuota } from './upload-quota.ts';
+import { isUploadEnabled, nextToUpload } from './upload-rules.ts';
 import { type ReplicaTerm, Superseded } from './replica-term.ts';
 import type { TierContext } from './tier-context.ts';
 
 /**
- * Copies the closed segments of leaders to the tier. Each attempt has a new id:
+ * Uploads the closed segments of leaders to the tier. Each attempt has a new id:
  *
  *     COPY_STARTED is committed -> the objects are stored -> COPY_FINISHED is committed
  *
- * So the catalog knows every object, and a crash at any point leaves only an unfinished copy for the next leader.
+ * So the catalog knows every object, and a crash at any point leaves only an unfinished upload for the next leader.
  */
-export class SegmentCopier {
+export class SegmentUploader {
   private readonly context: TierContext;
-  private readonly quota: CopyQuota;
+  private readonly quota: UploadQuota;
   private readonly uploading = new Set<Uuid>();
 
-  constructor(context: TierContext, quota: CopyQuota) {
+  constructor(context: TierContext, quota: UploadQuota) {
     this.context = context;
     this.quota = quota;
   }
@@ -33,12 +33,12 @@ export class SegmentCopier {
   }
 
   hasWork(term: ReplicaTerm): boolean {
-    return this.mayCopy(term) && (term.uploaded !== undefined || this.next(term) !== undefined);
+    return this.mayUpload(term) && (term.uploaded !== undefined || this.next(term) !== undefined);
   }
 
-  /** Copies one segment. Returns false if none is due. */
+  /** Uploads one segment. Returns false if none is due. */
   async step(term: ReplicaTerm): Promise<boolean> {
-    if (!this.mayCopy(term)) return false;
+    if (!this.mayUpload(term)) return false;
     if (term.uploaded === undefined) {
       const next = this.next(term);
       if (next === undefined) return false;
@@ -46,51 +46,55 @@ export class SegmentCopier {
       const [before] = term.remote.soundLineage!.chain.slice(-1);
       if (before !== undefined && before.endOffset >= term.log.logStartOffset)
         term.remote.evidence.suspect(before);
-      const copy = await tierOf(term.log).openCopy(next.baseOffset);
-      if (copy === undefined) return false;
+      const upload = await tierOf(term.log).openUpload(next.baseOffset);
+      if (upload === undefined) return false;
       try {
-        term.uploaded = { segment: await this.upload(term, copy), mayBeFinished: false };
+        term.uploaded = { segment: await this.upload(term, upload), mayBeFinished: false };
       } finally {
-        copy.close();
+        upload.close();
       }
     }
     await this.finish(term, term.uploaded);
     return true;
   }
 
-  private mayCopy(term: ReplicaTerm): boolean {
+  private mayUpload(term: ReplicaTerm): boolean {
     const { log } = term;
     // Each segment carries the leader epochs before it, so wait for their repair, unless that has failed for good.
     const hasHistory = tierOf(log).hasAllEpochs || term.lastingGap !== undefined;
     return (
-      term.isLeader && term.isCurrent && isCopying(log.config) && hasHistory && !this.context.isReadOnly()
+      term.isLeader &&
+      term.isCurrent &&
+      isUploadEnabled(log.config) &&
+      hasHistory &&
+      !this.context.isReadOnly()
     );
   }
 
   private check(term: ReplicaTerm): void {
-    if (!this.mayCopy(term)) throw new Superseded();
+    if (!this.mayUpload(term)) throw new Superseded();
   }
 
   private next({ log, remote: { soundLineage: lineage } }: ReplicaTerm): ClosedSegment | undefined {
-    return lineage && nextToCopy(log, lineage, this.context.runtime.clock.wallMs());
+    return lineage && nextToUpload(log, lineage, this.context.runtime.clock.wallMs());
   }
 
-  private async upload(term: ReplicaTerm, copy: SegmentCopy): Promise<RemoteSegment> {
+  private async upload(term: ReplicaTerm, upload: SegmentUpload): Promise<RemoteSegment> {
     const { catalog, store } = this.context;
     this.check(term);
-    const segment = this.describe(term, copy);
+    const segment = this.describe(term, upload);
     const source: ObjectSource = {
-      sizeInBytes: copy.sizeInBytes,
+      sizeInBytes: upload.sizeInBytes,
       read: async (target, position) => {
         await this.quota.take(target.length, () => this.check(term));
-        await copy.read(target, position);
+        await upload.read(target, position);
       },
     };
     await catalog.add(segment);
     this.uploading.add(segment.id);
     try {
       this.check(term);
-      await store.write(segment, source, copy.indexes);
+      await store.write(segment, source, upload.indexes);
       this.check(term);
       return segment;
     } catch (error) {
@@ -101,27 +105,27 @@ export class SegmentCopier {
     }
   }
 
-  private describe({ log, remote }: ReplicaTerm, copy: SegmentCopy): RemoteSegment {
+  private describe({ log, remote }: ReplicaTerm, upload: SegmentUpload): RemoteSegment {
     const { runtime, brokerId } = this.context;
     const segment: RemoteSegment = {
       partition: remote.partition,
       id: randomUuid(size => runtime.random.bytes(size)),
-      startOffset: copy.baseOffset,
-      endOffset: add64(copy.nextOffset, -1),
-      maxTimestamp: copy.maxTimestamp,
-      sizeInBytes: copy.sizeInBytes,
-      epochs: copy.epochs,
-      isTxnIndexEmpty: copy.indexes.transactions === undefined,
+      startOffset: upload.baseOffset,
+      endOffset: add64(upload.nextOffset, -1),
+      maxTimestamp: upload.maxTimestamp,
+      sizeInBytes: upload.sizeInBytes,
+      epochs: upload.epochs,
+      isTxnIndexEmpty: upload.indexes.transactions === undefined,
       customMetadata: null,
       brokerId,
       changedMs: runtime.clock.wallMs(),
       state: SegmentState.COPY_STARTED,
     };
-    if (copy.nextOffset <= log.logStartOffset) throw new Superseded();
+    if (upload.nextOffset <= log.logStartOffset) throw new Superseded();
     // Such a segment would never count as copied, and would be uploaded again without end.
     if (!isInLineage(segment, { epochs: log.epochEntries, logEndOffset: log.logEndOffset })) {
       throw new Error(
-        `the leader epochs of segment ${copy.baseOffset} disagree with those of ${log.directory}`,
+        `the leader epochs of segment ${upload.baseOffset} disagree with those of ${log.directory}`,
       );
     }
     return segment;

@@ -6,9 +6,15 @@ import { firstOffsetOf, isLegacyMagic, storedBatchesOf } from '../../../common/r
 import { isConsistent } from '../../log/segment/batch-scanner.ts';
 import type { Corruption } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import { AbsentError, type Copy, type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
+import {
+  AbsentError,
+  type SourceRead,
+  type RepairSource,
+  UnfitSourceError,
+  RepairRefusedError,
+} from './repair-source.ts';
 
-export interface CheckedBatches extends Copy {
+export interface CheckedBatches extends SourceRead {
   /** Never empty. */
   readonly batches: readonly RecordBatch[];
 }
@@ -17,24 +23,24 @@ export interface CheckedBatches extends Copy {
 const READS_MAX = 6;
 export const OTHER_HISTORY = 'it has another history';
 
-/** A copy contradicts the recorded leader epoch, and was not allowed to correct it. */
+/** A source contradicts the recorded leader epoch, and was not allowed to correct it. */
 export class OtherEpochError extends Error {}
 
 /**
- * Reads a {@link CopySource} for one attempt to repair `log`. It returns only batches with the right framing, checksum
- * and order, and with the leader epoch that `log` has at their offset. Two logs with the same epoch at one offset have
- * the same history up to there (R1).
+ * Reads a {@link RepairSource} for one attempt to repair `log`. It returns only batches with the right framing,
+ * checksum and order, and with the leader epoch that `log` has at their offset. Two logs with the same epoch at one
+ * offset have the same history up to there (R1).
  */
-export class CheckedCopy {
+export class CheckedSource {
   readonly name: string;
   private readonly log: UnifiedLog;
-  private readonly source: CopySource;
+  private readonly source: RepairSource;
   private readonly pause: () => Promise<void>;
   /** An unavailable source costs an attempt only one timeout. */
   private unavailable: RepairRefusedError | undefined;
 
   /** `pause` rejects if the attempt is over. */
-  constructor(log: UnifiedLog, source: CopySource, pause: () => Promise<void>) {
+  constructor(log: UnifiedLog, source: RepairSource, pause: () => Promise<void>) {
     this.name = source.name;
     this.log = log;
     this.source = source;
@@ -43,24 +49,24 @@ export class CheckedCopy {
 
   /** The batches from the one that holds or follows `offset`. Rejects with `RepairRefusedError`. */
   async read(offset: Offset, isLastResort = false, mayCorrect = true): Promise<CheckedBatches> {
-    let copy = await this.readSound(offset);
-    const { bytes } = copy.batches[0]!;
-    if (!this.fits(copy.batches[0]!)) {
+    let read = await this.readSound(offset);
+    const { bytes } = read.batches[0]!;
+    if (!this.fits(read.batches[0]!)) {
       if (!mayCorrect) throw new OtherEpochError();
       // No checksum covers an epoch, so the difference must show twice.
-      copy = await this.readSound(offset);
-      if (!bytes.equals(copy.batches[0]!.bytes)) throw new RepairRefusedError('two reads of it differ');
+      read = await this.readSound(offset);
+      if (!bytes.equals(read.batches[0]!.bytes)) throw new RepairRefusedError('two reads of it differ');
     }
-    const first = copy.batches[0]!;
-    const isCommitted = (batch: RecordBatch): boolean => batch.nextOffset <= (copy.highWatermark ?? Infinity);
+    const first = read.batches[0]!;
+    const isCommitted = (batch: RecordBatch): boolean => batch.nextOffset <= (read.highWatermark ?? Infinity);
     await this.confirmEpoch(offset, first, isCommitted(first), isLastResort);
     const batches = leading(
-      copy.batches,
+      read.batches,
       each => this.fits(each) && isCommitted(each) === isCommitted(first),
     );
-    if (batches.length > 0) return { ...copy, batches };
+    if (batches.length > 0) return { ...read, batches };
     const { baseOffset, partitionLeaderEpoch: epoch } = first;
-    throw new NoCopyError(
+    throw new UnfitSourceError(
       `${OTHER_HISTORY}: offset ${baseOffset} has leader epoch ${epoch}, not ${this.epochAt(baseOffset)}`,
     );
   }
@@ -98,13 +104,13 @@ export class CheckedCopy {
         ? await this.readNeighbour(corruption, offset)
         : await this.readSound(knownFrom).catch(error => {
             // The source does have `offset`.
-            if (!isLastResort && error instanceof AbsentError) throw new NoCopyError(error.message);
-            if (!isLastResort || !(error instanceof NoCopyError)) throw error;
+            if (!isLastResort && error instanceof AbsentError) throw new UnfitSourceError(error.message);
+            if (!isLastResort || !(error instanceof UnfitSourceError)) throw error;
             return offset > log.logStartOffset ? this.readSound(add64(offset, -1)) : undefined;
           });
       const [batch] = common?.batches ?? [];
       if (batch !== undefined && !this.fits(batch))
-        throw new NoCopyError(`${OTHER_HISTORY} at offset ${batch.baseOffset}`);
+        throw new UnfitSourceError(`${OTHER_HISTORY} at offset ${batch.baseOffset}`);
     }
     const startOffset = max64(first.baseOffset, offset);
     if (log.epochs.correct({ epoch, startOffset, endOffset: first.nextOffset }))
@@ -140,17 +146,17 @@ export class CheckedCopy {
   private async readSound(offset: Offset): Promise<CheckedBatches> {
     for (let reads = 0; reads < READS_MAX; reads++) {
       if (this.unavailable !== undefined) throw this.unavailable;
-      const copy = await this.source.read(offset).catch((error: Error) => {
+      const read = await this.source.read(offset).catch((error: Error) => {
         if (error instanceof RepairRefusedError) throw error;
         this.unavailable = new RepairRefusedError(error.message);
         throw this.unavailable;
       });
       await this.pause();
-      if (copy.records.length === 0) throw new AbsentError(offset);
-      const batches = this.soundBatches(copy.records, offset);
-      if (batches.length > 0) return { ...copy, batches };
+      if (read.records.length === 0) throw new AbsentError(offset);
+      const batches = this.soundBatches(read.records, offset);
+      if (batches.length > 0) return { ...read, batches };
     }
-    throw new NoCopyError(`its copy of offset ${offset} is corrupt`);
+    throw new UnfitSourceError(`its copy of offset ${offset} is corrupt`);
   }
 
   /** The batches from `offset` up to the first corrupt one. */

@@ -4,10 +4,10 @@ import { epochsBetween, formatEpochs } from '../../log/state/leader-epoch-file-c
 import { readUpToAsync } from '../../log/segment/disk-bytes.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
 import { type ReadSteps, runInTurns } from '../../log/segment/read-steps.ts';
-import type { ClosedSegment, SegmentCopy, SegmentIndexFiles } from './segment-copy.ts';
+import type { ClosedSegment, SegmentUpload, SegmentIndexFiles } from './segment-upload.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { logChangedError, snapshotAt } from './boundary-snapshots.ts';
-import { checkBeforeCopy } from './copy-checks.ts';
+import { checkBeforeUpload } from './upload-checks.ts';
 
 /** See `LogTier.closedSegments`. Throws `DiskError`. */
 export function closedSegments({ segments, logEndOffset }: UnifiedLog, from: Offset): ClosedSegment[] {
@@ -28,8 +28,8 @@ function describe(segment: LogSegment, nextOffset: Offset): ClosedSegment {
   return { baseOffset, nextOffset, sizeInBytes: writtenBytes, maxTimestamp };
 }
 
-/** See `LogTier.openCopy`. Rejects with a `DiskError`. */
-export async function openCopy(log: UnifiedLog, baseOffset: Offset): Promise<SegmentCopy | undefined> {
+/** See `LogTier.openUpload`. Rejects with a `DiskError`. */
+export async function openUpload(log: UnifiedLog, baseOffset: Offset): Promise<SegmentUpload | undefined> {
   const { life, segments } = log;
   const segment = segments.floor(baseOffset);
   const nextOffset = segments.higher(baseOffset)?.baseOffset;
@@ -40,7 +40,7 @@ export async function openCopy(log: UnifiedLog, baseOffset: Offset): Promise<Seg
   let files: IndexContents | undefined;
   try {
     producerSnapshot = await snapshotAt(log, nextOffset);
-    if (!isGone()) await checkBeforeCopy(log, segment, isGone);
+    if (!isGone()) await checkBeforeUpload(log, segment, isGone);
     if (!isGone()) files = await runInTurns(indexesOf(log, segment), 0);
   } catch (error) {
     if (isGone()) return undefined;
@@ -68,7 +68,7 @@ function* indexesOf(log: UnifiedLog, segment: LogSegment): ReadSteps<IndexConten
 }
 
 /** The file stays readable until `close`, even if retention deletes the segment. */
-function holdOpen(log: UnifiedLog, segment: LogSegment): Pick<SegmentCopy, 'read' | 'close'> {
+function holdOpen(log: UnifiedLog, segment: LogSegment): Pick<SegmentUpload, 'read' | 'close'> {
   const { life } = log;
   const file = segment.log.pin();
   let isOpen = true;

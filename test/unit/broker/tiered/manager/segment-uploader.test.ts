@@ -32,7 +32,7 @@ describe('a leader', () => {
     const cluster = await TieredCluster.open([1]);
     const { log } = cluster.broker(1);
     let tries = 0;
-    tierOf(log).openCopy = () => Promise.reject(new InvariantError('tier', `injected ${++tries}`));
+    tierOf(log).openUpload = () => Promise.reject(new InvariantError('tier', `injected ${++tries}`));
     await cluster.write(1, 10);
     log.roll();
     await cluster.rounds(5);

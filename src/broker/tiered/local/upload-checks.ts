@@ -9,7 +9,7 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
  * would let the other replicas delete their sound ones. Rejects with CORRUPT_MESSAGE or with a `DiskError`. The
  * outcome means nothing if `isGone` is true afterwards.
  */
-export async function checkBeforeCopy(
+export async function checkBeforeUpload(
   log: UnifiedLog,
   segment: LogSegment,
   isGone: () => boolean,

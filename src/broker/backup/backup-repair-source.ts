@@ -1,23 +1,28 @@
 import { crc32c } from '../../common/base/bytes/crc32c.ts';
 import type { Offset } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
-import { AbsentError, type Copy, type CopySource, NoCopyError } from '../healing/repair/copy-source.ts';
+import {
+  AbsentError,
+  type SourceRead,
+  type RepairSource,
+  UnfitSourceError,
+} from '../healing/repair/repair-source.ts';
 import type { BackupFolder, BackupState } from './format/backup-folder.ts';
 import { entryKey } from './format/backup-format.ts';
 
 /**
- * The newest backup of a partition as a source for a repair. A round copies only committed records. `folder` must be this
- * cluster's own: a cluster that was restored from it has the same topic ids and leader epochs, with other records.
+ * The newest backup of a partition as a source for a repair. A round copies only committed records. `folder` must be
+ * this cluster's own: a cluster that was restored from it has the same topic ids and leader epochs, with other records.
  */
-export function backupCopy(
+export function backupRepairSource(
   folder: BackupFolder,
   partition: { readonly topicId: Uuid; readonly partition: number },
   pause: () => Promise<void>,
-): CopySource {
+): RepairSource {
   let state: Promise<BackupState> | undefined;
   return {
     name: 'the backup',
-    async read(offset: Offset): Promise<Copy> {
+    async read(offset: Offset): Promise<SourceRead> {
       state ??= folder.listManifests().then(listed => folder.readState(listed, pause));
       const piece = (await state).entries
         .get(entryKey(partition))
@@ -28,7 +33,7 @@ export function backupCopy(
       const bytes = Buffer.allocUnsafeSlow(piece.sizeInBytes);
       await folder.store.readRange(key, piece.position, bytes);
       if (crc32c(bytes, 0, bytes.length) !== piece.crc)
-        throw new NoCopyError(`${folder.placeOf(key)} is corrupt`);
+        throw new UnfitSourceError(`${folder.placeOf(key)} is corrupt`);
       return { records: bytes };
     },
   };
