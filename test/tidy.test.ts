@@ -482,7 +482,9 @@ test('every folder of test/ is a suite that docs/contributors/CONTRIBUTING.md ex
 
 test('every invariant that the code cites is in docs/contributors/INVARIANTS.md', () => {
   const page = readFileSync(join(root, 'docs/contributors/INVARIANTS.md'), 'utf8');
-  const cited = [...sources, ...tests].flatMap(({ text }) => text.match(/\b[SRMTGX][1-9]\d?\b/g) ?? []);
+  const cited = [...sources, ...tests].flatMap(
+    ({ text }) => text.match(/\b(?:[SRMTGX]|(?<![-"])B)[1-9]\d?\b/g) ?? [],
+  );
   expect([...new Set(cited)].filter(name => !page.includes(`| ${name} |`))).toEqual([]);
 });
 

@@ -3,6 +3,7 @@ import { InternalTopic } from '../metadata/topic-name.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import { within } from '../../common/runtime/waits.ts';
 import type { BackupContext, BackupWriterOptions } from './backup-context.ts';
+import { logIfBroken } from './log-if-broken.ts';
 import { BackupFolder, backupName } from './format/backup-folder.ts';
 import { BackupInspector } from './rounds/backup-inspector.ts';
 import { BackupRounds } from './rounds/backup-rounds.ts';
@@ -143,6 +144,7 @@ export class BackupWriter {
       this.sizeInBytes = sizeInBytes;
       this.report(gap?.problem, gap?.isUsual);
     } catch (error) {
+      logIfBroken(this.logger, error);
       this.hasFailed = true;
       this.report(`the backup has failed: ${(error as Error).message}`);
     }

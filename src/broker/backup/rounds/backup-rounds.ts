@@ -1,3 +1,4 @@
+import { invariant } from '../../../common/base/assert.ts';
 import { mapLimited } from '../../../common/base/slots.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
@@ -185,12 +186,16 @@ export class BackupRounds {
     unpublished.keep(({ object }) => !missing.has(object));
     unpublished.keepFor(led);
     this.reusable = unpublished.all;
+    const named: string[] = [];
     const uploader = new PartitionUploader({
       level: levelOfRound(round),
       capturedMs,
       missing,
       unpublished,
-      nextName: () => uploads.nextName(round),
+      nextName: () => {
+        named.push(uploads.nextName(round));
+        return named.at(-1)!;
+      },
       put: (name, content) => uploads.putRecords(name, content).then(() => unpublished.confirm(name)),
       pause,
       lineageOf: log => context.lineageOf(log),
@@ -207,6 +212,8 @@ export class BackupRounds {
     await mapLimited(led, UPLOADS_AT_ONCE, each => next.add(each).then(pause));
     const { entries, losses } = next;
     await uploader.flush();
+    const unwritten = named.find(name => !unpublished.objects.has(name));
+    invariant(unwritten === undefined, 'B3', () => `the store has not confirmed the object ${unwritten}`);
     if (losses.length > 0) await lostRecords.keep(losses);
 
     const metadata = await this.storeMetadata(round, image);

@@ -1,7 +1,9 @@
+import { InvariantError } from '../../../common/base/assert.ts';
 import { logDirectoryName } from '../../log/format/log-file-names.ts';
 import { isExcluded } from './excluded-topics.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { BackupContext } from '../backup-context.ts';
+import { logIfBroken } from '../log-if-broken.ts';
 import { isNewer } from '../format/backup-folder.ts';
 import { entryKey, failedEntry, type PartitionEntry, realEntry } from '../format/backup-format.ts';
 import { isUnpinnedLoss, lacksRecords } from '../format/entry-losses.ts';
@@ -54,6 +56,7 @@ export class NextEntries {
   readonly losses: Loss[] = [];
   private readonly context: BackupContext;
   private readonly facts: RoundFacts;
+  private isBroken = false;
 
   constructor(context: BackupContext, facts: RoundFacts) {
     const { topics } = context.metadata();
@@ -67,7 +70,7 @@ export class NextEntries {
     this.entries = new Map([...facts.before].filter(isCurrent));
   }
 
-  /** Uploads a partition. Trouble with its log becomes a gap; trouble with the store rejects. */
+  /** Uploads a partition. Trouble with its log or a failed assertion becomes a gap; trouble with the store rejects. */
   async add(led: LedPartition): Promise<void> {
     const key = entryKey(led);
     const [own, other] = [this.entries.get(key), this.facts.surveyed.entries.get(key)].map(realEntry);
@@ -75,10 +78,17 @@ export class NextEntries {
     try {
       await this.upload(led, previous);
     } catch (error) {
-      if (!(error instanceof KafkaError)) throw error;
+      if (!(error instanceof KafkaError || error instanceof InvariantError)) throw error;
       if (previous === undefined) this.entries.set(key, failedEntry(led));
-      if (!this.leads(led)) return;
       const name = logDirectoryName(led.log.topicPartition);
+      if (error instanceof InvariantError) {
+        // One bug can affect every partition, so a round logs only the first.
+        if (!this.isBroken) logIfBroken(this.context.logger, error);
+        this.isBroken = true;
+        this.gaps.push({ problem: `${name} is not covered: ${error.message}`, isUsual: false });
+        return;
+      }
+      if (!this.leads(led)) return;
       const isUsual = USUAL_ERRORS.includes(error.code);
       const problem = isUsual ? `${name} is not covered` : `the backup cannot read ${name}`;
       this.gaps.push({ problem: `${problem}: ${error.message}`, isUsual });

@@ -1,3 +1,4 @@
+import { invariant } from '../../../common/base/assert.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { BackupContext } from '../backup-context.ts';
 import { BackupHistory } from '../points/backup-history.ts';
@@ -79,6 +80,7 @@ export class BackupSweeper {
     const { points } = history;
     const gradeOf = (point: Point) => history.gradeOf(point);
     const kept = keptPoints({ points, settings, clockMs: ageByMs, isReplaced: false, gradeOf });
+    invariant(last === undefined || kept.has(last), 'B4', () => `the newest point ${last!.key} is not kept`);
     await attempt(() => removeUnkept(history, kept, ageByMs - settings.historyMs, context.mayWrite));
     if (errors.length > 0) throw errors[0];
   }

@@ -1,5 +1,6 @@
 import { Scheduler } from '../../../common/runtime/scheduler.ts';
 import type { BackupContext } from '../backup-context.ts';
+import { logIfBroken } from '../log-if-broken.ts';
 import { CorruptPointError } from '../points/backup-history.ts';
 
 /** A broker sweeps this soon after its start, so that frequent restarts do not stop the sweeps. */
@@ -40,6 +41,7 @@ export class SweepTimer {
       this.problem = undefined;
       this.corruptSweeps = 0;
     } catch (error) {
+      logIfBroken(this.context.logger, error);
       const problem = `the backup cannot free space: ${(error as Error).message}`;
       this.corruptSweeps = error instanceof CorruptPointError ? this.corruptSweeps + 1 : 0;
       // A point that another sweep is removing looks corrupt too, but it is gone at the next look.

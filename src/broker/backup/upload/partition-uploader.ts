@@ -1,3 +1,4 @@
+import { invariant } from '../../../common/base/assert.ts';
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
@@ -82,7 +83,7 @@ export class PartitionUploader {
 
   /**
    * Returns the next entry of a partition, which is valid after {@link flush}. Rejects with `KafkaError` if the log
-   * cannot be read, and with `StoreError`.
+   * cannot be read, with `StoreError`, and with `InvariantError`.
    */
   async upload(led: LedPartition, previous: PartitionEntry | undefined): Promise<PartitionEntry> {
     const { round } = this;
@@ -123,6 +124,7 @@ export class PartitionUploader {
     }
     const cleanedTo = uploaded.hasGap ? this.cleanedTo(log) : plan.kept.length > 0 ? previous!.cleanedTo : 0;
     if (!led.isStillLed()) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
+    assertPieces(plan, uploaded.pieces, round.missing);
     const { baseOffset } = plan;
     const endOffset = max64(plan.endOffset, uploaded.pieces.at(-1)?.endOffset ?? 0);
     return {
@@ -281,6 +283,21 @@ export class PartitionUploader {
     }
     return { bytes: Buffer.concat(parts), startOffset, endOffset, hasGap };
   }
+}
+
+/** The offsets within the kept pieces come from the store, so they are not asserted. */
+function assertPieces(
+  { kept, from }: UploadPlan,
+  added: readonly Piece[],
+  missing: ReadonlySet<string>,
+): void {
+  let next = kept.at(-1)?.endOffset ?? from;
+  for (const { startOffset, endOffset } of added) {
+    invariant(startOffset === next, 'B1', () => `a new piece begins at ${startOffset}, not at ${next}`);
+    next = endOffset;
+  }
+  const lost = kept.find(({ object }) => missing.has(object));
+  invariant(lost === undefined, 'B2', () => `a kept piece is in the lost object ${lost!.object}`);
 }
 
 /** Returns a copy of the next batches. Recent records of a transactional partition may have left the disk already. */

@@ -82,6 +82,8 @@ export class BackupSite {
   readonly folder = new BackupFolder(this.store, '', backupName('c', CATALOG_ID));
   /** The warnings of all brokers, each with its fields. */
   readonly logged: string[] = [];
+  /** The `error` fields of the errors that all brokers have logged. */
+  readonly errors: unknown[] = [];
   image: MetadataImage = imageOf([CATALOG, TOPIC_RECORD]);
   private disks = 0;
 
@@ -101,7 +103,8 @@ export class BackupSite {
     const broker = { config: brokerConfig(properties), hasSession: true };
     const warn: Logger['warn'] = (text, fields) =>
       this.logged.push(`${text} ${JSON.stringify(fields ?? {})}`);
-    const writer = new BackupWriter(runtime, Object.assign(Object.create(silentLogger), { warn }), {
+    const error: Logger['error'] = (_, fields) => this.errors.push(fields?.['error']);
+    const writer = new BackupWriter(runtime, Object.assign(Object.create(silentLogger), { warn, error }), {
       brokerId,
       clusterId: 'c',
       config: broker.config,
