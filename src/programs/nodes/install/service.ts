@@ -110,6 +110,8 @@ export async function serviceFailure(admin: Administration, otherwise = ''): Pro
     '--output=cat',
     '--since=-2min',
   ];
+  // The last words of the process may not have reached the journal yet.
+  await admin.run('journalctl', ['--sync']);
   const log = (await admin.run('journalctl', flags)).output.trim() || otherwise.trim();
   return new ToolError(`the node does not run. Correct the cause, and run this again:\n${log}`);
 }

@@ -25,6 +25,7 @@ import { printJson } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { withCluster } from '../../frame/with-cluster.ts';
 import { hostLogin, withHost } from '../host/host-client.ts';
+import { requireRoomToStart } from '../../../nodes/maintenance/room-to-start.ts';
 
 interface MaintenanceArguments extends HostFile {
   readonly nodes?: readonly string[] | undefined;
@@ -77,6 +78,7 @@ export async function restartNode(caller: ToolContext, args: MaintenanceArgument
   const restart = serviceRestart(context, admin, nodes);
   // A node without a process takes nothing from the cluster, which need not even have a quorum.
   const isRunning = await runs(admin, SERVICE);
+  if (isRunning) requireRoomToStart(context, nodes);
   await withOwnCluster(context, args, nodes, isRunning, async (client, nodeIds) => {
     const maintenance = new Maintenance(context, client, nodeIds, args.timeout);
     const override = `To restart it although clients may be interrupted: sudo systemctl restart ${SERVICE}`;
