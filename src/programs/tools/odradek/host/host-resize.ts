@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { GROWTH_DELAY_MS } from '../../../../broker/controller/topics/internal-topics.ts';
 import { sleep } from '../../../../common/runtime/waits.ts';
 import { decommission } from '../cluster/decommission.ts';
@@ -13,6 +14,7 @@ import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { waitPatiently } from '../../../nodes/maintenance/patient-wait.ts';
 import { type HostAccess, isInSync, withHost } from './host-client.ts';
+import { parseLogDirectoryName } from '../../../../broker/log/format/log-file-names.ts';
 
 export interface HostSize {
   /** The brokers that the host is to have; they have been started. */
@@ -54,11 +56,24 @@ export function resizeHost(
     if (leaving.length === 0) return rebalance(context, client, { execute: true, json: false, ...limits });
     const ids = leaving.map(({ config }) => config.nodeId);
     await dropReplicas(context, client, ids, limits);
-    for (const id of ids.toReversed()) {
-      const stop = () => supervisor.retire(id);
-      await decommission(context, client, id, { removeVoter: false, avoided: ids, stop, ...limits });
+    for (const { config } of leaving.toReversed()) {
+      const stop = () => supervisor.retire(config.nodeId);
+      const options = { removeVoter: false, avoided: ids, stop, ...limits };
+      if (await decommission(context, client, config.nodeId, options))
+        await removeDeletedReplicas(context, config.logDirs);
     }
   });
+}
+
+/** The broker has stopped for good before `file.delete.delay.ms` was over, so nobody else would free this space. */
+async function removeDeletedReplicas(
+  { runtime: { disk } }: ToolContext,
+  logDirs: readonly string[],
+): Promise<void> {
+  for (const directory of logDirs) {
+    for (const { name } of disk.readDirectorySync(directory))
+      if (parseLogDirectoryName(name)?.kind === 'delete') await disk.removeTree(join(directory, name));
+  }
 }
 
 /** A partition cannot have more replicas than there will be brokers. */
