@@ -22,6 +22,7 @@ import {
   replicationValues,
   writeMachineFiles,
 } from './production-cluster.ts';
+import { BUNDLE_SUFFIX } from '../bundle/bundle.ts';
 
 const BOOTSTRAP = 'controller.quorum.bootstrap.servers';
 const DERIVED_KEYS = ['node.id', 'broker.id', 'process.roles'];
@@ -43,23 +44,27 @@ interface Newcomer {
 /** Adds nodes with the settings of the most typical broker. Returns their ids. Throws {@link ToolError}. */
 export async function addMachines(context: NodeContext, options: AddOptions): Promise<number[]> {
   const before = SecuredDirectory.read(context, options.directory);
+  const named = before.nodes.filter(({ host }) => options.hosts.some(each => each.toLowerCase() === host));
+  // An interrupted run has left configurations without their bundles.
+  const begun = named.some(({ host }) => !before.files.has(host + BUNDLE_SUFFIX)) ? named : [];
   const hosts = checkedHosts(
     options,
-    before.nodes.map(({ host }) => host),
+    before.nodes.filter(node => !begun.includes(node)).map(({ host }) => host),
   );
+  const missing = hosts.filter(host => !begun.some(node => node.host === host));
   checkOptions(before, options);
-  const secured = options.controllers ? withControllers(before, hosts) : before;
+  const secured = options.controllers ? withControllers(before, missing) : before;
   const authority = new FolderAuthority(secured.files);
   const lastId = Math.floor(secured.nodes.at(-1)!.id / ID_STEP) * ID_STEP;
-  const newcomers = hosts.map((host, index) => ({
+  const newcomers = missing.map((host, index) => ({
     id: lastId + (index + 1) * ID_STEP,
     host,
-    rack: options.racks[index],
+    rack: options.racks[hosts.indexOf(host)],
   }));
   const configurations = newcomers.map(each => configurationOf(secured, authority, each, options));
   const stores = secured
     .with(configurations)
-    .nodes.slice(-hosts.length)
+    .nodes.slice(secured.nodes.length)
     .flatMap(({ id, config, carried }) => {
       const name = `node-${id}.pem`;
       const isForeign = secured.files.has(name) && authority.issuedIn(name) === undefined;
@@ -74,7 +79,7 @@ export async function addMachines(context: NodeContext, options: AddOptions): Pr
       ? new ToolError(`${error.message}\nTo change a value of a new node, add --override KEY=VALUE.`)
       : error;
   });
-  return newcomers.map(({ id }) => id);
+  return [...begun, ...newcomers].map(({ id }) => id);
 }
 
 function checkOptions({ nodes }: SecuredDirectory, { racks, overrides }: AddOptions): void {

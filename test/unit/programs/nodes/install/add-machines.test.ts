@@ -1,3 +1,5 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { company, externalAt, INIT, machine, workstation } from './workstation.ts';
@@ -71,3 +73,27 @@ test('one machine with two more controllers has the settings of a cluster of thr
     expect(machine(here, host).files.has('controllers.args')).toBe(false);
   }
 });
+
+test.each(['node-200.properties', 'node-300.properties', 'kafka-3.bundle'])(
+  'a run that has ended before %s is finished by the same command',
+  async name => {
+    const here = workstation();
+    const add = 'cluster add kafka-2 kafka-3 --controllers --racks b,c';
+    await here.odradek('cluster init kafka-1 --racks a');
+    here.write(`secure/${name}.new/obstacle`, '');
+    await expect(here.odradek(add)).rejects.toThrow(`${name}.new`);
+    rmSync(join(here.root, `secure/${name}.new`), { recursive: true });
+    await here.odradek(add);
+    const facts = [1, 2, 3]
+      .map(n => machine(here, `kafka-${n}`).config)
+      .map(config =>
+        [
+          config.nodeId,
+          config.text('broker.rack'),
+          config.quorumBootstrapServers.length,
+          config.int('min.insync.replicas'),
+        ].join(' '),
+      );
+    expect(facts).toEqual(['100 a 3 2', '200 b 3 2', '300 c 3 2']);
+  },
+);
