@@ -130,11 +130,8 @@ describe('a follower that is short of space', () => {
         deleted.push(result!.errorCode);
       });
       await cluster.run(10_000);
-      expect(follower.log.logStartOffset).toBe(Math.min(deletedTo, 10));
-      // What it never had it can only say when it has begun anew.
-      expect(deleted).toEqual([deletedTo === 9 ? Errors.NONE : Errors.REQUEST_TIMED_OUT]);
-      // At the next check of retention its segments go.
-      await cluster.run(310_000);
+      expect(follower.log.logStartOffset).toBe(deletedTo);
+      expect(deleted).toEqual([Errors.NONE]);
       expect(follower.logManager.hasOfflineLogDirs).toBe(false);
       expect(follower.log.logEndOffset).toBe(11);
       expect(cluster.partitions[0]!.isr).toEqual([1, 2]);
