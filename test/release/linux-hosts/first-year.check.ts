@@ -173,7 +173,7 @@ test('a second disk is used, and takes nothing from another program or from the 
 test('the nodes get a new password, and no step of that can be skipped', async () => {
   await expectRefusal(
     `sed -i -E 's/password="[^"]*"/password="edited"/' secure/*.properties`,
-    /peers: .*login/,
+    /peers: .*refuses the login/,
   );
   await administrator.follow('Create a second user for the nodes');
   const password = (await operate('cat node-2.password')).trim();
@@ -191,21 +191,41 @@ test('the nodes get a new password, and no step of that can be skipped', async (
   await administrator.awaitNewBackup();
 }, 600_000);
 
-test('the authority changes in three steps, none of which can be skipped', async () => {
-  await expectRefusal(
-    'odradek security renew --new-authority; odradek security renew',
-    /peers: .*certificate/,
-  );
-  const reloads = () => administrator.onNodes('journalctl -u odradek | grep -c "use new keys"');
-  for (const flag of ['--new-authority', '', '--drop-old-authority']) {
-    const before = await reloads();
-    await operate(`odradek security renew ${flag}`);
-    await handOut();
-    await expect
-      .poll(async () => (await reloads()).filter((count, index) => count === before[index]), PATIENCE)
-      .toEqual([]);
-  }
-  expect(await served('kafka-3:9093', 'issuer')).toContain('Kafka authority');
+/** Runs `work`, and waits until each of these machines has loaded new stores. */
+async function reloading(names: readonly string[], work: () => Promise<unknown>): Promise<void> {
+  const counts = () =>
+    Promise.all(
+      names.map(name =>
+        administrator.machines.get(name).output('journalctl -u odradek | grep -c "use new keys"'),
+      ),
+    );
+  const before = await counts();
+  await work();
+  await expect
+    .poll(async () => (await counts()).filter((count, index) => count === before[index]), PATIENCE)
+    .toEqual([]);
+}
+
+test('the authority changes, also if one machine has missed a step, or if all have', async () => {
+  const installOn = (names: readonly string[], flags = '') =>
+    reloading(names, async () => {
+      for (const name of names) await install(name, flags);
+    });
+  await operate('odradek security renew --new-authority');
+  await installOn(['kafka-1', 'kafka-2']);
+  await operate('odradek security renew');
+  await expect(install('kafka-1')).rejects.toThrow(/peers: .*kafka-3.*begin there/);
+  await installOn(['kafka-3']);
+  await installOn(['kafka-1', 'kafka-2']);
+  const second = await served('kafka-3:9093', 'issuer');
+  expect(second).toContain('Kafka authority');
+
+  await operate('odradek security renew --new-authority; odradek security renew');
+  await expectRefusal('', 'If a step was skipped');
+  await installOn(FIRST, '--ignore peers');
+  await operate('odradek security renew --drop-old-authority');
+  await installOn(FIRST);
+  expect(await served('kafka-3:9093', 'issuer')).not.toBe(second);
 });
 
 test('an update of a library restarts no node', async () => {
@@ -256,6 +276,14 @@ test('full disks take writes again soon after the advised cut in retention', asy
   await operate(`odradek config set topic flood retention.ms=1000 ${ADMIN}`);
   await expect.poll(disks, { ...PATIENCE, timeout: 45_000 }).not.toMatch(/\bfull\b/);
   await ledger.advances();
+  const [first] = filled;
+  await first!.run(
+    'cd /var/lib/odradek; fallocate -l $(($(df --output=avail -B1 . | tail -1) - 2 ** 22)) rest',
+  );
+  await expect(first!.run('odradek node restart')).rejects.toThrow(
+    'would not start again, so nothing was stopped',
+  );
+  await first!.run('rm /var/lib/odradek/rest');
   for (const node of filled) await node.run('rm /var/lib/odradek/filler');
 });
 
@@ -309,6 +337,7 @@ test('the second broker and the PKCS12 store go again, in the order that the ref
     'rm secure/node-300.host.conf; cp with-p12 secure/node-300.properties; echo >>secure/store.password',
   );
   expect(await rollOut(['kafka-3'])).toContain('host.conf: removed');
+  expect(await third.output('find /var/lib/odradek/data-301 /data2/kafka-301 -name "*-delete"')).toBe('');
   expect(await third.output('systemctl show odradek -p ExecStart')).toContain(' server start ');
 });
 

@@ -20,6 +20,7 @@ import type { Installation } from './installation.ts';
 import { type Finding, otherControllersOf } from './machine-checks.ts';
 import type { KeyChange } from './planned-changes.ts';
 import type { ConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
+import type { TlsSettings } from '../../../common/runtime/runtime.ts';
 
 /*
  * A folder can be right, and still be two steps ahead of the running cluster: it has a new password, or certificates of
@@ -38,8 +39,8 @@ const NO_ACLS = {
   ...{ principalFilter: '', hostFilter: null, operation: ANY, permissionType: ANY },
 };
 const ADVICE =
-  'The running nodes must accept new credentials before a node uses them. Follow the steps of RECONFIGURING.md or SECURITY.md, and ' +
-  'finish each on all machines';
+  'The running nodes must accept new credentials first. If that machine has missed a step, begin there. ' +
+  'Otherwise see "If a step was skipped" in RECONFIGURING.md';
 
 /** Asks the running cluster whether the new files would work in it. */
 export async function checkPeers(installation: Installation, keys: readonly KeyChange[]): Promise<Finding[]> {
@@ -80,12 +81,8 @@ async function refusalOn(
       const isOwnBroker = own.includes(peer.host);
       const refusal = await refusalAt(context, isOwnBroker ? { ...after, tls: before.tls } : after, peer);
       if (refusal !== undefined) return `with this bundle, ${refusal}`;
-      if (
-        isOwnBroker ||
-        !before.tls ||
-        !after.tls ||
-        !config.listeners.some(each => each.listenerName === name)
-      )
+      const isServed = !isOwnBroker && config.listeners.some(each => each.listenerName === name);
+      if (!isServed || !before.tls || !after.tls || isShownToControllers(context, config, after.tls))
         return undefined;
       // No request shows whom a peer trusts as a server, so this machine's trust store stands for the peer's.
       const { asServer } = await tryAtPeer(context.runtime.network, after.tls, before.tls);
@@ -95,6 +92,17 @@ async function refusalOn(
     }),
   );
   return refusals.find(each => each !== undefined);
+}
+
+/** Whether the controllers have judged this certificate themselves, by a trust store that the listener has too. */
+function isShownToControllers(context: NodeContext, config: KafkaConfig, tls: TlsSettings): boolean {
+  const shown = credentialsOf(context, config, config.controllerListenerNames[0]!)?.tls;
+  return (
+    shown?.clientAuthentication === 'required' &&
+    shown.certificateChain === tls.certificateChain &&
+    shown.trustedCertificates === tls.trustedCertificates &&
+    otherControllersOf(config).length > 0
+  );
 }
 
 /** `undefined` if the stores cannot be used. */
