@@ -28,7 +28,7 @@ export class QuorumMembers implements QuorumAccess {
   readonly clusterId: Uuid;
   /** The first of `controller.listener.names`, in upper case. */
   readonly listenerName: string;
-  /** The nodes that did not answer the last request. */
+  /** The nodes that did not answer the last request, and have not fetched since. */
   readonly unreachable = new Set<number>();
 
   private readonly bootstrapServers: readonly HostAndPort[];

@@ -160,6 +160,16 @@ describe('a quorum of three over TCP', () => {
     expect(old.values).toEqual(['a', 'b', 'c']);
   });
 
+  it('counts voters as reachable again when they fetch from their leader', { timeout: 60_000 }, async () => {
+    const nodes = await fixedQuorum();
+    await quorum.replicate('a');
+    const { id, network } = await quorum.leader();
+    for (const node of nodes) if (node.id !== id) network.members.unreachable.add(node.id);
+    expect(network.members.isMajorityUnreachable()).toBe(true);
+    await quorum.replicate('b');
+    expect(network.members.isMajorityUnreachable()).toBe(false);
+  });
+
   it('has another leader at once when its leader stops in good order', { timeout: 60_000 }, async () => {
     // Who waited for a silent leader would wait for longer than this test does.
     await fixedQuorum({ 'controller.quorum.fetch.timeout.ms': '600000' });
