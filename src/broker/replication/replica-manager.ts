@@ -75,7 +75,7 @@ const ERRORS_WITHOUT_LOG_START: ReadonlySet<number> = new Set([
   Errors.KAFKA_STORAGE_ERROR,
 ]);
 
-/** The delay before retrying an ISR proposal that the controller refused, in ms. */
+/** The delay before a refused ISR proposal is retried, or a joining replica is looked at again, in ms. */
 const ISR_RETRY_MS = 500;
 
 /** The most directories that a change of the metadata creates or renames before it counts as applied. */
@@ -104,6 +104,7 @@ export class ReplicaManager {
   private isrTimer: Timer | undefined;
   private isrRetryTimer: Timer | undefined;
   private advice: HealthAdvice | null = null;
+  private isShutDown = false;
   private sickFollowersTimer: Timer | undefined;
   /** Partitions with an ISR proposal that was refused or could not be sent yet. */
   private readonly isrRetries = new Set<IsrOwner>();
@@ -238,6 +239,7 @@ export class ReplicaManager {
 
   /** Stops fetching and all waits for the controller; partitions keep their roles and answer what they can. */
   async shutdown(): Promise<void> {
+    this.isShutDown = true;
     this.isrTimer?.cancel();
     this.isrTimer = undefined;
     this.isrRetryTimer?.cancel();
@@ -309,15 +311,13 @@ export class ReplicaManager {
   }
 
   private checkIsrLater(partition: IsrOwner): void {
+    const isScheduled = this.isrRetries.size > 0;
     this.isrRetries.add(partition);
-    if (this.isrRetries.size > 1) return;
+    if (isScheduled || this.isShutDown) return;
     this.isrRetryTimer = this.runtime.timers.after(ISR_RETRY_MS, () => {
       const partitions = [...this.isrRetries];
       this.isrRetries.clear();
-      for (const each of partitions) {
-        each.maybeShrinkIsr();
-        each.maybeExpandIsrs();
-      }
+      void this.runtime.turns.answers.each(partitions, each => each.checkIsr());
     });
   }
 

@@ -8,8 +8,7 @@ import type { AlterPartitionManager } from './alter-partition-manager.ts';
 
 /** A partition whose ISR may change. */
 export interface IsrOwner {
-  maybeShrinkIsr(): void;
-  maybeExpandIsrs(): void;
+  checkIsr(): void;
 }
 
 /** The state and services that all partitions of a broker share. */

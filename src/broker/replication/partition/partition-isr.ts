@@ -96,9 +96,10 @@ export class PartitionIsr {
   /** Whether the replica is about to join the ISR. The high watermark waits for it, or it might never catch up. */
   isJoining(replica: Replica, leaderEndOffset: Offset): boolean {
     if (this.isSick(replica.brokerId)) return false;
-    const { clock } = this.context;
-    const lagMaxMs = this.context.replicaLagTimeMaxMs();
-    return replica.isCaughtUp(leaderEndOffset, clock.monotonicMs(), lagMaxMs) && this.isEligible(replica);
+    const nowMs = this.context.clock.monotonicMs();
+    // A new controller knows no sick broker at first, so a replica that was dropped early must have caught up since.
+    const lagMaxMs = Math.min(this.context.replicaLagTimeMaxMs(), nowMs - replica.droppedEarlyMs);
+    return replica.isCaughtUp(leaderEndOffset, nowMs, lagMaxMs) && this.isEligible(replica);
   }
 
   private isSick(brokerId: number): boolean {

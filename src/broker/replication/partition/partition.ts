@@ -575,9 +575,12 @@ export class Partition implements LogOffsetsListener {
     let offset = end;
     for (const replica of this.replicas.values()) {
       if (replica.logEndOffset >= offset) continue;
-      if (this.isr.state.maximalIsr.includes(replica.brokerId) || this.isr.isJoining(replica, end)) {
-        offset = replica.logEndOffset;
+      if (!this.isr.state.maximalIsr.includes(replica.brokerId)) {
+        if (!this.isr.isJoining(replica, end)) continue;
+        // No fetch shows that a replica has stopped joining, and the waiting producers may send nothing more.
+        this.context.checkIsrLater(this);
       }
+      offset = replica.logEndOffset;
     }
     if (offset <= log.highWatermark) return;
     for (const brokerId of this.isr.state.maximalIsr) {
@@ -616,6 +619,13 @@ export class Partition implements LogOffsetsListener {
     if (!this.isUnderReplicated) return;
     this.maybeIncrementHighWatermark();
     this.maybeExpandIsrs();
+  }
+
+  /** Repeats the decisions that `PartitionContext.checkIsrLater` has put off. */
+  checkIsr(): void {
+    this.maybeShrinkIsr();
+    this.maybeExpandIsrs();
+    this.maybeIncrementHighWatermark();
   }
 
   /** See {@link PartitionIsr.maybeExpandIsrs}. */

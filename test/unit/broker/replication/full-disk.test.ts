@@ -100,6 +100,41 @@ describe('a follower that is short of space', () => {
     cluster.expectSameLogs(1, 2);
   });
 
+  const advise = (cluster: TestCluster, ...sickBrokers: number[]): void =>
+    cluster
+      .broker(1)
+      .replicaManager.onAdvice({ timeoutMs: 5_000, recoveryMs: 0, sickBrokers, soundDirectories: [] });
+
+  it('holds up no write after it was dropped, while a new controller has not heard of its disk', async () => {
+    const cluster = await clusterOf([1, 2, 3]);
+    leave(cluster.broker(3), 0);
+    advise(cluster, 3);
+    cluster.broker(1).append(batch(1, 100));
+    await cluster.run(5_000);
+    expect(cluster.partitions[0]!.isr).toEqual([1, 2]);
+    advise(cluster);
+    const appended = cluster.broker(1).append(batch(1));
+    await cluster.run(100);
+    expect(appended.result).toMatchObject({ errorCode: Errors.NONE });
+  });
+
+  it('holds up a write from outside the ISR only until it is known to be sick, also without further writes', async () => {
+    const cluster = await clusterOf([1, 2, 3]);
+    leave(cluster.broker(3), 0);
+    cluster.broker(1).append(batch(1, 100), 1);
+    await cluster.run(100);
+    const [partition] = cluster.partitions;
+    cluster.partitions = [{ ...partition!, isr: [1, 2], partitionEpoch: partition!.partitionEpoch + 1 }];
+    cluster.broker(1).log.maybeIncrementHighWatermark(5);
+    await cluster.publish();
+    const appended = cluster.broker(1).append(batch(1));
+    await cluster.run(2_000);
+    expect([appended.result, cluster.partitions[0]!.isr]).toEqual([undefined, [1, 2]]);
+    advise(cluster, 3);
+    await cluster.run(1_000);
+    expect(appended.result).toMatchObject({ errorCode: Errors.NONE });
+  });
+
   const deletions = [
     { deletedTo: 9, isRestarted: false, what: 'frees what the leader deletes, and tells it so' },
     { deletedTo: 9, isRestarted: true, what: 'frees what the leader deletes when it starts on a full disk' },
