@@ -1,4 +1,4 @@
-import { errorCodeOf } from '../../../common/protocol/errors.ts';
+import { errorCodeOf, Errors } from '../../../common/protocol/errors.ts';
 import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
@@ -19,7 +19,9 @@ export const alterReplicaLogDirs = defineHandler({
         broker.replicaManager.alterReplicaLogDir({ topic, partition }, logDir);
         return 0;
       } catch (error) {
-        return errorCodeOf(error);
+        // As in Apache Kafka, whose tool waits for a reassigned replica only after this code.
+        const code = errorCodeOf(error);
+        return code === Errors.NOT_LEADER_OR_FOLLOWER ? Errors.REPLICA_NOT_AVAILABLE : code;
       }
     });
   },

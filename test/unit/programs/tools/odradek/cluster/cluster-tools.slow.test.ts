@@ -36,6 +36,11 @@ import {
   throttleChanges,
 } from '../../../../../../src/common/client/reassignment/move-throttles.ts';
 import { ReassignmentExecutor } from '../../../../../../src/common/client/reassignment/reassignment-executor.ts';
+import {
+  AlterReplicaLogDirsRequest,
+  AlterReplicaLogDirsResponse,
+} from '../../../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
+import { Errors } from '../../../../../../src/common/protocol/errors.ts';
 
 const runtime = new NodeRuntime();
 const open: (() => unknown)[] = [];
@@ -453,6 +458,23 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     }
     await rebalance(context, tool, { execute: false, json: true, ...LIMITS });
     expect(JSON.parse(printed.at(-1)!).partitions).toEqual([]);
+  });
+
+  test('a broker takes the directory of a replica that it does not have yet, with the code of Apache Kafka', async () => {
+    const { kafka, admin, tool } = await start({ brokers: 2 });
+    await fill(kafka, admin, 'orders', [[1]]);
+    const broker = (await describeCluster(tool)).brokers.find(({ id }) => id === 2)!;
+    const { path } = (await describeLogDirs(tool, broker))[0]!;
+    const api = { request: AlterReplicaLogDirsRequest, response: AlterReplicaLogDirsResponse };
+    const dirs = [{ path, topics: [{ name: 'orders', partitions: [0] }] }];
+    await expect
+      .poll(async () => (await tool.send('move', broker, api, { dirs })).results[0]!.partitions[0]!.errorCode)
+      .toBe(Errors.REPLICA_NOT_AVAILABLE);
+    const change = { topic: 'orders', partition: 0, from: [1], to: [2], bytes: 0 };
+    await new ReassignmentExecutor(tool, { ...LIMITS, onProgress() {}, onNotice() {} }).execute([
+      { ...change, directories: [{ broker: 2, from: undefined, to: path }] },
+    ]);
+    expect((await describeLogDirs(tool, broker))[0]!.replicas).toMatchObject([{ topic: 'orders' }]);
   });
 
   test('rebalance evens out the traffic of leaders whose numbers are even', async () => {
