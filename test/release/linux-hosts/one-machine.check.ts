@@ -40,6 +40,20 @@ test('power cuts lose what was not synced, and no acknowledged record', async ()
   }
 });
 
+test('a directory that was put first by hand does not begin an empty cluster', async () => {
+  const edit = (command: string) => first.run(`sed -i '${command}' /etc/odradek/server.properties`);
+  await first.run('systemctl stop odradek');
+  await edit('s|^log.dirs=|&/srv/kafka,|');
+  await expect(first.run('odradek node install')).rejects.toThrow('or name it in metadata.log.dir');
+  await edit('$a metadata.log.dir=/var/lib/odradek/data');
+  expect(await first.output('odradek node install --dry-run')).toContain(
+    'would format /srv/kafka, and start it',
+  );
+  await edit('s|/srv/kafka,||; /^metadata.log.dir/d');
+  await first.run('test ! -e /srv/kafka; odradek node install');
+  await administrator.expectServing(ledger);
+});
+
 test('the backup brings the cluster back on a new disk', async () => {
   await ledger.drain();
   await administrator.awaitNewBackup();

@@ -71,25 +71,42 @@ export function checkDirectories(installation: Installation, isRunning: boolean)
       `name a new folder in log.dirs, such as ${join(path, SERVICE)}`;
     return [{ check: 'paths', message }];
   });
-  return [...findings, ...checkLeftData(installation, isRunning)];
+  return [
+    ...findings,
+    ...checkMetadataLog(installation, isRunning),
+    ...checkLeftReplicas(installation, isRunning),
+  ];
 }
 
-function checkLeftData({ context, admin, config, installed }: Installation, isRunning: boolean): Finding[] {
+/** With an empty directory in the place of its metadata log, a node would be formatted anew. */
+function checkMetadataLog(
+  { context, admin, config, installed }: Installation,
+  isRunning: boolean,
+): Finding[] {
+  const hasLog = (path: string) => attempt(() => findUnownedData(context.runtime.disk, path))?.hasMetadataLog;
+  const to = config.metadataLogDir;
+  const before = installed?.metadataLogDir ?? to;
+  // A copy that was made while the node ran lacks its newest votes.
+  const candidates = hasLog(to) ? (isRunning ? [before] : []) : [before, ...config.logDirs];
+  const from = candidates.find(path => admin.realPath(path) !== admin.realPath(to) && hasLog(path));
+  if (from === undefined) return [];
+  const message = `the metadata log is in ${from}, and the node would look for it in ${to}. Keep ${from} first in log.dirs, or name it in metadata.log.dir`;
+  return [{ check: 'paths', message }];
+}
+
+function checkLeftReplicas(
+  { context, admin, config, installed }: Installation,
+  isRunning: boolean,
+): Finding[] {
   if (installed === undefined) return [];
   const { disk } = context.runtime;
   const dataIn = (path: string) => attempt(() => findUnownedData(disk, path));
-  const isAmong = (paths: readonly string[], path: string): boolean =>
-    paths.some(each => admin.realPath(each) === admin.realPath(path));
+  const kept = config.logDirs.map(path => admin.realPath(path));
   const findings: Finding[] = [];
-  const [from, to] = [installed.metadataLogDir, config.metadataLogDir];
-  if (!isAmong([to], from) && dataIn(from)?.hasMetadataLog && (isRunning || !dataIn(to)?.hasMetadataLog)) {
-    const message = `the metadata log is in ${from}, and the node would look for it in ${to}. Keep ${from} first in log.dirs, or name it in metadata.log.dir`;
-    findings.push({ check: 'paths', message });
-  }
   const suffixes = (attempt(() => formattedIndexes(disk, installed)) ?? []).flatMap(index =>
     index > 0 ? `-${installed.nodeId + index}` : [],
   );
-  const dropped = installed.logDirs.filter(path => !isAmong(config.logDirs, path));
+  const dropped = installed.logDirs.filter(path => !kept.includes(admin.realPath(path)));
   // A copy that was made while the node ran lacks the newest records.
   const copied = new Set(isRunning ? [] : config.logDirs.flatMap(path => dataIn(path)?.partitions ?? []));
   for (const suffix of ['', ...suffixes]) {

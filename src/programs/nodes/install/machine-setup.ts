@@ -15,6 +15,7 @@ import { dropInText, mountPointsOfDropIn, runs, unitProperty } from './service.t
 import { checkSameStore, checkStoreAccess, prepareStoreDirectory } from './store-access.ts';
 import { stopWaitingUnit, WAITING_UNIT } from './waiting-unit.ts';
 import { checkFurtherBrokers, endsHost } from './further-brokers.ts';
+import { directoriesOf } from '../format/storage-formatter.ts';
 
 /** Has the id of the service's run whose settings are outdated. */
 const RESTART_MARK = `/run/${SERVICE}-needs-restart`;
@@ -57,13 +58,21 @@ export async function setUpMachine(
     ...(await checkConfiguration(installation)),
   ];
   judge(context, findings, ignored);
-  if (!ownDirectories(installation).has(config.metadataLogDir) && isRunning) {
+  const formatted = ownDirectories(installation);
+  if (!formatted.has(config.metadataLogDir) && isRunning) {
     throw new ToolError(
       `the node runs, but ${config.metadataLogDir} is not formatted. Stop it first: systemctl stop ${SERVICE}`,
     );
   }
   if (isRunning && planned.files.length > 0)
     judge(context, await checkPeers(installation, planned.keys), ignored);
+
+  if (isDryRun && !isRunning) {
+    const empty = directoriesOf(config).filter(path => !formatted.has(path));
+    context.print(
+      `The node does not run. An installation would ${empty.length > 0 ? `format ${empty.join(', ')}, and ` : ''}start it.`,
+    );
+  }
 
   const outdates = planned.files.some(({ needsRestart }) => needsRestart);
   const currentRun = () => unitProperty(admin, SERVICE, 'InvocationID');
