@@ -93,7 +93,7 @@ test("Java's tools use the cluster with the settings that were written", async (
 
 test('a new user logs in by librdkafka, and has its rights, after the commands of docs/operators/SECURITY.md', async () => {
   expect(await seenBy(clients.librdkafka)).toContain('events');
-  await sh(snippetWith('--command-config secure/admin.conf --alter'));
+  await sh(snippetWith('localhost:9092 --command-config secure/admin.conf --alter'));
   const login = { 'sasl.username': 'alice', 'sasl.password': 'secret' };
   const settings = { ...clients.librdkafka, ...login };
   expect(await seenBy(settings)).toBe('3 brokers, topics:');
