@@ -25,17 +25,20 @@ export function withRevision(revisions: readonly string[], files: Bundle['files'
 
 /**
  * Compares a bundle with the installed one.
- * - `same`: it has the same files.
- * - `newer`: it was made from the installed state, or it is of another cluster.
+ * - `newer`: it was made from the installed state, or it is of another cluster. It has the same files if a change that
+ *   the machine has missed was taken back.
+ * - `same`: it has the same files, and no later revision.
  * - `older`: the installed bundle was made after it.
  * - `diverged`: it comes from a copy of the folder that lacks an installed change.
  */
 export function relationOf(bundle: Bundle, installed: Bundle): 'same' | 'newer' | 'older' | 'diverged' {
-  if (revisionOf(bundle.files) === revisionOf(installed.files)) return 'same';
-  if (clusterIdOf(bundle) !== clusterIdOf(installed)) return 'newer';
   const [offered, present] = [bundle.revisions.at(-1), installed.revisions.at(-1)];
+  const descends = present !== undefined && bundle.revisions.includes(present);
+  if (revisionOf(bundle.files) === revisionOf(installed.files))
+    return descends && offered !== present ? 'newer' : 'same';
+  if (clusterIdOf(bundle) !== clusterIdOf(installed)) return 'newer';
   if (offered === undefined || present === undefined)
     return bundle.createdMs < installed.createdMs ? 'older' : 'newer';
-  if (bundle.revisions.includes(present)) return 'newer';
+  if (descends) return 'newer';
   return installed.revisions.includes(offered) ? 'older' : 'diverged';
 }

@@ -18,6 +18,8 @@ test.each([
   ['abc', 'a', 'newer'],
   ['aba', 'ab', 'newer'],
   ['abc', 'aabb', 'newer'],
+  ['aba', 'a', 'newer'],
+  ['ab', 'ab', 'same'],
   ['a', 'ab', 'older'],
   ['ab', 'aba', 'older'],
   ['acde', 'ab', 'diverged'],
