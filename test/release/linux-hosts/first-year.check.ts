@@ -149,6 +149,21 @@ test('both kinds of certificates are renewed without a restart, each by its issu
   expect(await starts()).toEqual(before);
 });
 
+test("a node restarts with the company's certificate expired, and is not stopped without its own", async () => {
+  const [company, own] = ['company-kafka-3', 'node-300'].map(name => `/etc/odradek/${name}.pem`);
+  await third.run(`cp ${company} /root/company; key=$(openssl pkey -in ${company})
+    certificate=$(openssl req -new -key ${company} -subj /CN=kafka-3 | openssl x509 -req -key ${company} -days -1)
+    printf '%s\\n' "$key" "$certificate" >${company}; chmod 600 ${own}`);
+  const before = await starts();
+  await expect(third.run('odradek node restart')).rejects.toThrow(
+    /nothing was stopped: .*node-300.pem.*may not be read/,
+  );
+  expect(await starts()).toEqual(before);
+  expect(await third.output(`chmod 640 ${own}; odradek node restart`)).toContain('restarted, and in sync');
+  expect(await verdict()).toContain('Certificates have expired');
+  await reloading(['kafka-3'], () => third.run(`cat /root/company >${company}`));
+});
+
 test('a second disk is used, and takes nothing from another program or from the first disk', async () => {
   await third.run(`mkdir /data2; mount -t tmpfs -o mode=755,size=8g tmpfs /data2
     install -D -o nobody /etc/hostname /data2/postgres-15/PG_VERSION`);

@@ -9,7 +9,6 @@ import {
   checkHandshake,
   checkStores,
   type HandshakeFinding,
-  isBetweenNodes,
   trustsNobody,
 } from '../../../common/security/tls/handshake-check.ts';
 import {
@@ -20,7 +19,12 @@ import {
   tlsFilesOf,
   tlsValuesOf,
 } from '../../../common/security/tls/listener-tls.ts';
-import { tlsInputOf, tlsListenersOf } from '../../../common/security/tls/node-listeners.ts';
+import {
+  firstTlsInputOf,
+  isBetweenNodes,
+  tlsInputOf,
+  tlsListenersOf,
+} from '../../../common/security/tls/node-listeners.ts';
 import { PrincipalMapping } from '../../../common/security/tls/principal-mapping.ts';
 import { READ_TLS_TASK, type ReadTls } from '../../../common/security/tls/read-tls-task.ts';
 import { ReferencedValues } from './referenced-values.ts';
@@ -289,7 +293,7 @@ export class TlsStores {
       const { name, config, loaded: before } = listener;
       listener.readFiles = this.versionsOf(config, name);
       try {
-        const next = await this.read(config, name);
+        const next = await this.read(config, name, before === undefined ? firstTlsInputOf : tlsInputOf);
         if (isRenewal) await this.refuseSeparation(config, name, before, next);
         listener.loaded = next;
       } catch (error) {
@@ -331,10 +335,10 @@ export class TlsStores {
       throw new KafkaError(Errors.INVALID_CONFIG, finding.message);
   }
 
-  private async read(config: KafkaConfig, listenerName: string): Promise<Loaded> {
+  private async read(config: KafkaConfig, listenerName: string, inputOf = tlsInputOf): Promise<Loaded> {
     const { executor, network, clock } = this.runtime;
     const values = this.currentValuesOf(config, listenerName);
-    const input = { ...tlsInputOf(config, listenerName, clock.wallMs()), values };
+    const input = { ...inputOf(config, listenerName, clock.wallMs()), values };
     const read = (await executor.run(READ_TLS_TASK, input)) as ReadTls;
     if ('problem' in read) throw new KafkaError(Errors.INVALID_CONFIG, read.problem);
     const { tls } = read;
@@ -343,6 +347,13 @@ export class TlsStores {
     });
     for (const reason of tls.warnings) {
       this.logger.warn('a TLS setting is ignored', { listener: listenerName, reason });
+    }
+    if (tls.certificate?.invalidity !== undefined) {
+      this.logger.error('a listener starts with a certificate that its clients refuse', {
+        listener: listenerName,
+        from: tls.certificate.origin,
+        reason: tls.certificate.invalidity,
+      });
     }
     if (tls.certificate?.isForHost === false) {
       this.logger.warn(

@@ -2,7 +2,7 @@ import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import type { Network, TlsTrial, TlsTrialOptions } from '../../runtime/runtime.ts';
 import { type ListenerTls, OWN_AUTHORITY, TlsProblem } from './listener-tls.ts';
-import { tlsInputOf } from './node-listeners.ts';
+import { isBetweenNodes, tlsInputOf } from './node-listeners.ts';
 
 /** A failed handshake of a listener's stores with themselves. */
 export interface HandshakeFinding {
@@ -12,12 +12,6 @@ export interface HandshakeFinding {
   readonly separatesNodes: boolean;
   /** Whether the configuration is wrong. Otherwise other nodes may have other stores, with which all is well. */
   readonly isError: boolean;
-}
-
-/** Whether this node connects to the listener of that name at other nodes. */
-export function isBetweenNodes(config: KafkaConfig, listenerName: string): boolean {
-  if (listenerName === config.controllerListenerNames[0]) return true;
-  return config.processRoles.has('broker') && listenerName === config.interBrokerListenerName;
 }
 
 /** Hands the stores to the network. Throws {@link TlsProblem} if they cannot be used at all. */

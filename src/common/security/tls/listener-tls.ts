@@ -40,6 +40,8 @@ export interface OwnCertificate {
   readonly chain: readonly Expiry[];
   /** Whether it is valid for {@link ListenerTlsInput.host}. */
   readonly isForHost: boolean;
+  /** Why it is not valid now. Without {@link ListenerTlsInput.acceptsAnyDates}, such a certificate is refused. */
+  readonly invalidity: string | undefined;
 }
 
 /** The time before the end of a certificate's validity in which the log and the checks warn of it: 30 days. */
@@ -63,6 +65,8 @@ export interface ListenerTlsInput {
   readonly values: ReadonlyMap<string, string>;
   /** The present time, in ms since the epoch. */
   readonly nowMs: number;
+  /** Whether the listener may have a certificate that has expired, or is not valid yet. */
+  readonly acceptsAnyDates?: boolean;
 }
 
 const IP_ADDRESS = /^[\d.]+$|:/;
@@ -177,6 +181,16 @@ function expiriesOf(path: readonly X509Certificate[]): Expiry[] {
     ends.set(subject, Math.min(validityOf(raw).untilMs, ends.get(subject) ?? Number.POSITIVE_INFINITY));
   }
   return Array.from(ends, ([subject, expiresMs]) => ({ subject, expiresMs }));
+}
+
+function whyInvalid({ raw, issuer, validFrom, validTo }: X509Certificate, nowMs: number): string | undefined {
+  const { fromMs, untilMs } = validityOf(raw);
+  if (nowMs < fromMs) return `the certificate of ${subjectName(raw)} is not valid before ${validFrom}`;
+  if (nowMs <= untilMs) return undefined;
+  const advice = OWN_AUTHORITY.test(issuer)
+    ? "Make a new one with 'odradek security renew', and bring it to this machine"
+    : 'Replace it by a renewed one';
+  return `the certificate of ${subjectName(raw)} has expired on ${validTo}. ${advice}`;
 }
 
 function expiredIn({ certificates, origin }: TrustStore, nowMs: number): ListenerTls['expiredTrust'] {
@@ -418,25 +432,14 @@ class ListenerStores {
       throw this.problem(`cannot use ${origin}: its first certificate does not belong to its private key`);
     }
     const subject = subjectName(parsed.raw);
-    const { fromMs, untilMs } = validityOf(parsed.raw);
-    const { nowMs, host } = this.input;
-    if (nowMs > untilMs) {
-      const advice = OWN_AUTHORITY.test(parsed.issuer)
-        ? "Make a new one with 'odradek security renew', and bring it to this machine"
-        : 'Replace it by a renewed one';
-      throw this.problem(
-        `cannot use ${origin}: the certificate of ${subject} has expired on ${parsed.validTo}. ${advice}`,
-      );
-    }
-    if (nowMs < fromMs) {
-      throw this.problem(
-        `cannot use ${origin}: the certificate of ${subject} is not valid before ${parsed.validFrom}`,
-      );
-    }
+    const { nowMs, host, acceptsAnyDates } = this.input;
+    const invalidity = whyInvalid(parsed, nowMs);
+    if (invalidity !== undefined && !acceptsAnyDates)
+      throw this.problem(`cannot use ${origin}: ${invalidity}`);
     const isForHost =
       host === undefined ||
       (IP_ADDRESS.test(host) ? parsed.checkIP(host) : parsed.checkHost(host)) !== undefined;
     const alternativeNames = parsed.subjectAltName?.split(', ') ?? [];
-    return { subject, alternativeNames, origin, isForHost };
+    return { subject, alternativeNames, origin, isForHost, invalidity };
   }
 }

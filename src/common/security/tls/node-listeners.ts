@@ -21,3 +21,19 @@ export function tlsInputOf(config: KafkaConfig, listenerName: string, nowMs: num
     nowMs,
   };
 }
+
+/** Whether this node connects to the listener of that name at other nodes. */
+export function isBetweenNodes(config: KafkaConfig, listenerName: string): boolean {
+  if (listenerName === config.controllerListenerNames[0]) return true;
+  return config.processRoles.has('broker') && listenerName === config.interBrokerListenerName;
+}
+
+/**
+ * The configuration with which a node reads its first stores. As in Apache Kafka, an expired certificate that only
+ * clients see does not keep the node from serving its other listeners.
+ */
+export function firstTlsInputOf(config: KafkaConfig, listenerName: string, nowMs: number): ListenerTlsInput {
+  const isForNodes =
+    isBetweenNodes(config, listenerName) || config.controllerListenerNames.includes(listenerName);
+  return { ...tlsInputOf(config, listenerName, nowMs), acceptsAnyDates: !isForNodes };
+}

@@ -27,7 +27,7 @@ export function isPem(content: Buffer): boolean {
  * to the key if there is one. Throws {@link StoreError}.
  */
 export function readPem(text: string, password: string | undefined): StoreContents {
-  const keys = [...text.matchAll(BLOCK)]
+  const keys = blocksIn(text)
     .filter(([, label]) => label!.endsWith('PRIVATE KEY'))
     .map(([, label, body]) => readKey(label!, body!, password));
   const certificates = readPemCertificates(text);
@@ -39,9 +39,14 @@ export function readPem(text: string, password: string | undefined): StoreConten
 
 /** Returns the certificates of PEM text in their order, in DER. */
 export function readPemCertificates(text: string): Buffer[] {
-  return [...text.matchAll(BLOCK)]
+  return blocksIn(text)
     .filter(([, label]) => CERTIFICATE_LABELS.has(label!))
     .map(([, , body]) => Buffer.from(body!, 'base64'));
+}
+
+/** A certificate that was saved as UTF-16 and appended to the file has a zero byte beside each character. */
+function blocksIn(text: string): RegExpExecArray[] {
+  return [...text.replaceAll('\0', '').matchAll(BLOCK)];
 }
 
 function readKey(label: string, body: string, password: string | undefined): KeyObject {

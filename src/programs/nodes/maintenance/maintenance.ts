@@ -88,7 +88,8 @@ export class Maintenance {
 
   /** Waits until the nodes are running and in sync. */
   async awaitSync({ awaited, lack, status }: Return): Promise<void> {
-    const first = { reason: `${this.name} has not come back`, advice: 'The log of the node says why.' };
+    const has = this.nodeIds.length > 1 ? 'have' : 'has';
+    const first = { reason: `${this.name} ${has} not come back`, advice: 'The log of the node says why.' };
     await waitPatiently(this.context, this.seconds, first, async () => {
       const found = (await lack?.()) ?? (await orRefusal(lackOfSync(this.client, awaited)));
       if (!(found instanceof KafkaError)) return found;

@@ -1,17 +1,14 @@
-import { join } from 'node:path';
-import { METADATA_DIRECTORY } from '../../../broker/quorum/metadata-log-names.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
 import type { Administration } from '../../../common/runtime/administration.ts';
-import { isSystemError } from '../../../common/runtime/system-error.ts';
 import { loadConfig } from '../configuration-files.ts';
 import { formattedNodes, hasReplicas, type HostFile, supervisorOf } from '../host/host-nodes.ts';
 import { SERVICE, STATE_DIRECTORY } from '../layout.ts';
 import { serviceAccount, serviceEnvironment, serviceFailure, unitProperty } from '../install/service.ts';
 import type { NodeContext } from '../node-context.ts';
-import { readMetadataCopy, replay } from '../recovery/metadata-copy.ts';
 import type { SupervisedNode } from '../supervised-node.ts';
 import type { Restart } from './maintenance.ts';
+import { ownMetadata } from './own-metadata.ts';
 
 /* The nodes that this machine's service runs, and their restart by systemd. */
 
@@ -36,19 +33,24 @@ export async function serviceNodes<Context extends NodeContext>(
   };
 }
 
+/** Runs `work` with the rights of the service, or with those of root if a drop-in has given the service other ones. */
+export async function asService<T>(admin: Administration, work: () => Promise<T>): Promise<T> {
+  const account = await serviceAccount(admin);
+  const isUsual =
+    (await unitProperty(admin, SERVICE, 'User')) === account.name &&
+    (await unitProperty(admin, SERVICE, 'Group')) === account.name &&
+    (await unitProperty(admin, SERVICE, 'SupplementaryGroups')) === '';
+  return await (isUsual ? admin.as(account, work) : work());
+}
+
 /** The addresses of the brokers in a node's own metadata, for a node that does not answer. Empty if it is unreadable. */
 export function knownBrokers(
-  { runtime }: NodeContext,
-  { config }: SupervisedNode,
+  context: NodeContext,
+  node: SupervisedNode,
   listenerName: string,
 ): HostAndPort[] {
-  try {
-    const { image } = replay(readMetadataCopy(runtime.disk, join(config.metadataLogDir, METADATA_DIRECTORY)));
-    return [...image.cluster.brokers.values()].flatMap(({ listeners }) => listeners.get(listenerName) ?? []);
-  } catch (error) {
-    if (error instanceof ToolError || isSystemError(error)) return [];
-    throw error;
-  }
+  const brokers = ownMetadata(context, node)?.cluster.brokers.values() ?? [];
+  return [...brokers].flatMap(({ listeners }) => listeners.get(listenerName) ?? []);
 }
 
 /** The nodes that must run after a start. With fewer cores, a host leaves out brokers without replicas. */

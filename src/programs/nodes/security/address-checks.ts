@@ -1,7 +1,7 @@
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { type EndPoint, formatHostAndPort, isLoopback } from '../../../common/config/listeners.ts';
 import { loadKafkaConfig } from '../../../common/config/loader/config-loader.ts';
-import { isBetweenNodes } from '../../../common/security/tls/handshake-check.ts';
+import { isBetweenNodes } from '../../../common/security/tls/node-listeners.ts';
 import { advertisedHostsOf } from '../bundle/bundle.ts';
 import type { FolderFindings } from './folder-findings.ts';
 import type { FolderNode } from './folder-node.ts';

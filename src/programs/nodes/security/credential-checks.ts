@@ -1,11 +1,12 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { principalsIn } from '../../../common/config/keys/validators.ts';
+import { listenerKey } from '../../../common/config/keys/broker-keys.ts';
 import { saslCredentialsOf } from '../../../common/config/login/sasl-config.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
-import { isBetweenNodes, otherHostAdvice } from '../../../common/security/tls/handshake-check.ts';
+import { otherHostAdvice } from '../../../common/security/tls/handshake-check.ts';
 import { type ListenerTls, tlsValuesOf } from '../../../common/security/tls/listener-tls.ts';
-import { tlsInputOf, tlsListenersOf } from '../../../common/security/tls/node-listeners.ts';
+import { isBetweenNodes, tlsInputOf, tlsListenersOf } from '../../../common/security/tls/node-listeners.ts';
 import { PrincipalMapping } from '../../../common/security/tls/principal-mapping.ts';
 import { checkTls } from '../check/check-tls.ts';
 import { tryAtPeer } from '../check/peer-trust.ts';
@@ -13,6 +14,8 @@ import type { FolderFindings } from './folder-findings.ts';
 import { type FolderNode, UNKNOWN_VALUE } from './folder-node.ts';
 import type { SecuredDirectory } from './secured-directory.ts';
 import { ADMIN_FILE } from './secured-files.ts';
+
+const ANONYMOUS = 'ANONYMOUS';
 
 /** The stores with which one node serves a listener, or connects to it. */
 interface End {
@@ -38,6 +41,7 @@ export async function checkCredentials(secured: SecuredDirectory, findings: Fold
       checkPrincipal(end, all, findings);
     }
   }
+  for (const node of secured.nodes) checkAnonymous(node, findings);
   checkLogins(secured, findings);
   checkAdministrator(secured, findings);
 }
@@ -106,10 +110,10 @@ async function checkTrust(
 /** ACLs may allow a broker what it needs. Controllers must elect a leader before they can read any ACL. */
 function checkPrincipal({ node, name, tls }: End, all: readonly End[], findings: FolderFindings): void {
   if (node.config.protocolOf(name) !== 'SSL' || tls.certificate === undefined) return;
-  for (const judge of all.filter(({ serves }) => serves)) {
+  const judges = all.filter(each => each.serves && each.tls.settings.clientAuthentication !== 'none');
+  for (const judge of judges) {
     const rules = tlsValuesOf(judge.node.config, name).get('ssl.principal.mapping.rules') ?? 'DEFAULT';
-    const isAsked = judge.tls.settings.clientAuthentication !== 'none';
-    const user = isAsked ? new PrincipalMapping(rules).nameOf(tls.certificate.subject) : 'ANONYMOUS';
+    const user = new PrincipalMapping(rules).nameOf(tls.certificate.subject);
     if (user === undefined) {
       findings.refuse(
         judge.node,
@@ -121,6 +125,30 @@ function checkPrincipal({ node, name, tls }: End, all: readonly End[], findings:
         isVoter,
         judge.node,
         `a node connects to ${name} as User:${user}. Add that to super.users`,
+      );
+    }
+  }
+}
+
+/** Nodes need their rights under a name of their own, because everybody can be User:ANONYMOUS. */
+function checkAnonymous(node: FolderNode, findings: FolderFindings): void {
+  const { config } = node;
+  const isSuperUser = principalsIn(config.string('super.users')).includes(`User:${ANONYMOUS}`);
+  for (const { listenerName: name, securityProtocol } of config.listeners) {
+    const isTls = securityProtocol === 'SSL';
+    const asks = isTls ? (tlsValuesOf(config, name).get('ssl.client.auth') ?? 'none') : 'none';
+    if (securityProtocol.startsWith('SASL') || asks === 'required') continue;
+    const remedy = `${isTls ? 'Set' : 'Give it the protocol SSL, and set'} ${listenerKey(name, 'ssl.client.auth')}=required`;
+    if (isSuperUser) {
+      findings.warn(
+        node,
+        `everybody who reaches the listener ${name} is a super user. ${remedy}, and take User:${ANONYMOUS} out of super.users`,
+      );
+    } else if (asks === 'none' && isBetweenNodes(config, name) && lacksSuperUser(config, ANONYMOUS)) {
+      findings.add(
+        config.controllerListenerNames.includes(name),
+        node,
+        `the listener ${name} cannot tell nodes from strangers, so nodes have no rights there. ${remedy}`,
       );
     }
   }

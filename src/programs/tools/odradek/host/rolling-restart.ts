@@ -10,7 +10,7 @@ import { type HostAccess, type HostClient, isInSync, withHost } from './host-cli
 import { waitPatiently } from '../../../nodes/maintenance/patient-wait.ts';
 import { enterCluster } from '../../../diagnosis/health/survey.ts';
 import { within } from '../../../../common/runtime/waits.ts';
-import { requireRoomToStart } from '../../../nodes/maintenance/room-to-start.ts';
+import { requireAbleToStart } from '../../../nodes/maintenance/start-check.ts';
 
 const STOP_SECONDS = 120;
 /** A broker that has not shown within this time that it is in sync restarts early. */
@@ -35,7 +35,7 @@ export async function restartInTurn(
         'version in their place. Stop what runs them and start it again; for a service: systemctl restart odradek',
     );
   }
-  requireRoomToStart(context, running);
+  await requireAbleToStart(context, running);
   await withHost(context, running, login, async host => {
     await waitPatiently(context, timeout, { reason: 'no broker answers' }, async () => {
       await enterCluster(host.client);

@@ -15,6 +15,7 @@ import { SERVICE } from '../../../nodes/layout.ts';
 import { runs } from '../../../nodes/install/service.ts';
 import { Maintenance } from '../../../nodes/maintenance/maintenance.ts';
 import {
+  asService,
   awaitedIds,
   knownBrokers,
   serviceNodes,
@@ -25,7 +26,7 @@ import { printJson } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { withCluster } from '../../frame/with-cluster.ts';
 import { hostLogin, withHost } from '../host/host-client.ts';
-import { requireRoomToStart } from '../../../nodes/maintenance/room-to-start.ts';
+import { requireAbleToStart } from '../../../nodes/maintenance/start-check.ts';
 
 interface MaintenanceArguments extends HostFile {
   readonly nodes?: readonly string[] | undefined;
@@ -78,7 +79,7 @@ export async function restartNode(caller: ToolContext, args: MaintenanceArgument
   const restart = serviceRestart(context, admin, nodes);
   // A node without a process takes nothing from the cluster, which need not even have a quorum.
   const isRunning = await runs(admin, SERVICE);
-  if (isRunning) requireRoomToStart(context, nodes);
+  if (isRunning) await asService(admin, () => requireAbleToStart(context, nodes));
   await withOwnCluster(context, args, nodes, isRunning, async (client, nodeIds) => {
     const maintenance = new Maintenance(context, client, nodeIds, args.timeout);
     const override = `To restart it although clients may be interrupted: sudo systemctl restart ${SERVICE}`;

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { X509Certificate } from 'node:crypto';
@@ -75,6 +75,38 @@ function shown(): string {
   const { subject } = new X509Certificate(stores.listener('SSL')!.settings().certificateChain!);
   return subject.replace('CN=', '');
 }
+
+test('a node starts with an expired certificate that only clients see, and takes no other expired one', async () => {
+  const yesterday = new Date(wallMs - 86_400_000);
+  const config = configOf(store('a.pem', issue('old', yesterday)));
+  await stores.load(config);
+  await stores.open(config, 'SSL');
+  expect(logger.messages('error')).toContain('a listener starts with a certificate that its clients refuse');
+  const replace = async (content: string): Promise<string> => {
+    store('a.pem', content);
+    look();
+    look();
+    await stores.update(config);
+    return shown();
+  };
+  expect(await replace(issue('the renewed one'))).toBe('the renewed one');
+  expect(await replace(issue('old', yesterday))).toBe('the renewed one');
+  await expect(stores.check(configOf(store('b.pem', issue('old', yesterday))))).rejects.toThrow(
+    'has expired',
+  );
+});
+
+test('an authority that was appended to a key store as UTF-16 is part of the chain', async () => {
+  const path = store('a.pem', issue('first'));
+  appendFileSync(path, Buffer.from(`\ufeff${authority.certificate}`, 'utf16le'));
+  await stores.load(configOf(path));
+  expect(
+    stores
+      .listener('SSL')!
+      .settings()
+      .certificateChain!.match(/BEGIN CERTIFICATE/g),
+  ).toHaveLength(2);
+});
 
 describe('a key and a certificate in separate files', () => {
   const KEY = 'listener.name.ssl.ssl.keystore.key';
