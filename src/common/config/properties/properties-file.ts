@@ -27,6 +27,9 @@ const UNCLOSED_PEM = /-----BEGIN (?![\s\S]*-----END )/;
 const BROKEN_PEM =
   'this line is PEM text outside of a value: end the line of the key, and each line of the PEM text but the last, ' +
   'with a backslash';
+const LONE_RETURN =
+  'a lone carriage return begins a new line here, as after sed has appended to a line with a Windows line end. ' +
+  "To join the parts, remove the carriage returns: sed -i 's/\\r//g' FILE";
 
 /**
  * Parses Java's properties syntax: `#` and `!` comments, `=`, `:` or blanks between key and value, lines that go on
@@ -66,6 +69,8 @@ export function parsePropertiesFile(name: string, bytes: Uint8Array): Properties
       const message = `${lost.slice(-2)} is read without its backslash: write \\\\ or /`;
       warnings.push({ line, key, message });
     }
+    if (text[range[0] - 1] === '\r' && text.includes('\n'))
+      warnings.push({ line, key: '', message: LONE_RETURN });
     if (key === '') problems.push({ line, message: 'a value without a key' });
     else if (text.slice(range[1], range[2]).includes('=')) entries.push({ key, value, line });
     else entries.push({ key, value, line, lacksEqualsSign: true });

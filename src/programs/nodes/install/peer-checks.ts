@@ -39,7 +39,8 @@ const NO_ACLS = {
   ...{ principalFilter: '', hostFilter: null, operation: ANY, permissionType: ANY },
 };
 const ADVICE =
-  'The running nodes must accept new credentials first. If that machine has missed a step, begin there. ' +
+  'The running nodes must accept new credentials first. If that machine has missed a step, begin there: ' +
+  "'sudo odradek node install' says whether it only lacks its restart. " +
   'Otherwise see "If a step was skipped" in RECONFIGURING.md';
 
 /** Asks the running cluster whether the new files would work in it. */

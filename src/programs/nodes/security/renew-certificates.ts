@@ -162,9 +162,13 @@ export async function renewAuthority(context: NodeContext, directory: string): P
   const renewsNodes = hasExpired(context, old);
   const [outdated] = outdatedStores(secured);
   if (outdated !== undefined && !renewsNodes) {
+    // An interrupted run has neither printed its advice nor given the bundles the new authority.
+    await writeFolder(secured);
     throw new ToolError(
-      `${files.pathOf(outdated.name)} is of an older authority: finish the last change first, by: ` +
-        `odradek security renew --directory ${directory}`,
+      [
+        `${files.pathOf(outdated.name)} is of an older authority: finish the last change first.`,
+        ...afterNewAuthority(secured, directory).map(line => `  ${line}`),
+      ].join('\n'),
     );
   }
   const randomBytes = (size: number): Buffer => runtime.random.bytes(size);
@@ -186,13 +190,17 @@ export async function renewAuthority(context: NodeContext, directory: string): P
   context.print(`  ${files.pathOf(AUTHORITY_FILE)}: the certificates of both authorities`);
   if (renewsNodes)
     context.print('The old authority has expired, so the nodes have got new certificates too.');
-  printNext(context, [
+  printNext(context, afterNewAuthority(secured, directory));
+}
+
+function afterNewAuthority(secured: SecuredDirectory, directory: string): string[] {
+  return [
     handOut(secured, `Copy ${AUTHORITY_FILE} to the machines of all nodes, over the old one.`),
     FOR_CLIENTS,
     `Running nodes trust both authorities after ${RELOAD_SECONDS} seconds. Clients have to start again with it.`,
     'When all of them trust both, give the nodes certificates of the new one:',
     `  odradek security renew --directory ${directory}`,
-  ]);
+  ];
 }
 
 /** Removes the cluster's earlier authorities from the trust file. Refuses while a node has a certificate of one. */

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -88,6 +89,40 @@ test.each([
   expect(await here.odradek('cluster bundle')).toContain(warning);
 });
 
+test.each(['none', 'requested'])(
+  'a listener with ssl.client.auth=%s makes no super users in silence',
+  async asks => {
+    const here = await initialized();
+    here.set(ALL, 'super.users=User:admin;User:node;User:CN=node;User:ANONYMOUS');
+    expect(await here.odradek('cluster bundle')).not.toContain('Warning');
+    here.set(ALL, `listener.name.controller.ssl.client.auth=${asks}`);
+    expect(await here.odradek('cluster bundle')).toContain(
+      'everybody who reaches the listener CONTROLLER is a super user',
+    );
+  },
+);
+
+test('the repetition of an interrupted change of the authority makes the bundles, and gives the whole advice', async () => {
+  const here = await initialized();
+  const before = here.read('secure/kafka-1.bundle');
+  const [, advice] = (await here.odradek('security renew --new-authority')).split('Next:');
+  here.write('secure/kafka-1.bundle', before);
+  await expect(here.odradek('security renew --new-authority')).rejects.toThrow(advice);
+  expect(machine(here, 'kafka-1').files.get('authority.pem')).toBe(here.read('secure/authority.pem'));
+});
+
+test("the manual's sed on a file with Windows line ends gets a warning, whose advice gives the intended value", async () => {
+  const here = await initialized();
+  const path = 'secure/node-300.properties';
+  here.write(path, here.read(path).replaceAll('\n', '\r\n'));
+  const run = (script: string) => execFileSync('sh', ['-c', script], { cwd: here.root });
+  run(`sed -i 's|^log.dirs=.*|&,/data2/kafka|' ${path}`);
+  const [advice] = /sed -i .* (?=FILE)/.exec(await here.odradek('cluster bundle'))!;
+  run(advice + path);
+  expect(await here.odradek('cluster bundle')).not.toContain('Warning');
+  expect(machine(here, 'kafka-3').config.logDirs.at(-1)).toBe('/data2/kafka');
+});
+
 const EXTERNAL = externalAt('e#.example');
 
 test.each<[string, string[], Record<string, string>?]>([
@@ -110,6 +145,10 @@ test.each<[string, string[], Record<string, string>?]>([
     { 'secure/node-200.pem': COMPANY.keyStore('kafka-2', 'node'), 'secure/company.pem': COMPANY.certificate },
   ],
   ['as User:CN=node. Add that to super.users', ['super.users=User:admin;User:node']],
+  [
+    'so nodes have no rights there. Set listener.name.controller.ssl.client.auth=required',
+    ['listener.name.controller.ssl.client.auth=none'],
+  ],
   ["with 'odradek security renew'", EXTERNAL],
   [
     'secure/e.pem (ssl.keystore.location) is not for that host',
