@@ -1,16 +1,7 @@
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../src/common/protocol/messages/02-list-offsets.ts';
-import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { CREATE_TOPICS } from '../../src/common/protocol/messages/19-create-topics.ts';
+import { LIST_OFFSETS } from '../../src/common/protocol/messages/02-list-offsets.ts';
+import { METADATA, type MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import type { Infer } from '../../src/common/protocol/schema.ts';
 import { BenchConnection, check } from './bench-connection.ts';
 
@@ -28,7 +19,7 @@ async function createTopics(
   const client = await BenchConnection.open(port);
   const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
   for (const name of names) {
-    const answer = await client.send(CreateTopicsRequest, CreateTopicsResponse, 5, {
+    const answer = await client.send(CREATE_TOPICS, 5, {
       topics: [{ name, numPartitions: partitions, replicationFactor: -1, assignments: [], configs }],
       timeoutMs: 60_000,
     });
@@ -45,7 +36,7 @@ export async function setTopicConfig(
   value: string,
 ): Promise<void> {
   const client = await BenchConnection.open(port);
-  const answer = await client.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, {
+  const answer = await client.send(INCREMENTAL_ALTER_CONFIGS, 1, {
     resources: [
       { resourceType: TOPIC_RESOURCE, resourceName: topic, configs: [{ name, configOperation: SET, value }] },
     ],
@@ -101,12 +92,12 @@ async function leadersOf(
 async function metadataOf(port: number, names: readonly string[]): Promise<Infer<typeof MetadataResponse>> {
   const client = await BenchConnection.open(port);
   const body = { topics: names.map(name => ({ name })), allowAutoTopicCreation: false };
-  return client.send(MetadataRequest, MetadataResponse, 8, body).finally(() => client.close());
+  return client.send(METADATA, 8, body).finally(() => client.close());
 }
 
 async function serves(port: number, partitions: Partitions): Promise<boolean> {
   const client = await BenchConnection.open(port);
-  const { topics } = await client.send(ListOffsetsRequest, ListOffsetsResponse, 5, {
+  const { topics } = await client.send(LIST_OFFSETS, 5, {
     replicaId: -1,
     topics: [...partitions].map(([name, indexes]) => ({
       name,

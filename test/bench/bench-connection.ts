@@ -1,18 +1,10 @@
 import { silentLogger } from '../../src/common/base/logger.ts';
 import { type HostAndPort, NetworkClient } from '../../src/common/client/connection/network-client.ts';
+import type { Api } from '../../src/common/protocol/api.ts';
 import { Errors } from '../../src/common/protocol/errors.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../src/common/protocol/messages/09-offset-fetch.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../src/common/protocol/messages/18-api-versions.ts';
+import { FIND_COORDINATOR } from '../../src/common/protocol/messages/10-find-coordinator.ts';
+import { OFFSET_FETCH } from '../../src/common/protocol/messages/09-offset-fetch.ts';
+import { API_VERSIONS } from '../../src/common/protocol/messages/18-api-versions.ts';
 import type { Infer, Input, Message } from '../../src/common/protocol/schema.ts';
 import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
 
@@ -45,18 +37,17 @@ export class BenchConnection {
 
   /** Rejects if the connection ends first, or the answer does not come in time. */
   send<Q extends Message, R extends Message>(
-    request: Q,
-    response: R,
+    api: Api<Q, R>,
     version: number,
     body: Input<Q>,
   ): Promise<Infer<R>> {
     const options = { timeoutMs: this.timeoutMs, minVersion: version, maxVersion: version };
-    return this.client.send(this.address, { request, response }, body, options);
+    return this.client.send(this.address, api, body, options);
   }
 
   /** Waits for the answer to a request that makes no work. */
   async ping(): Promise<void> {
-    await this.send(ApiVersionsRequest, ApiVersionsResponse, 0, {});
+    await this.send(API_VERSIONS, 0, {});
   }
 
   close(): void {
@@ -82,12 +73,10 @@ async function until<T>(what: string, attempt: () => Promise<T | undefined>): Pr
 /** Has `__consumer_offsets` created by asking for the coordinator of a group. */
 async function findCoordinator(connection: BenchConnection, groupId: string): Promise<void> {
   await until('FindCoordinator', async () => {
-    const { coordinators } = await connection.send(
-      FindCoordinatorRequest,
-      FindCoordinatorResponse,
-      FIND_COORDINATOR_VERSION,
-      { keyType: 0, coordinatorKeys: [groupId] },
-    );
+    const { coordinators } = await connection.send(FIND_COORDINATOR, FIND_COORDINATOR_VERSION, {
+      keyType: 0,
+      coordinatorKeys: [groupId],
+    });
     const errorCode = coordinators[0]?.errorCode ?? Errors.UNKNOWN_SERVER_ERROR;
     if (errorCode === Errors.COORDINATOR_NOT_AVAILABLE) return undefined;
     check('FindCoordinator', errorCode);
@@ -100,7 +89,7 @@ export async function waitForCoordinators(connection: BenchConnection): Promise<
   await findCoordinator(connection, 'any');
   const groups = Array.from({ length: 1_000 }, (_, i) => ({ groupId: `any-${i}`, topics: null }));
   await until('the coordinators', async () => {
-    const answer = await connection.send(OffsetFetchRequest, OffsetFetchResponse, 8, { groups });
+    const answer = await connection.send(OFFSET_FETCH, 8, { groups });
     for (const { errorCode } of answer.groups) {
       if (isComing(errorCode)) return undefined;
       check('OffsetFetch', errorCode);

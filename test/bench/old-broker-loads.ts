@@ -1,7 +1,4 @@
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../src/common/protocol/messages/02-list-offsets.ts';
+import { LIST_OFFSETS } from '../../src/common/protocol/messages/02-list-offsets.ts';
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import type { BrokerProcess } from '../support/broker-process.ts';
 import type { OldTopic } from '../support/old-broker.ts';
@@ -93,7 +90,7 @@ export class OldBrokerLoads {
   /** The offsets of ListOffsets, in the order of `partitions`. */
   async offsets(partitions: readonly number[], timestampAt: (at: number) => number): Promise<number[]> {
     const asked = partitions.map((partitionIndex, at) => ({ partitionIndex, timestamp: timestampAt(at) }));
-    const { topics } = await this.connection.send(ListOffsetsRequest, ListOffsetsResponse, 5, {
+    const { topics } = await this.connection.send(LIST_OFFSETS, 5, {
       replicaId: -1,
       topics: [{ name: this.old.topic, partitions: asked }],
     });

@@ -1,9 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../src/common/protocol/messages/20-delete-topics.ts';
+import { DELETE_TOPICS } from '../../src/common/protocol/messages/20-delete-topics.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess, type NodeOptions } from '../support/cluster-process.ts';
@@ -194,7 +191,7 @@ export class WarmBrokers implements LoadTarget {
     if (topicNames.length === 0) return;
     const connection = await BenchConnection.open(this.port);
     const body = { topicNames: [...topicNames], timeoutMs: PATIENCE_MS };
-    const { responses } = await connection.send(DeleteTopicsRequest, DeleteTopicsResponse, 5, body);
+    const { responses } = await connection.send(DELETE_TOPICS, 5, body);
     connection.close();
     for (const { errorCode } of responses) check('DeleteTopics', errorCode);
     const deadline = performance.now() + PATIENCE_MS;

@@ -1,55 +1,19 @@
+import { LIST_OFFSETS } from '../../src/common/protocol/messages/02-list-offsets.ts';
+import { OFFSET_FETCH } from '../../src/common/protocol/messages/09-offset-fetch.ts';
+import { FIND_COORDINATOR } from '../../src/common/protocol/messages/10-find-coordinator.ts';
+import { API_VERSIONS } from '../../src/common/protocol/messages/18-api-versions.ts';
+import { CREATE_TOPICS } from '../../src/common/protocol/messages/19-create-topics.ts';
+import { ELECT_LEADERS } from '../../src/common/protocol/messages/43-elect-leaders.ts';
+import { ALTER_PARTITION_REASSIGNMENTS } from '../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
+import { LIST_PARTITION_REASSIGNMENTS } from '../../src/common/protocol/messages/46-list-partition-reassignments.ts';
 import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../src/common/protocol/messages/02-list-offsets.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../src/common/protocol/messages/09-offset-fetch.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../src/common/protocol/messages/18-api-versions.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  ElectLeadersRequest,
-  ElectLeadersResponse,
-} from '../../src/common/protocol/messages/43-elect-leaders.ts';
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
-import {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from '../../src/common/protocol/messages/46-list-partition-reassignments.ts';
-import {
-  DescribeQuorumRequest,
-  DescribeQuorumResponse,
+  DESCRIBE_QUORUM,
+  type DescribeQuorumResponse,
 } from '../../src/common/protocol/messages/55-describe-quorum.ts';
-import {
-  UpdateFeaturesRequest,
-  UpdateFeaturesResponse,
-} from '../../src/common/protocol/messages/57-update-features.ts';
-import {
-  AddRaftVoterRequest,
-  AddRaftVoterResponse,
-} from '../../src/common/protocol/messages/80-add-raft-voter.ts';
-import {
-  RemoveRaftVoterRequest,
-  RemoveRaftVoterResponse,
-} from '../../src/common/protocol/messages/81-remove-raft-voter.ts';
-import {
-  DescribeTransactionsRequest,
-  DescribeTransactionsResponse,
-} from '../../src/common/protocol/messages/65-describe-transactions.ts';
+import { UPDATE_FEATURES } from '../../src/common/protocol/messages/57-update-features.ts';
+import { ADD_RAFT_VOTER } from '../../src/common/protocol/messages/80-add-raft-voter.ts';
+import { REMOVE_RAFT_VOTER } from '../../src/common/protocol/messages/81-remove-raft-voter.ts';
+import { DESCRIBE_TRANSACTIONS } from '../../src/common/protocol/messages/65-describe-transactions.ts';
 import type { Infer } from '../../src/common/protocol/schema.ts';
 import { WireClient } from '../interop/kafka-comparison/wire-client.ts';
 import type { ClusterNode, ClusterProcess } from './cluster-process.ts';
@@ -107,7 +71,7 @@ export async function createTopic(
   }));
   const placed = assignments.length > 0;
   await cluster.eventually(`creation of ${topic.name}`, timeoutMs, async client => {
-    const answer = await client.send(CreateTopicsRequest, CreateTopicsResponse, CREATE_TOPICS_VERSION, {
+    const answer = await client.send(CREATE_TOPICS, CREATE_TOPICS_VERSION, {
       topics: [
         {
           name: topic.name,
@@ -135,7 +99,7 @@ export function describeQuorum(
   timeoutMs = PATIENCE_MS,
 ): Promise<QuorumState> {
   return cluster.eventually(what, timeoutMs, async client => {
-    const answer = await client.send(DescribeQuorumRequest, DescribeQuorumResponse, DESCRIBE_QUORUM_VERSION, {
+    const answer = await client.send(DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, {
       topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
     });
     const partition = answer.topics[0]?.partitions[0];
@@ -170,7 +134,7 @@ export async function replaceVoter(cluster: ClusterProcess, node: ClusterNode): 
   const oldVoter = currentVoters.find(isOfNode);
   if (oldVoter === undefined) throw new Error(`node ${node.id} is no voter`);
   await cluster.eventually(`removal of voter ${node.id}`, PATIENCE_MS, async client => {
-    const answer = await client.send(RemoveRaftVoterRequest, RemoveRaftVoterResponse, RAFT_VOTER_VERSION, {
+    const answer = await client.send(REMOVE_RAFT_VOTER, RAFT_VOTER_VERSION, {
       clusterId: null,
       voterId: node.id,
       voterDirectoryId: oldVoter.replicaDirectoryId,
@@ -191,7 +155,7 @@ export async function addVoter(cluster: ClusterProcess, node: ClusterNode): Prom
   );
   const newVoter = observers.find(isOfNode)!;
   await cluster.eventually(`addition of voter ${node.id}`, PATIENCE_MS, async client => {
-    const answer = await client.send(AddRaftVoterRequest, AddRaftVoterResponse, RAFT_VOTER_VERSION, {
+    const answer = await client.send(ADD_RAFT_VOTER, RAFT_VOTER_VERSION, {
       clusterId: null,
       timeoutMs: REQUEST_MS,
       voterId: node.id,
@@ -213,7 +177,7 @@ export async function electPreferredLeaders(cluster: ClusterProcess, topic: stri
     const partitions = topics[0]?.partitions ?? [];
     const wrong = partitions.filter(({ leaderId, replicaNodes }) => leaderId !== replicaNodes[0]);
     if (partitions.length > 0 && wrong.length === 0) return true;
-    const answer = await client.send(ElectLeadersRequest, ElectLeadersResponse, ELECT_LEADERS_VERSION, {
+    const answer = await client.send(ELECT_LEADERS, ELECT_LEADERS_VERSION, {
       electionType: PREFERRED,
       topicPartitions: [{ topic, partitions: wrong.map(({ partitionIndex }) => partitionIndex) }],
       timeoutMs: REQUEST_MS,
@@ -234,12 +198,10 @@ export async function reassign(
 ): Promise<void> {
   const partitions = [...replicas].map(([partitionIndex, ids]) => ({ partitionIndex, replicas: [...ids] }));
   await cluster.eventually(`reassignment of ${topic}`, PATIENCE_MS, async client => {
-    const answer = await client.send(
-      AlterPartitionReassignmentsRequest,
-      AlterPartitionReassignmentsResponse,
-      REASSIGNMENTS_VERSION,
-      { timeoutMs: REQUEST_MS, topics: [{ name: topic, partitions }] },
-    );
+    const answer = await client.send(ALTER_PARTITION_REASSIGNMENTS, REASSIGNMENTS_VERSION, {
+      timeoutMs: REQUEST_MS,
+      topics: [{ name: topic, partitions }],
+    });
     if (answer.errorCode !== 0) throw new Error(`error ${answer.errorCode}: ${answer.errorMessage}`);
     const results = answer.responses.flatMap(response => response.partitions);
     const failed = results.find(({ errorCode }) => errorCode !== 0);
@@ -256,12 +218,10 @@ export async function waitForReassignment(
   timeoutMs = PATIENCE_MS,
 ): Promise<void> {
   await cluster.eventually(`end of the reassignment of ${topic}`, timeoutMs, async client => {
-    const answer = await client.send(
-      ListPartitionReassignmentsRequest,
-      ListPartitionReassignmentsResponse,
-      REASSIGNMENTS_VERSION,
-      { timeoutMs: REQUEST_MS, topics: null },
-    );
+    const answer = await client.send(LIST_PARTITION_REASSIGNMENTS, REASSIGNMENTS_VERSION, {
+      timeoutMs: REQUEST_MS,
+      topics: null,
+    });
     if (answer.errorCode !== 0) throw new Error(`error ${answer.errorCode}: ${answer.errorMessage}`);
     if (answer.topics.length > 0) throw new Error(`under way: ${JSON.stringify(answer.topics)}`);
     const { topics } = await cluster.metadata([topic]);
@@ -314,7 +274,7 @@ export async function committedOffsets(
     try {
       const client = await WireClient.openAt(process, ANSWER_MS);
       const found = await client
-        .send(FindCoordinatorRequest, FindCoordinatorResponse, FIND_COORDINATOR_VERSION, {
+        .send(FIND_COORDINATOR, FIND_COORDINATOR_VERSION, {
           key: group,
           keyType: GROUP,
         })
@@ -336,7 +296,7 @@ async function offsetsFrom(
 ): Promise<number[] | undefined> {
   const client = await WireClient.openAt(coordinator, ANSWER_MS);
   try {
-    const answer = await client.send(OffsetFetchRequest, OffsetFetchResponse, OFFSET_FETCH_VERSION, {
+    const answer = await client.send(OFFSET_FETCH, OFFSET_FETCH_VERSION, {
       groupId: group,
       topics: [{ name: topic, partitionIndexes: Array.from({ length: partitions }, (_, index) => index) }],
     });
@@ -355,7 +315,7 @@ async function offsetsFrom(
 /** The level of a feature as a broker tells its clients; 0 if it is not in use. */
 async function featureLevel(client: WireClient, feature: string): Promise<number> {
   const software = { clientSoftwareName: 'check', clientSoftwareVersion: '1' };
-  const answer = await client.send(ApiVersionsRequest, ApiVersionsResponse, API_VERSIONS_VERSION, software);
+  const answer = await client.send(API_VERSIONS, API_VERSIONS_VERSION, software);
   if (answer.errorCode !== 0) throw new Error(`ApiVersions: error ${answer.errorCode}`);
   return answer.finalizedFeatures.find(({ name }) => name === feature)?.maxVersionLevel ?? 0;
 }
@@ -365,7 +325,7 @@ export async function setFeature(cluster: ClusterProcess, feature: string, level
   await cluster.eventually(`${feature} ${level}`, PATIENCE_MS, async client => {
     const present = await featureLevel(client, feature);
     if (present === level) return true;
-    const answer = await client.send(UpdateFeaturesRequest, UpdateFeaturesResponse, UPDATE_FEATURES_VERSION, {
+    const answer = await client.send(UPDATE_FEATURES, UPDATE_FEATURES_VERSION, {
       timeoutMs: REQUEST_MS,
       featureUpdates: [
         { feature, maxVersionLevel: level, upgradeType: level > present ? UPGRADE : SAFE_DOWNGRADE },
@@ -390,12 +350,9 @@ export function waitForTransaction(
   states: readonly string[],
 ): Promise<string> {
   return cluster.eventually(`${transactionalId} in ${states}`, PATIENCE_MS, async client => {
-    const answer = await client.send(
-      DescribeTransactionsRequest,
-      DescribeTransactionsResponse,
-      DESCRIBE_TRANSACTIONS_VERSION,
-      { transactionalIds: [transactionalId] },
-    );
+    const answer = await client.send(DESCRIBE_TRANSACTIONS, DESCRIBE_TRANSACTIONS_VERSION, {
+      transactionalIds: [transactionalId],
+    });
     const found = answer.transactionStates[0];
     if (found?.errorCode !== 0) throw new Error(`error ${found?.errorCode}`);
     return states.includes(found.transactionState) ? found.transactionState : undefined;
@@ -411,7 +368,7 @@ export function endOffset(
   timeoutMs = PATIENCE_MS,
 ): Promise<number> {
   return cluster.eventually(`end of ${topic}-${partitionIndex}`, timeoutMs, async client => {
-    const answer = await client.send(ListOffsetsRequest, ListOffsetsResponse, LIST_OFFSETS_VERSION, {
+    const answer = await client.send(LIST_OFFSETS, LIST_OFFSETS_VERSION, {
       replicaId: NO_BROKER,
       isolationLevel: ISOLATION_LEVELS[isolation],
       topics: [{ name: topic, partitions: [{ partitionIndex, timestamp: LATEST }] }],

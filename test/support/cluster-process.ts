@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
+import { METADATA, type MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
 import type { Infer } from '../../src/common/protocol/schema.ts';
 import { WireClient } from '../interop/kafka-comparison/wire-client.ts';
 import { type BrokerLaunch, BrokerProcess } from './broker-process.ts';
@@ -271,7 +271,7 @@ export function askMetadata(
   client: Pick<WireClient, 'send'>,
   names?: readonly string[],
 ): Promise<ClusterMetadata> {
-  return client.send(MetadataRequest, MetadataResponse, METADATA_VERSION, {
+  return client.send(METADATA, METADATA_VERSION, {
     topics: names === undefined ? null : names.map(name => ({ name })),
     allowAutoTopicCreation: false,
   });

@@ -1,7 +1,4 @@
-import {
-  DeleteRecordsRequest,
-  DeleteRecordsResponse,
-} from '../../src/common/protocol/messages/21-delete-records.ts';
+import { DELETE_RECORDS } from '../../src/common/protocol/messages/21-delete-records.ts';
 import { WireClient } from '../interop/kafka-comparison/wire-client.ts';
 
 const VERSION = 1;
@@ -16,7 +13,7 @@ export async function deleteRecords(
 ): Promise<void> {
   const client = await WireClient.open(port, TIMEOUT_MS + 1_000);
   try {
-    const answer = await client.send(DeleteRecordsRequest, DeleteRecordsResponse, VERSION, {
+    const answer = await client.send(DELETE_RECORDS, VERSION, {
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, offset }] }],
       timeoutMs: TIMEOUT_MS,
     });

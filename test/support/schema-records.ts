@@ -4,7 +4,7 @@ import { createTopics, describeTopics } from '../../src/common/client/admin/topi
 import { ClusterClient } from '../../src/common/client/cluster/cluster-client.ts';
 import type { HostAndPort } from '../../src/common/client/connection/network-client.ts';
 import { RecordProducer } from '../../src/common/client/producer/record-producer.ts';
-import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
+import { PRODUCE } from '../../src/common/protocol/messages/00-produce.ts';
 import type { RecordInput } from '../../src/common/record/record.ts';
 import { RecordBatchBuilder, type RecordBatchOptions } from '../../src/common/record/record-batch-builder.ts';
 import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
@@ -127,7 +127,7 @@ export class SchemaClient {
     const { responses } = await this.client.send(
       'produce',
       to,
-      { request: ProduceRequest, response: ProduceResponse },
+      PRODUCE,
       { transactionalId, acks: -1, timeoutMs: 30_000, topicData },
       { maxVersion, timeoutMs: 100_000 },
     );

@@ -15,22 +15,11 @@ import type { MetadataPublisher } from '../metadata/loader/metadata-publisher.ts
 import { InternalTopic } from '../metadata/topic-name.ts';
 import type { TopicImage } from '../metadata/image/topics-image.ts';
 import { Errors, errorName } from '../../common/protocol/errors.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../common/protocol/messages/45-alter-partition-reassignments.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../common/protocol/messages/44-incremental-alter-configs.ts';
+import { ALTER_PARTITION_REASSIGNMENTS } from '../../common/protocol/messages/45-alter-partition-reassignments.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from '../channels/controller/broker-to-controller-channel.ts';
 
-const ALTER_REASSIGNMENTS = {
-  request: AlterPartitionReassignmentsRequest,
-  response: AlterPartitionReassignmentsResponse,
-};
-const ALTER_CONFIGS = { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse };
 const SET = 0;
 const MIN_ISR = 'min.insync.replicas';
 const SEND_TIMEOUT_MS = 30_000;
@@ -127,7 +116,7 @@ export class InternalTopicGrowth implements MetadataPublisher {
     try {
       for (const { name } of growing) await this.lowerMinIsr(image, name);
       const answer = await this.channel.send(
-        ALTER_REASSIGNMENTS,
+        ALTER_PARTITION_REASSIGNMENTS,
         { topics: growing.map(({ name, partitions }) => ({ name, partitions })), timeoutMs: SEND_TIMEOUT_MS },
         { timeoutMs: SEND_TIMEOUT_MS },
       );
@@ -156,7 +145,7 @@ export class InternalTopicGrowth implements MetadataPublisher {
     const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: topic, configs: [change] }];
     const request = { resources, validateOnly: false };
     failOnRefusal(
-      (await this.channel.send(ALTER_CONFIGS, request, { timeoutMs: SEND_TIMEOUT_MS })).responses,
+      (await this.channel.send(INCREMENTAL_ALTER_CONFIGS, request, { timeoutMs: SEND_TIMEOUT_MS })).responses,
     );
     this.logger.info('an internal topic gets the min.insync.replicas of the configuration', {
       topic,

@@ -3,7 +3,7 @@ import { SOFTWARE } from '../../common/client/connection/client-connection.ts';
 import { NetworkClient } from '../../common/client/connection/network-client.ts';
 import type { HostAndPort } from '../../common/config/listeners.ts';
 import { Errors, errorName } from '../../common/protocol/errors.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../common/protocol/messages/18-api-versions.ts';
+import { API_VERSIONS } from '../../common/protocol/messages/18-api-versions.ts';
 import type { Runtime, TlsSettings } from '../../common/runtime/runtime.ts';
 import type { NodeIdentity } from './node-identity.ts';
 
@@ -15,7 +15,6 @@ export interface AdvertisedAddress extends HostAndPort {
 
 const TIMEOUT_MS = 5_000;
 const MAX_FRAME_BYTES = 1024 * 1024;
-const API_VERSIONS = { request: ApiVersionsRequest, response: ApiVersionsResponse };
 
 const ADVICE =
   'clients are sent to this address whatever address they began with: set advertised.listeners to one that they can ' +

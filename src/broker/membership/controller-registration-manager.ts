@@ -5,16 +5,12 @@ import type { MetadataPublisher } from '../metadata/loader/metadata-publisher.ts
 import { metadataVersionSupports } from '../metadata/metadata-version.ts';
 import { Errors, errorName } from '../../common/protocol/errors.ts';
 import {
-  ControllerRegistrationRequest,
-  ControllerRegistrationResponse,
+  CONTROLLER_REGISTRATION,
+  type ControllerRegistrationRequest,
 } from '../../common/protocol/messages/70-controller-registration.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from '../channels/controller/broker-to-controller-channel.ts';
 
-const CONTROLLER_REGISTRATION = {
-  request: ControllerRegistrationRequest,
-  response: ControllerRegistrationResponse,
-};
 const SEND_TIMEOUT_MS = 30_000;
 const RETRY_MS = 1_000;
 

@@ -2,18 +2,9 @@ import type { BrokerEpoch, Offset } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import type { BrokerRegistration } from '../metadata/image/broker-registration.ts';
 import type { BrokerRegistrationRequest } from '../../common/protocol/messages/62-broker-registration.ts';
-import {
-  BrokerHeartbeatRequest,
-  BrokerHeartbeatResponse,
-} from '../../common/protocol/messages/63-broker-heartbeat.ts';
-import {
-  UnregisterBrokerRequest,
-  UnregisterBrokerResponse,
-} from '../../common/protocol/messages/64-unregister-broker.ts';
+import { BROKER_HEARTBEAT } from '../../common/protocol/messages/63-broker-heartbeat.ts';
+import { UNREGISTER_BROKER } from '../../common/protocol/messages/64-unregister-broker.ts';
 import type { BrokerToControllerChannel } from '../channels/controller/broker-to-controller-channel.ts';
-
-const BROKER_HEARTBEAT = { request: BrokerHeartbeatRequest, response: BrokerHeartbeatResponse };
-const UNREGISTER_BROKER = { request: UnregisterBrokerRequest, response: UnregisterBrokerResponse };
 
 /**
  * Ends the session of this broker's previous process. Without this, a broker that restarts at once is refused

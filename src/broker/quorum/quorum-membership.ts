@@ -1,27 +1,31 @@
 import { LimitedLogger, type Logger } from '../../common/base/logger.ts';
 import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
 import { SOFTWARE } from '../../common/client/connection/client-connection.ts';
-import type { NetworkClient, Api } from '../../common/client/connection/network-client.ts';
+import type { NetworkClient } from '../../common/client/connection/network-client.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import { FeatureName } from '../metadata/features.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
+import type { Api } from '../../common/protocol/api.ts';
 import { errorName, Errors, KafkaError, invalidRequest } from '../../common/protocol/errors.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../common/protocol/messages/18-api-versions.ts';
+import { API_VERSIONS } from '../../common/protocol/messages/18-api-versions.ts';
 import type {
   DescribeQuorumRequest,
   DescribeQuorumResponse,
 } from '../../common/protocol/messages/55-describe-quorum.ts';
 import {
-  AddRaftVoterRequest,
-  AddRaftVoterResponse,
+  ADD_RAFT_VOTER,
+  type AddRaftVoterRequest,
+  type AddRaftVoterResponse,
 } from '../../common/protocol/messages/80-add-raft-voter.ts';
 import {
-  RemoveRaftVoterRequest,
-  RemoveRaftVoterResponse,
+  REMOVE_RAFT_VOTER,
+  type RemoveRaftVoterRequest,
+  type RemoveRaftVoterResponse,
 } from '../../common/protocol/messages/81-remove-raft-voter.ts';
 import {
-  UpdateRaftVoterRequest,
-  UpdateRaftVoterResponse,
+  UPDATE_RAFT_VOTER,
+  type UpdateRaftVoterRequest,
+  type UpdateRaftVoterResponse,
 } from '../../common/protocol/messages/82-update-raft-voter.ts';
 import type { Input, Message } from '../../common/protocol/schema.ts';
 import type { RaftDriver } from '../raft/driver/raft-driver.ts';
@@ -184,44 +188,39 @@ export class QuorumMembership {
 
   private async reportOwnVoter(epoch: number): Promise<void> {
     const { ownVoter, clusterId } = this.members;
-    const { errorCode } = await this.askLeader(
-      { request: UpdateRaftVoterRequest, response: UpdateRaftVoterResponse },
-      {
-        clusterId,
-        currentLeaderEpoch: epoch,
-        voterId: ownVoter.id,
-        voterDirectoryId: ownVoter.directoryId,
-        listeners: ownVoter.endpoints,
-        kRaftVersionFeature: {
-          minSupportedVersion: ownVoter.minKRaftVersion,
-          maxSupportedVersion: ownVoter.maxKRaftVersion,
-        },
+    const { errorCode } = await this.askLeader(UPDATE_RAFT_VOTER, {
+      clusterId,
+      currentLeaderEpoch: epoch,
+      voterId: ownVoter.id,
+      voterDirectoryId: ownVoter.directoryId,
+      listeners: ownVoter.endpoints,
+      kRaftVersionFeature: {
+        minSupportedVersion: ownVoter.minKRaftVersion,
+        maxSupportedVersion: ownVoter.maxKRaftVersion,
       },
-    );
+    });
     throwIfRefused(errorCode, null);
     this.reportedEpoch = epoch;
   }
 
   private async join({ id, directoryId, endpoints }: VoterNode): Promise<void> {
-    const { errorCode, errorMessage } = await this.askLeader(
-      { request: AddRaftVoterRequest, response: AddRaftVoterResponse },
-      version => ({
-        clusterId: this.members.clusterId,
-        timeoutMs: this.requestTimeoutMs,
-        voterId: id,
-        voterDirectoryId: directoryId,
-        listeners: endpoints,
-        ...(version >= 1 ? { ackWhenCommitted: false } : {}),
-      }),
-    );
+    const { errorCode, errorMessage } = await this.askLeader(ADD_RAFT_VOTER, version => ({
+      clusterId: this.members.clusterId,
+      timeoutMs: this.requestTimeoutMs,
+      voterId: id,
+      voterDirectoryId: directoryId,
+      listeners: endpoints,
+      ...(version >= 1 ? { ackWhenCommitted: false } : {}),
+    }));
     if (errorCode !== Errors.DUPLICATE_VOTER) throwIfRefused(errorCode, errorMessage);
   }
 
   private async leave({ id, directoryId }: VoterNode): Promise<void> {
-    const { errorCode, errorMessage } = await this.askLeader(
-      { request: RemoveRaftVoterRequest, response: RemoveRaftVoterResponse },
-      { clusterId: this.members.clusterId, voterId: id, voterDirectoryId: directoryId },
-    );
+    const { errorCode, errorMessage } = await this.askLeader(REMOVE_RAFT_VOTER, {
+      clusterId: this.members.clusterId,
+      voterId: id,
+      voterDirectoryId: directoryId,
+    });
     if (errorCode !== Errors.VOTER_NOT_FOUND) throwIfRefused(errorCode, errorMessage);
   }
 
@@ -430,13 +429,12 @@ export class QuorumMembership {
    * since it may still be starting.
    */
   private async kraftVersionsOf(to: VoterEndpoint, timeoutMs: number): Promise<[number, number]> {
-    const api = { request: ApiVersionsRequest, response: ApiVersionsResponse };
     const { clock, timers } = this.runtime;
     const endMs = clock.monotonicMs() + timeoutMs;
     for (;;) {
       try {
         const leftMs = Math.max(1, endMs - clock.monotonicMs());
-        const response = await this.client.send(to, api, SOFTWARE, { timeoutMs: leftMs });
+        const response = await this.client.send(to, API_VERSIONS, SOFTWARE, { timeoutMs: leftMs });
         throwIfRefused(response.errorCode, null);
         const feature = response.supportedFeatures.find(({ name }) => name === FeatureName.KRAFT_VERSION);
         return feature === undefined ? [0, 0] : [feature.minVersion, feature.maxVersion];

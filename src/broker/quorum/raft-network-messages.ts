@@ -1,20 +1,23 @@
 import { METADATA_TOPIC_ID, type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
-import type { Api } from '../../common/client/connection/network-client.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
+import type { Api } from '../../common/protocol/api.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../common/protocol/messages/01-fetch.ts';
-import { VoteRequest, VoteResponse } from '../../common/protocol/messages/52-vote.ts';
+import { FETCH, type FetchRequest, type FetchResponse } from '../../common/protocol/messages/01-fetch.ts';
+import { VOTE, type VoteRequest, type VoteResponse } from '../../common/protocol/messages/52-vote.ts';
 import {
-  BeginQuorumEpochRequest,
-  BeginQuorumEpochResponse,
+  BEGIN_QUORUM_EPOCH,
+  type BeginQuorumEpochRequest,
+  type BeginQuorumEpochResponse,
 } from '../../common/protocol/messages/53-begin-quorum-epoch.ts';
 import {
-  EndQuorumEpochRequest,
-  EndQuorumEpochResponse,
+  END_QUORUM_EPOCH,
+  type EndQuorumEpochRequest,
+  type EndQuorumEpochResponse,
 } from '../../common/protocol/messages/54-end-quorum-epoch.ts';
 import {
-  FetchSnapshotRequest,
-  FetchSnapshotResponse,
+  FETCH_SNAPSHOT,
+  type FetchSnapshotRequest,
+  type FetchSnapshotResponse,
 } from '../../common/protocol/messages/59-fetch-snapshot.ts';
 import type { Infer, Input, Message } from '../../common/protocol/schema.ts';
 import type { OffsetAndEpoch } from '../raft/raft-client.ts';
@@ -121,7 +124,7 @@ function voteExchange(
   { clusterId }: Sender,
 ): Exchange<typeof VoteRequest, typeof VoteResponse> {
   return {
-    api: { request: VoteRequest, response: VoteResponse },
+    api: VOTE,
     body(version) {
       if (version === 0 && request.voter.directoryId !== ZERO_UUID)
         throw new KafkaError(Errors.INVALID_VOTER_KEY, 'Vote version 0 cannot name a dynamic voter');
@@ -160,7 +163,7 @@ function beginExchange(
   { clusterId, endpoints }: Sender,
 ): Exchange<typeof BeginQuorumEpochRequest, typeof BeginQuorumEpochResponse> {
   return {
-    api: { request: BeginQuorumEpochRequest, response: BeginQuorumEpochResponse },
+    api: BEGIN_QUORUM_EPOCH,
     body: () => ({
       clusterId,
       voterId: request.voter.id,
@@ -181,7 +184,7 @@ function endExchange(
   { clusterId, endpoints }: Sender,
 ): Exchange<typeof EndQuorumEpochRequest, typeof EndQuorumEpochResponse> {
   return {
-    api: { request: EndQuorumEpochRequest, response: EndQuorumEpochResponse },
+    api: END_QUORUM_EPOCH,
     body: () => ({
       clusterId,
       topics: inMetadataTopic({
@@ -218,7 +221,7 @@ function fetchExchange(
   { clusterId, fetchMaxBytes }: Sender,
 ): Exchange<typeof FetchRequest, typeof FetchResponse> {
   return {
-    api: { request: FetchRequest, response: FetchResponse },
+    api: FETCH,
     body(version) {
       if (version < FETCH_MIN_VERSION) {
         throw new KafkaError(
@@ -270,7 +273,7 @@ function fetchSnapshotExchange(
   { clusterId, fetchSnapshotMaxBytes }: Sender,
 ): Exchange<typeof FetchSnapshotRequest, typeof FetchSnapshotResponse> {
   return {
-    api: { request: FetchSnapshotRequest, response: FetchSnapshotResponse },
+    api: FETCH_SNAPSHOT,
     body: () => ({
       clusterId,
       replicaId: request.replica.id,

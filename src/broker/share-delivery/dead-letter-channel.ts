@@ -2,10 +2,7 @@ import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { MetadataImage } from '../metadata/image/metadata-image.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../common/protocol/messages/19-create-topics.ts';
+import { CREATE_TOPICS } from '../../common/protocol/messages/19-create-topics.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { DeadLetterTopic, DeadLetterTopics } from './dead-letter-queue.ts';
 import { appendToLeader } from '../channels/leader/append-to-leader.ts';
@@ -13,7 +10,6 @@ import type { BrokerToControllerChannel } from '../channels/controller/broker-to
 import type { LeaderChannel } from '../channels/leader/leader-channel.ts';
 import { onDemandCounts } from '../channels/controller/controller-requests.ts';
 
-const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
 const ENABLED = 'errors.deadletterqueue.group.enable';
 
 export interface DeadLetterChannelOptions {

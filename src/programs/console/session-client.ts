@@ -1,8 +1,9 @@
 import { silentLogger } from '../../common/base/logger.ts';
 import { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
 import type { ConnectionSecurity } from '../../common/client/connection/connection-security.ts';
-import type { Api, HostAndPort, SendOptions } from '../../common/client/connection/network-client.ts';
+import type { HostAndPort, SendOptions } from '../../common/client/connection/network-client.ts';
 import { ApiKeys } from '../../common/protocol/api-keys.ts';
+import type { Api } from '../../common/protocol/api.ts';
 import type { Infer, Input, Message } from '../../common/protocol/schema.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
 import { HELD_APIS } from '../diagnosis/health/survey.ts';

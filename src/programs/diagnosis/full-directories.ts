@@ -3,8 +3,8 @@ import { type ClusterClient, topLevel } from '../../common/client/cluster/cluste
 import type { BrokerDescription } from '../../common/client/cluster/cluster-nodes.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import {
-  DescribeHealthRequest,
-  DescribeHealthResponse,
+  DESCRIBE_HEALTH,
+  type DescribeHealthResponse,
 } from '../../common/protocol/messages/30005-describe-health.ts';
 import { ifGiven, orRefusal } from './refusals.ts';
 
@@ -19,9 +19,14 @@ export function healthAt(
   { id, host, port }: BrokerDescription,
   withControllers = false,
 ): Promise<DescribeHealthResponse | KafkaError> {
-  const api = { request: DescribeHealthRequest, response: DescribeHealthResponse };
   return orRefusal(
-    client.askAt({ host, port }, `ask broker ${id} for its health`, api, { withControllers }, topLevel),
+    client.askAt(
+      { host, port },
+      `ask broker ${id} for its health`,
+      DESCRIBE_HEALTH,
+      { withControllers },
+      topLevel,
+    ),
   );
 }
 

@@ -6,7 +6,7 @@ import { partitionKey } from '../../common/client/cluster/topic-partition.ts';
 import { partitionForKey } from '../../common/client/producer/partitioner.ts';
 import type { RecordDecoder } from '../decoding/decoders.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../common/protocol/messages/03-metadata.ts';
+import { METADATA } from '../../common/protocol/messages/03-metadata.ts';
 import { AclOperationCode } from '../../common/security/acl/acl.ts';
 import { type CursorOwner, cursorText, type OffsetRange, parseCursor } from './search-cursor.ts';
 import type { SearchStart } from './search-events.ts';
@@ -166,7 +166,7 @@ async function describeReadable(
   const what = `read topic ${name}`;
   const { brokers, topics } = await client.ask(
     what,
-    { request: MetadataRequest, response: MetadataResponse },
+    METADATA,
     version => ({
       topics: [{ name }],
       allowAutoTopicCreation: false,

@@ -2,28 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteRecordsRequest,
-  DeleteRecordsResponse,
-} from '../../../src/common/protocol/messages/21-delete-records.ts';
-import {
-  WriteTxnMarkersRequest,
-  WriteTxnMarkersResponse,
-} from '../../../src/common/protocol/messages/27-write-txn-markers.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_RECORDS } from '../../../src/common/protocol/messages/21-delete-records.ts';
+import { WRITE_TXN_MARKERS } from '../../../src/common/protocol/messages/27-write-txn-markers.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import type { Ledger } from './ledger.ts';
 import { Reading } from './reading.ts';
@@ -59,7 +44,7 @@ export class BulkClient {
 
   async createTopic(name: string, numPartitions: number, configs: Configs): Promise<void> {
     const topics = [{ name, numPartitions, replicationFactor: 1, configs: listOf(configs) }];
-    const response = await this.wire.send(CreateTopicsRequest, CreateTopicsResponse, 5, {
+    const response = await this.wire.send(CREATE_TOPICS, 5, {
       topics,
       timeoutMs,
     });
@@ -72,12 +57,7 @@ export class BulkClient {
     const resources = [
       { resourceType, resourceName, configs: listOf(configs).map(each => ({ ...each, configOperation: 0 })) },
     ];
-    const { responses } = await this.wire.send(
-      IncrementalAlterConfigsRequest,
-      IncrementalAlterConfigsResponse,
-      1,
-      { resources },
-    );
+    const { responses } = await this.wire.send(INCREMENTAL_ALTER_CONFIGS, 1, { resources });
     expect(responses).toMatchObject([{ errorCode: 0 }]);
   }
 
@@ -86,7 +66,7 @@ export class BulkClient {
     const drafts = new Map(ledgers.map(ledger => [ledger.name, ledger.draft(producerId)]));
     const offsets: ByPartition<number> = new Map();
     await untilDone(ledgers, async (left, done) => {
-      const { responses } = await this.wire.send(ProduceRequest, ProduceResponse, 9, {
+      const { responses } = await this.wire.send(PRODUCE, 9, {
         transactionalId: producerId === undefined ? null : String(producerId),
         acks: -1,
         timeoutMs,
@@ -113,7 +93,7 @@ export class BulkClient {
       name,
       partitionIndexes: partitions,
     }));
-    const { markers } = await this.wire.send(WriteTxnMarkersRequest, WriteTxnMarkersResponse, 1, {
+    const { markers } = await this.wire.send(WRITE_TXN_MARKERS, 1, {
       markers: [{ producerId, producerEpoch: 0, transactionResult: isCommit, topics, coordinatorEpoch: 0 }],
     });
     expectNoErrors(markers[0]!.topics);
@@ -124,16 +104,14 @@ export class BulkClient {
       partitionIndex: index,
       offset: deletedBelow,
     }));
-    expectNoErrors(
-      (await this.wire.send(DeleteRecordsRequest, DeleteRecordsResponse, 2, { topics, timeoutMs })).topics,
-    );
+    expectNoErrors((await this.wire.send(DELETE_RECORDS, 2, { topics, timeoutMs })).topics);
   }
 
   /** Waits until the partitions have a leader. A partition that gets none is left out. */
   async startOffsets(ledgers: readonly Ledger[]): Promise<ByPartition<number>> {
     const offsets: ByPartition<number> = new Map();
     await untilDone(ledgers, async (left, done) => {
-      const { topics } = await this.wire.send(ListOffsetsRequest, ListOffsetsResponse, 3, {
+      const { topics } = await this.wire.send(LIST_OFFSETS, 3, {
         replicaId: -1,
         isolationLevel: 0,
         topics: byTopic(left, ({ index }) => ({ partitionIndex: index, timestamp: EARLIEST })),
@@ -164,7 +142,7 @@ export class BulkClient {
       ledgers.map(({ name }) => [name, new Reading(from.get(name) ?? 0, isCommitted)]),
     );
     await untilDone(ledgers, async (left, done) => {
-      const { responses } = await this.wire.send(FetchRequest, FetchResponse, 11, {
+      const { responses } = await this.wire.send(FETCH, 11, {
         maxWaitMs: 0,
         minBytes: 0,
         maxBytes: 2 ** 25,

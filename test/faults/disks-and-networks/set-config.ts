@@ -1,7 +1,4 @@
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import type { ClusterProcess } from '../../support/cluster-process.ts';
 
@@ -17,7 +14,7 @@ export function setConfig(
     { resourceType: ConfigResourceType[type], resourceName, configs: [{ name, configOperation: 0, value }] },
   ];
   return cluster.eventually(`${name}=${value}`, 120_000, async client => {
-    const answer = await client.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, {
+    const answer = await client.send(INCREMENTAL_ALTER_CONFIGS, 1, {
       resources,
     });
     if (answer.responses[0]?.errorCode === 0) return true;

@@ -2,11 +2,8 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { RecordBatch } from '../../../src/common/record/record-batch.ts';
 import {
   RecordBatchBuilder,
@@ -56,13 +53,13 @@ async function produce(records: Buffer | null, version = 9): Promise<number> {
     timeoutMs: 5000,
     topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
   };
-  const answer = await client.ask([ProduceRequest, ProduceResponse], version, body);
+  const answer = await client.ask(PRODUCE, version, body);
   return answer!.responses[0]!.partitionResponses[0]!.errorCode;
 }
 
 async function endOffset(): Promise<unknown> {
   const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp: -1 }] }];
-  const answer = await client.ask([ListOffsetsRequest, ListOffsetsResponse], 7, { topics });
+  const answer = await client.ask(LIST_OFFSETS, 7, { topics });
   return answer!.topics[0]!.partitions[0]!.offset;
 }
 
@@ -241,7 +238,7 @@ describe('batches that are not what they say', () => {
       }
     });
     const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp: -3 }] }];
-    const answer = await client.ask([ListOffsetsRequest, ListOffsetsResponse], 7, { topics });
+    const answer = await client.ask(LIST_OFFSETS, 7, { topics });
     expect(answer!.topics[0]!.partitions[0]!.errorCode).toBe(0);
   });
 });
@@ -282,7 +279,7 @@ describe('64-bit numbers', () => {
     expect([0, INVALID_TIMESTAMP]).toContain(await produce(future));
     for (const timestamp of [2n ** 62n + 1n, 2n ** 63n - 1n, -(2n ** 63n)]) {
       const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp }] }];
-      const answer = await client.ask([ListOffsetsRequest, ListOffsetsResponse], 7, { topics });
+      const answer = await client.ask(LIST_OFFSETS, 7, { topics });
       expect([0, Errors.UNSUPPORTED_VERSION, Errors.INVALID_REQUEST]).toContain(
         answer!.topics[0]!.partitions[0]!.errorCode,
       );

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
+import { FETCH, FetchRequest } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { MetadataRequest } from '../../../src/common/protocol/messages/03-metadata.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { requestFrame } from '../../unit/broker/server/fake-network.ts';
 import { HostileHarness, securedListeners } from './hostile-harness.ts';
@@ -110,7 +110,7 @@ describe('connections', () => {
           .append({ timestamp: Date.now(), key: null, value })
           .build();
         const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
-        const answer = await client.ask([ProduceRequest, ProduceResponse], 9, {
+        const answer = await client.ask(PRODUCE, 9, {
           acks: 1,
           timeoutMs: 5000,
           topicData,
@@ -160,7 +160,7 @@ describe('connections', () => {
 
   test('the answer to a fetch holds nothing but what was written', async () => {
     const client = await harness.connect();
-    const answer = await client.ask([FetchRequest, FetchResponse], 4, {
+    const answer = await client.ask(FETCH, 4, {
       maxWaitMs: 100,
       minBytes: 1,
       maxBytes: 1000,

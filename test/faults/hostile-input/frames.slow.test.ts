@@ -1,9 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MetadataRequest } from '../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../src/common/protocol/messages/18-api-versions.ts';
+import { API_VERSIONS, ApiVersionsRequest } from '../../../src/common/protocol/messages/18-api-versions.ts';
 import { brokerHandlers } from '../../../src/broker/server/handlers/index.ts';
 import { framed, requestFrame } from '../../unit/broker/server/fake-network.ts';
 import type { RawClient } from '../../unit/broker/server/raw-client.ts';
@@ -131,7 +128,7 @@ describe.each(WAYS)('%s', way => {
         expect(answer.readInt32BE(0)).toBe(11);
         expect(answer.readInt16BE(4)).toBe(35);
         // The same connection goes on.
-        expect((await client.ask([ApiVersionsRequest, ApiVersionsResponse], 0, {}))!.errorCode).toBe(0);
+        expect((await client.ask(API_VERSIONS, 0, {}))!.errorCode).toBe(0);
         client.close();
       },
     );
@@ -149,7 +146,7 @@ describe.each(WAYS)('%s', way => {
       ]) {
         const client = await harness.connect(way);
         const body = { clientSoftwareName: 'a', clientSoftwareVersion: '1' };
-        const answer = await client.ask([ApiVersionsRequest, ApiVersionsResponse], 3, body, clientId);
+        const answer = await client.ask(API_VERSIONS, 3, body, clientId);
         expect(answer!.errorCode).toBe(0);
         client.close();
       }

@@ -2,22 +2,10 @@ import { once } from 'node:events';
 import * as tls from 'node:tls';
 import { expect } from 'vitest';
 import { MemoryLogger } from '../../../src/common/base/logger.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../src/common/protocol/messages/18-api-versions.ts';
-import {
-  SaslHandshakeRequest,
-  SaslHandshakeResponse,
-} from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  SaslAuthenticateRequest,
-  SaslAuthenticateResponse,
-} from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
+import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
+import { SASL_HANDSHAKE } from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { SASL_AUTHENTICATE } from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
 import { RawClient } from '../../unit/broker/server/raw-client.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { TestBroker } from '../../support/test-broker.ts';
@@ -62,9 +50,9 @@ export function securedListeners(): Record<string, string> {
 
 /** Logs in by PLAIN. Returns the error code of the broker; `undefined` if it closed the connection. */
 export async function logIn(client: RawClient, password = 'secret'): Promise<number | undefined> {
-  await client.ask([SaslHandshakeRequest, SaslHandshakeResponse], 1, { mechanism: 'PLAIN' });
+  await client.ask(SASL_HANDSHAKE, 1, { mechanism: 'PLAIN' });
   const authBytes = Buffer.from(`\0alice\0${password}`);
-  const answer = await client.ask([SaslAuthenticateRequest, SaslAuthenticateResponse], 2, { authBytes });
+  const answer = await client.ask(SASL_AUTHENTICATE, 2, { authBytes });
   return answer?.errorCode;
 }
 
@@ -83,7 +71,7 @@ export class HostileHarness {
     const broker = await TestBroker.start({ logger, properties });
     const client = await RawClient.connect(broker.port);
     const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-    const created = await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, {
+    const created = await client.ask(CREATE_TOPICS, 7, {
       topics,
       timeoutMs: 5000,
     });
@@ -118,7 +106,7 @@ export class HostileHarness {
     const watching = (async () => {
       while (!done) {
         const startMs = ownTimeMs();
-        const answer = await bystander.ask([ApiVersionsRequest, ApiVersionsResponse], 0, {});
+        const answer = await bystander.ask(API_VERSIONS, 0, {});
         expect(answer?.errorCode).toBe(0);
         slowestMs = Math.max(slowestMs, ownTimeMs() - startMs);
         memoryMax = Math.max(memoryMax, process.memoryUsage().arrayBuffers);

@@ -4,17 +4,11 @@ import { Duplex } from 'node:stream';
 import * as tls from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
+import { SASL_HANDSHAKE } from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
+import { API_VERSIONS, ApiVersionsRequest } from '../../../src/common/protocol/messages/18-api-versions.ts';
 import {
-  SaslHandshakeRequest,
-  SaslHandshakeResponse,
-} from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../src/common/protocol/messages/18-api-versions.ts';
-import {
+  SASL_AUTHENTICATE,
   SaslAuthenticateRequest,
-  SaslAuthenticateResponse,
 } from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
 import { framed, requestFrame } from '../../unit/broker/server/fake-network.ts';
 import { RawClient } from '../../unit/broker/server/raw-client.ts';
@@ -38,8 +32,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await harness?.close();
 });
-
-const versions = [ApiVersionsRequest, ApiVersionsResponse] as const;
 
 function warnings(message: string): Record<string, unknown>[] {
   return harness.logger.entries
@@ -96,7 +88,7 @@ describe('a listener with TLS', () => {
         sockets.push(socket);
       }
       const client = await connectTls(harness.broker.portOf('SSL'));
-      expect((await client.ask(versions, 0, {}))?.errorCode).toBe(0);
+      expect((await client.ask(API_VERSIONS, 0, {}))?.errorCode).toBe(0);
       client.close();
     });
     for (const socket of sockets) socket.destroy();
@@ -107,7 +99,7 @@ describe('a listener with TLS', () => {
     const secured = tls.connect({ socket: byteByByte(socket), rejectUnauthorized: false });
     await once(secured, 'secureConnect');
     const client = new RawClient(secured as unknown as Socket);
-    expect((await client.ask(versions, 0, {}))?.errorCode).toBe(0);
+    expect((await client.ask(API_VERSIONS, 0, {}))?.errorCode).toBe(0);
     client.close();
     socket.destroy();
   });
@@ -152,7 +144,7 @@ describe.each(['SASL_PLAINTEXT', 'SASL_SSL'])('a login on a listener with %s', l
     await harness.survives(async () => {
       for (const size of [600_000, 100_000_000]) {
         const client = await start();
-        await client.ask([SaslHandshakeRequest, SaslHandshakeResponse], 1, { mechanism });
+        await client.ask(SASL_HANDSHAKE, 1, { mechanism });
         const token = requestFrame(SaslAuthenticateRequest, 2, { authBytes: Buffer.alloc(600_000, 'a') });
         token.writeInt32BE(size, 0);
         client.send(token);
@@ -165,9 +157,8 @@ describe.each(['SASL_PLAINTEXT', 'SASL_SSL'])('a login on a listener with %s', l
     for (const mechanism of ['PLAIN', 'SCRAM-SHA-256']) {
       for (const authBytes of [Buffer.alloc(0), Buffer.alloc(500_000), Buffer.from('n,,n=\ud800,r=')]) {
         const client = await start();
-        await client.ask([SaslHandshakeRequest, SaslHandshakeResponse], 1, { mechanism });
-        const messages = [SaslAuthenticateRequest, SaslAuthenticateResponse] as const;
-        const answer = await client.ask(messages, 2, { authBytes });
+        await client.ask(SASL_HANDSHAKE, 1, { mechanism });
+        const answer = await client.ask(SASL_AUTHENTICATE, 2, { authBytes });
         expect(answer?.errorCode).toBe(Errors.SASL_AUTHENTICATION_FAILED);
         await client.expectClosed();
       }
@@ -177,7 +168,7 @@ describe.each(['SASL_PLAINTEXT', 'SASL_SSL'])('a login on a listener with %s', l
   test('by a mechanism that is not enabled is told those that are', async () => {
     for (const mechanism of ['GSSAPI', 'plain', '', '__proto__', 'x'.repeat(32_767), '\u0000\n']) {
       const client = await start();
-      const answer = await client.ask([SaslHandshakeRequest, SaslHandshakeResponse], 1, { mechanism });
+      const answer = await client.ask(SASL_HANDSHAKE, 1, { mechanism });
       expect(answer).toEqual({
         errorCode: Errors.UNSUPPORTED_SASL_MECHANISM,
         mechanisms: ['PLAIN', 'SCRAM-SHA-256'],

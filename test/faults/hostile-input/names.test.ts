@@ -1,36 +1,15 @@
 import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/common/protocol/messages/08-offset-commit.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  DescribeGroupsRequest,
-  DescribeGroupsResponse,
-} from '../../../src/common/protocol/messages/15-describe-groups.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../src/common/protocol/messages/20-delete-topics.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../src/common/protocol/messages/32-describe-configs.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { DESCRIBE_GROUPS } from '../../../src/common/protocol/messages/15-describe-groups.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../src/common/protocol/messages/20-delete-topics.ts';
+import { DESCRIBE_CONFIGS } from '../../../src/common/protocol/messages/32-describe-configs.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import type { RawClient } from '../../unit/broker/server/raw-client.ts';
 import { HostileHarness } from './hostile-harness.ts';
@@ -81,7 +60,7 @@ afterAll(async () => {
 
 async function create(name: string): Promise<number> {
   const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
-  const answer = await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, {
+  const answer = await client.ask(CREATE_TOPICS, 7, {
     topics,
     timeoutMs: 5000,
   });
@@ -93,7 +72,7 @@ async function produce(name: string): Promise<{ errorCode: number; baseOffset: u
     .append({ timestamp: 1, key: null, value: Buffer.from(name) })
     .build();
   const body = { acks: -1, timeoutMs: 5000, topicData: [{ name, partitionData: [{ index: 0, records }] }] };
-  const answer = await client.ask([ProduceRequest, ProduceResponse], 9, body);
+  const answer = await client.ask(PRODUCE, 9, body);
   return answer!.responses[0]!.partitionResponses[0]!;
 }
 
@@ -103,15 +82,15 @@ describe('names of topics', () => {
       expect(await create(name)).toBe(0);
       expect(await create(name)).toBe(Errors.TOPIC_ALREADY_EXISTS);
       expect(await produce(name)).toMatchObject({ errorCode: 0, baseOffset: 0 });
-      const found = await client.ask([MetadataRequest, MetadataResponse], 9, { topics: [{ name }] });
+      const found = await client.ask(METADATA, 9, { topics: [{ name }] });
       expect(found!.topics).toMatchObject([{ name, errorCode: 0, partitions: [{ leaderId: 1 }] }]);
-      const configs = await client.ask([DescribeConfigsRequest, DescribeConfigsResponse], 4, {
+      const configs = await client.ask(DESCRIBE_CONFIGS, 4, {
         resources: [
           { resourceType: 2, resourceName: name, configurationKeys: ['__proto__', 'retention.ms'] },
         ],
       });
       expect(configs!.results[0]!.configs.map(each => each.name)).toEqual(['retention.ms']);
-      const deleted = await client.ask([DeleteTopicsRequest, DeleteTopicsResponse], 5, {
+      const deleted = await client.ask(DELETE_TOPICS, 5, {
         topicNames: [name],
         timeoutMs: 5000,
       });
@@ -127,13 +106,13 @@ describe('names of topics', () => {
     const before = entries();
     await harness.survives(async () => {
       expect(await create(name)).toBe(Errors.INVALID_TOPIC_EXCEPTION);
-      const found = await client.ask([MetadataRequest, MetadataResponse], 9, {
+      const found = await client.ask(METADATA, 9, {
         topics: [{ name }],
         allowAutoTopicCreation: true,
       });
       expect(found!.topics[0]!.errorCode).toBe(Errors.INVALID_TOPIC_EXCEPTION);
       if (name !== '') expect((await produce(name)).errorCode).not.toBe(0);
-      const deleted = await client.ask([DeleteTopicsRequest, DeleteTopicsResponse], 5, {
+      const deleted = await client.ask(DELETE_TOPICS, 5, {
         topicNames: [name],
         timeoutMs: 5000,
       });
@@ -148,13 +127,13 @@ describe('names of groups', () => {
     '%j is a group',
     async groupId => {
       await harness.survives(async () => {
-        const coordinator = await client.ask([FindCoordinatorRequest, FindCoordinatorResponse], 4, {
+        const coordinator = await client.ask(FIND_COORDINATOR, 4, {
           keyType: 0,
           coordinatorKeys: [groupId],
         });
         expect([0, Errors.COORDINATOR_NOT_AVAILABLE]).toContain(coordinator!.coordinators[0]!.errorCode);
         const commit = () =>
-          client.ask([OffsetCommitRequest, OffsetCommitResponse], 8, {
+          client.ask(OFFSET_COMMIT, 8, {
             groupId,
             generationIdOrMemberEpoch: -1,
             memberId: '',
@@ -180,12 +159,12 @@ describe('names of groups', () => {
         }
         expect([0, Errors.OFFSET_METADATA_TOO_LARGE]).toContain(code);
         if (code !== 0) return;
-        const fetched = await client.ask([OffsetFetchRequest, OffsetFetchResponse], 7, {
+        const fetched = await client.ask(OFFSET_FETCH, 7, {
           groupId,
           topics: [{ name: 'orders', partitionIndexes: [0] }],
         });
         expect(fetched!.topics[0]!.partitions[0]).toMatchObject({ committedOffset: 42, errorCode: 0 });
-        const described = await client.ask([DescribeGroupsRequest, DescribeGroupsResponse], 5, {
+        const described = await client.ask(DESCRIBE_GROUPS, 5, {
           groups: [groupId],
         });
         expect(described!.groups).toMatchObject([{ groupId, errorCode: 0 }]);

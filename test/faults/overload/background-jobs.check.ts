@@ -1,9 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { makeOld } from '../../support/old-broker.ts';
 import { runTool } from '../../support/tool-runner.ts';
@@ -46,7 +43,7 @@ async function configure(topic: string, ...settings: string[]): Promise<void> {
 }
 
 async function offsetAt(name: string, timestamp: number) {
-  const { topics } = await askOnce(watch.broker.port, [ListOffsetsRequest, ListOffsetsResponse], 8, {
+  const { topics } = await askOnce(watch.broker.port, LIST_OFFSETS, 8, {
     replicaId: -1,
     topics: [{ name, partitions: [{ partitionIndex: 0, timestamp }] }],
   });

@@ -3,8 +3,8 @@ import {
   encodeAssignment,
 } from '../../../src/broker/coordinator/group/classic/consumer-protocol.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { JoinGroupRequest, JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../../src/common/protocol/messages/14-sync-group.ts';
+import { JOIN_GROUP, type JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
+import { SYNC_GROUP } from '../../../src/common/protocol/messages/14-sync-group.ts';
 import { subscriptionTo } from '../../support/consumer-subscription.ts';
 import { type BenchConnection, check } from '../../bench/bench-connection.ts';
 
@@ -33,7 +33,7 @@ export async function joinClassic(
     protocolType: 'consumer',
     protocols: [{ name: PROTOCOL, metadata: subscriptionTo(topic) }],
   };
-  const joined = await connection.send(JoinGroupRequest, JoinGroupResponse, 9, body);
+  const joined = await connection.send(JOIN_GROUP, 9, body);
   if (joined.errorCode === Errors.MEMBER_ID_REQUIRED)
     return joinClassic(connection, { groupId, topic, sessionMs }, joined.memberId);
   check('JoinGroup', joined.errorCode);
@@ -66,7 +66,7 @@ export async function syncClassic(
     protocolName: PROTOCOL,
     assignments,
   };
-  const { errorCode, assignment } = await connection.send(SyncGroupRequest, SyncGroupResponse, 5, body);
+  const { errorCode, assignment } = await connection.send(SYNC_GROUP, 5, body);
   if (errorCode === Errors.REBALANCE_IN_PROGRESS) return undefined;
   check('SyncGroup', errorCode);
   return decodeAssignment(assignment).assignedPartitions.flatMap(each => each.partitions);

@@ -117,7 +117,7 @@ export class ApiBroker {
 
   async ask(name: string | Api, body: Values, client = this.admin): Promise<Values> {
     const api = typeof name === 'string' ? apiNamed(name) : name;
-    const answer = await client.ask([api.request, api.response], api.maxVersion, body as Input<Message>);
+    const answer = await client.ask(api, api.maxVersion, body as Input<Message>);
     expect(answer, `${api.name} is answered`).toBeDefined();
     return answer!;
   }

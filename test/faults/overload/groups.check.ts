@@ -1,26 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  ListGroupsRequest,
-  ListGroupsResponse,
-} from '../../../src/common/protocol/messages/16-list-groups.ts';
-import {
-  LeaveGroupRequest,
-  LeaveGroupResponse,
-} from '../../../src/common/protocol/messages/13-leave-group.ts';
-import {
-  ConsumerGroupDescribeRequest,
-  ConsumerGroupDescribeResponse,
-} from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { LIST_GROUPS } from '../../../src/common/protocol/messages/16-list-groups.ts';
+import { LEAVE_GROUP } from '../../../src/common/protocol/messages/13-leave-group.ts';
+import { CONSUMER_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
 import { BenchConnection, check, waitForCoordinators } from '../../bench/bench-connection.ts';
 import { joinClassic, syncClassic } from './classic-member.ts';
 import { consumerMember, type Member, settle, streamsThread } from './large-groups.ts';
@@ -63,7 +48,7 @@ beforeAll(async () => {
     })),
   ];
   const body = { topics, timeoutMs: 100_000 };
-  const created = await connections[0]!.send(CreateTopicsRequest, CreateTopicsResponse, 7, body);
+  const created = await connections[0]!.send(CREATE_TOPICS, 7, body);
   for (const { name, errorCode } of created.topics) check(name, errorCode);
   await waitForCoordinators(connections[0]!);
 });
@@ -84,7 +69,7 @@ async function harmless(name: string, load: () => Promise<unknown>): Promise<voi
 const leaveAll = (members: readonly Member[]) => Promise.all(members.map(member => member.leave()));
 
 async function stateOf(groupId: string): Promise<string | undefined> {
-  const { groups } = await connections[0]!.send(ListGroupsRequest, ListGroupsResponse, 5, {});
+  const { groups } = await connections[0]!.send(LIST_GROUPS, 5, {});
   return groups.find(group => group.groupId === groupId)?.groupState;
 }
 
@@ -112,8 +97,8 @@ describe('a consumer group of 1,000 members with 500 topic names each', () => {
     await settle(members, count);
     const admin = connections[0]!;
     await harmless('describing', async () => {
-      const types = [ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse] as const;
-      const described = (await admin.send(...types, 1, { groupIds: [groupId] })).groups[0]!.members;
+      const described = (await admin.send(CONSUMER_GROUP_DESCRIBE, 1, { groupIds: [groupId] })).groups[0]!
+        .members;
       expect(described.map(({ memberId }) => memberId).sort()).toEqual(
         members.map(({ memberId }) => memberId).sort(),
       );
@@ -121,7 +106,7 @@ describe('a consumer group of 1,000 members with 500 topic names each', () => {
     });
     await harmless('removing', async () => {
       const request = { groupId, members: members.map(({ memberId }) => ({ memberId })) };
-      const answer = await admin.send(LeaveGroupRequest, LeaveGroupResponse, 5, request);
+      const answer = await admin.send(LEAVE_GROUP, 5, request);
       expect(answer.members.map(({ errorCode }) => errorCode)).toEqual(members.map(() => 0));
     });
     expect(await stateOf(groupId)).toBe('Empty');
@@ -133,8 +118,7 @@ describe('a consumer group of 1,000 members with 500 topic names each', () => {
     await harmless('joining', () => settle(members, count));
     const configs = [{ name: 'consumer.session.timeout.ms', value: String(SHORT_SESSION_MS) }];
     const resources = [{ resourceType: ConfigResourceType.GROUP, resourceName: groupId, configs }];
-    const types = [IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse] as const;
-    const { responses } = await connections[0]!.send(...types, 1, { resources });
+    const { responses } = await connections[0]!.send(INCREMENTAL_ALTER_CONFIGS, 1, { resources });
     check('IncrementalAlterConfigs', responses[0]!.errorCode);
     await Promise.all(members.map(member => member.beat()));
     await harmless('expiring', async () => {

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
+  CONSUMER_GROUP_HEARTBEAT,
+  type ConsumerGroupHeartbeatRequest,
 } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import {
-  StreamsGroupHeartbeatRequest,
-  StreamsGroupHeartbeatResponse,
+  STREAMS_GROUP_HEARTBEAT,
+  type StreamsGroupHeartbeatRequest,
 } from '../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
 import { type BenchConnection, check, isComing } from '../../bench/bench-connection.ts';
 
@@ -58,7 +58,7 @@ export function consumerMember(
   let topicPartitions: NonNullable<ConsumerGroupHeartbeatRequest['topicPartitions']> = [];
   const send = (more: Partial<ConsumerGroupHeartbeatRequest>) =>
     answered(() =>
-      connection.send(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, 1, {
+      connection.send(CONSUMER_GROUP_HEARTBEAT, 1, {
         groupId,
         memberId,
         memberEpoch,
@@ -110,7 +110,7 @@ export function streamsThread(
   let knownPartitions = 0;
   const send = (more: Partial<StreamsGroupHeartbeatRequest>) =>
     answered(() =>
-      connection.send(StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, 0, {
+      connection.send(STREAMS_GROUP_HEARTBEAT, 0, {
         groupId,
         memberId,
         ...state,

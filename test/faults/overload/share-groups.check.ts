@@ -3,43 +3,16 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Uuid } from '../../../src/common/base/uuid.ts';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteRecordsRequest,
-  DeleteRecordsResponse,
-} from '../../../src/common/protocol/messages/21-delete-records.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  ShareGroupHeartbeatRequest,
-  ShareGroupHeartbeatResponse,
-} from '../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
-import {
-  ShareGroupDescribeRequest,
-  ShareGroupDescribeResponse,
-} from '../../../src/common/protocol/messages/77-share-group-describe.ts';
-import {
-  ShareAcknowledgeRequest,
-  ShareAcknowledgeResponse,
-} from '../../../src/common/protocol/messages/79-share-acknowledge.ts';
-import {
-  DescribeShareGroupOffsetsRequest,
-  DescribeShareGroupOffsetsResponse,
-} from '../../../src/common/protocol/messages/90-describe-share-group-offsets.ts';
-import {
-  ShareFetchRequest,
-  ShareFetchResponse,
-} from '../../../src/common/protocol/messages/78-share-fetch.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_RECORDS } from '../../../src/common/protocol/messages/21-delete-records.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { SHARE_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
+import { SHARE_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/77-share-group-describe.ts';
+import { SHARE_ACKNOWLEDGE } from '../../../src/common/protocol/messages/79-share-acknowledge.ts';
+import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../src/common/protocol/messages/90-describe-share-group-offsets.ts';
+import { SHARE_FETCH } from '../../../src/common/protocol/messages/78-share-fetch.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { AcknowledgeType } from '../../../src/broker/share-delivery/record-state.ts';
 import { BenchConnection, check, isComing, waitForCoordinators } from '../../bench/bench-connection.ts';
@@ -98,7 +71,7 @@ async function createTopics(
     replicationFactor: 1,
     configs: listOf(configs),
   }));
-  const answer = await admin.send(CreateTopicsRequest, CreateTopicsResponse, 7, {
+  const answer = await admin.send(CREATE_TOPICS, 7, {
     topics,
     timeoutMs: 60_000,
   });
@@ -119,7 +92,7 @@ async function produce(
     builder.append({ timestamp: Date.now(), key: Buffer.from('key'), value });
   }
   const topicData = [{ name, partitionData: [{ index: 0, records: builder.build() }] }];
-  const answer = await admin.send(ProduceRequest, ProduceResponse, 12, {
+  const answer = await admin.send(PRODUCE, 12, {
     acks: -1,
     timeoutMs: 30_000,
     topicData,
@@ -129,7 +102,7 @@ async function produce(
 
 async function endOf(name: string) {
   const topics = [{ name, partitions: [{ partitionIndex: 0, timestamp: -1 }] }];
-  const answer = await admin.send(ListOffsetsRequest, ListOffsetsResponse, 7, { replicaId: -1, topics });
+  const answer = await admin.send(LIST_OFFSETS, 7, { replicaId: -1, topics });
   return answer.topics[0]!.partitions[0]!.offset;
 }
 
@@ -152,12 +125,7 @@ class Member {
   async beat(memberEpoch = this.epoch): Promise<void> {
     const subscribedTopicNames = memberEpoch === 0 ? [...this.topics] : null;
     const body = { ...this.ids, memberEpoch, subscribedTopicNames };
-    const answer = await this.connection.send(
-      ShareGroupHeartbeatRequest,
-      ShareGroupHeartbeatResponse,
-      1,
-      body,
-    );
+    const answer = await this.connection.send(SHARE_GROUP_HEARTBEAT, 1, body);
     // On a busy machine a heartbeat can time out in the coordinator's queue. Clients send it again.
     if (isComing(answer.errorCode)) return this.beat(memberEpoch);
     check('ShareGroupHeartbeat', answer.errorCode);
@@ -173,7 +141,7 @@ class Member {
     const lastOffset = firstOffset + acknowledgeTypes.length - 1;
     const acknowledgementBatches =
       lastOffset < firstOffset ? [] : [{ firstOffset, lastOffset, acknowledgeTypes }];
-    const answer = await this.connection.send(ShareFetchRequest, ShareFetchResponse, 2, {
+    const answer = await this.connection.send(SHARE_FETCH, 2, {
       ...this.ids,
       shareSessionEpoch: this.sessionEpoch++,
       maxWaitMs: 10_000,
@@ -209,8 +177,7 @@ async function loneMember(name: string, configs: Record<string, string>, partiti
     resourceName: name,
     configs: listOf({ 'share.auto.offset.reset': 'earliest', ...configs }),
   };
-  const types = [IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse] as const;
-  const { responses } = await admin.send(...types, 1, { resources: [resource] });
+  const { responses } = await admin.send(INCREMENTAL_ALTER_CONFIGS, 1, { resources: [resource] });
   check('IncrementalAlterConfigs', responses[0]!.errorCode);
   const member = new Member(await connect(), name, 'member', [name]);
   await settle([member], 1);
@@ -268,7 +235,7 @@ test('waiting letters whose records are deleted are counted in a metric', async 
   await member.fetch(3);
   await member.fetch(0, 0, Array(3).fill(REJECT));
   const topics = [{ name: 'lost', partitions: [{ partitionIndex: 0, offset: 2 }] }];
-  await admin.send(DeleteRecordsRequest, DeleteRecordsResponse, 2, { topics, timeoutMs: 30_000 });
+  await admin.send(DELETE_RECORDS, 2, { topics, timeoutMs: 30_000 });
   const name = 'odradek_sharegroup_dead_letters_lost_total{sharegroup="lost",topic="lost"}';
   await expect.poll(async () => (await scrape(metricsPort)).get(name)).toBe(2);
 });
@@ -296,8 +263,7 @@ test('200 members with 300 topics each join, are described and leave without a l
   const phases = {
     joining: () => settle(members, topics.length - 1),
     describing: async () => {
-      const types = [ShareGroupDescribeRequest, ShareGroupDescribeResponse] as const;
-      const { groups } = await admin.send(...types, 1, { groupIds: [groupId] });
+      const { groups } = await admin.send(SHARE_GROUP_DESCRIBE, 1, { groupIds: [groupId] });
       const counts = groups[0]!.members.map(({ assignment }) => assignment.topicPartitions.length);
       expect(counts).toEqual(members.map(() => topics.length - 1));
     },
@@ -318,7 +284,7 @@ test('one member fetches and acknowledges 5,000 partitions, and their offsets ar
     builder.append({ timestamp: Date.now(), key: null, value: Buffer.from('job') });
     const records = builder.build();
     const topicData = [{ name, partitionData: indexes.map(index => ({ index, records })) }];
-    const answer = await admin.send(ProduceRequest, ProduceResponse, 12, {
+    const answer = await admin.send(PRODUCE, 12, {
       acks: -1,
       timeoutMs: 60_000,
       topicData,
@@ -341,7 +307,7 @@ test('one member fetches and acknowledges 5,000 partitions, and their offsets ar
   const fetch = async (accepted?: number) => {
     const limits = { maxWaitMs: 1_000, minBytes: 1, maxRecords: 10_000, batchSize: 500 };
     const body = { ...request(accepted), ...limits, forgottenTopicsData: [] };
-    const answer = await connection.send(ShareFetchRequest, ShareFetchResponse, 2, body);
+    const answer = await connection.send(SHARE_FETCH, 2, body);
     check('ShareFetch', answer.errorCode);
     const partitions = answer.responses.flatMap(topic => topic.partitions);
     for (const each of partitions) check('ShareFetch', each.errorCode || each.acknowledgeErrorCode);
@@ -354,7 +320,7 @@ test('one member fetches and acknowledges 5,000 partitions, and their offsets ar
   await expectShortTurns({
     'the first fetches': fetchAll,
     acknowledging: async () => {
-      const answer = await connection.send(ShareAcknowledgeRequest, ShareAcknowledgeResponse, 2, request(0));
+      const answer = await connection.send(SHARE_ACKNOWLEDGE, 2, request(0));
       expect(answer.responses[0]!.partitions.map(({ errorCode }) => errorCode)).toEqual(indexes.map(() => 0));
     },
   });
@@ -363,16 +329,14 @@ test('one member fetches and acknowledges 5,000 partitions, and their offsets ar
     'fetching all at once': async () => expect(await fetch()).toBe(indexes.length),
     'acknowledging with a fetch': async () => expect(await fetch(1)).toBe(0),
     'describing offsets': async () => {
-      const types = [DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse] as const;
-      const { groups } = await admin.send(...types, 1, { groups: [{ groupId: name, topics: null }] });
+      const { groups } = await admin.send(DESCRIBE_SHARE_GROUP_OFFSETS, 1, {
+        groups: [{ groupId: name, topics: null }],
+      });
       expect(groups[0]!.topics[0]!.partitions.map(({ lag }) => lag)).toEqual(indexes.map(() => 0));
     },
     'closing the session and opening another': async () => {
       const body = { ...request(), shareSessionEpoch: -1, topics: [] };
-      check(
-        'ShareAcknowledge',
-        (await connection.send(ShareAcknowledgeRequest, ShareAcknowledgeResponse, 2, body)).errorCode,
-      );
+      check('ShareAcknowledge', (await connection.send(SHARE_ACKNOWLEDGE, 2, body)).errorCode);
       sessionEpoch = 0;
       expect(await fetch()).toBe(0);
     },

@@ -1,8 +1,5 @@
 import { type ConnectionOptions, connect, type SecureContext } from 'node:tls';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import { askMetadata } from '../../support/cluster-process.ts';
 import { PASSWORD, type SoakSecurity, USER } from './soak-security.ts';
@@ -69,9 +66,7 @@ export class ChurnConnections {
   }
 
   async atCoordinator<T>(key: string, keyType: number, work: Work<T>): Promise<T> {
-    const found = await this.atWatched(client =>
-      client.send(FindCoordinatorRequest, FindCoordinatorResponse, 3, { key, keyType }),
-    );
+    const found = await this.atWatched(client => client.send(FIND_COORDINATOR, 3, { key, keyType }));
     return this.at(accepted(found).port, work);
   }
 

@@ -2,14 +2,8 @@ import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../src/common/protocol/messages/18-api-versions.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
 import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { type ClusterNode, ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
@@ -229,7 +223,7 @@ class Soak {
           let delayMs = 0;
           for (let ping = 0; ping < PINGS_PER_SAMPLE; ping++) {
             const sentAt = performance.now();
-            await client.send(ApiVersionsRequest, ApiVersionsResponse, 0, {});
+            await client.send(API_VERSIONS, 0, {});
             delayMs = Math.max(delayMs, performance.now() - sentAt);
             await sleep(PING_EVERY_MS);
           }
@@ -316,7 +310,7 @@ async function offsetsAt(node: ClusterNode, topic: string, partition: number) {
   try {
     const found: number[] = [];
     for (const timestamp of [EARLIEST, LATEST]) {
-      const answer = await client.send(ListOffsetsRequest, ListOffsetsResponse, 5, {
+      const answer = await client.send(LIST_OFFSETS, 5, {
         replicaId: -1,
         topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp }] }],
       });

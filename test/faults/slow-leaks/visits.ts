@@ -1,66 +1,24 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/common/protocol/messages/08-offset-commit.ts';
-import { JoinGroupRequest, JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
-import {
-  LeaveGroupRequest,
-  LeaveGroupResponse,
-} from '../../../src/common/protocol/messages/13-leave-group.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../../src/common/protocol/messages/14-sync-group.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../src/common/protocol/messages/18-api-versions.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../src/common/protocol/messages/20-delete-topics.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../src/common/protocol/messages/26-end-txn.ts';
-import {
-  CreateAclsRequest,
-  CreateAclsResponse,
-} from '../../../src/common/protocol/messages/30-create-acls.ts';
-import {
-  DeleteAclsRequest,
-  DeleteAclsResponse,
-} from '../../../src/common/protocol/messages/31-delete-acls.ts';
-import {
-  AlterClientQuotasRequest,
-  AlterClientQuotasResponse,
-} from '../../../src/common/protocol/messages/49-alter-client-quotas.ts';
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
-} from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
-import {
-  ShareGroupHeartbeatRequest,
-  ShareGroupHeartbeatResponse,
-} from '../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
-import {
-  ShareFetchRequest,
-  ShareFetchResponse,
-} from '../../../src/common/protocol/messages/78-share-fetch.ts';
-import {
-  ShareAcknowledgeRequest,
-  ShareAcknowledgeResponse,
-} from '../../../src/common/protocol/messages/79-share-acknowledge.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH, FetchRequest } from '../../../src/common/protocol/messages/01-fetch.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import { JOIN_GROUP } from '../../../src/common/protocol/messages/11-join-group.ts';
+import { LEAVE_GROUP } from '../../../src/common/protocol/messages/13-leave-group.ts';
+import { SYNC_GROUP } from '../../../src/common/protocol/messages/14-sync-group.ts';
+import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../src/common/protocol/messages/20-delete-topics.ts';
+import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { END_TXN } from '../../../src/common/protocol/messages/26-end-txn.ts';
+import { CREATE_ACLS } from '../../../src/common/protocol/messages/30-create-acls.ts';
+import { DELETE_ACLS } from '../../../src/common/protocol/messages/31-delete-acls.ts';
+import { ALTER_CLIENT_QUOTAS } from '../../../src/common/protocol/messages/49-alter-client-quotas.ts';
+import { CONSUMER_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
+import { SHARE_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
+import { SHARE_FETCH } from '../../../src/common/protocol/messages/78-share-fetch.ts';
+import { SHARE_ACKNOWLEDGE } from '../../../src/common/protocol/messages/79-share-acknowledge.ts';
 import {
   RecordBatchBuilder,
   type RecordBatchOptions,
@@ -127,7 +85,7 @@ function isPolite(): boolean {
 }
 
 function askVersions(client: WireClient): Promise<unknown> {
-  return client.send(ApiVersionsRequest, ApiVersionsResponse, 0, {}).then(accepted);
+  return client.send(API_VERSIONS, 0, {}).then(accepted);
 }
 
 async function beRefused(to: ChurnConnections): Promise<void> {
@@ -150,7 +108,7 @@ async function write(
   const record = { timestamp: Date.now(), key: null, value: randomBytes(100) };
   const records = new RecordBatchBuilder(producer).append(record).build();
   // From version 12 on, a write adds its partition to the transaction.
-  const { responses } = await client.send(ProduceRequest, ProduceResponse, 12, {
+  const { responses } = await client.send(PRODUCE, 12, {
     transactionalId,
     acks: -1,
     timeoutMs: TIMEOUT_MS,
@@ -161,9 +119,7 @@ async function write(
 
 async function newProducer(client: WireClient, transactionalId: string | null) {
   const request = { transactionalId, transactionTimeoutMs: TIMEOUT_MS };
-  const { producerId, producerEpoch } = accepted(
-    await client.send(InitProducerIdRequest, InitProducerIdResponse, 4, request),
-  );
+  const { producerId, producerEpoch } = accepted(await client.send(INIT_PRODUCER_ID, 4, request));
   return { producerId, producerEpoch };
 }
 
@@ -180,13 +136,13 @@ function transact(to: ChurnConnections): Promise<void> {
     const batch = { ...producer, baseSequence: 0, isTransactional: true };
     await to.atLeader(VISITED, leader => write(leader, VISITED, batch, transactionalId));
     const end = { transactionalId, ...producer, committed: anyOf([true, false]) };
-    if (isPolite()) accepted(await client.send(EndTxnRequest, EndTxnResponse, 5, end));
+    if (isPolite()) accepted(await client.send(END_TXN, 5, end));
   });
 }
 
 function abandonFetchSession(to: ChurnConnections): Promise<void> {
   return to.atLeader(VISITED, async client => {
-    const { topics } = await client.send(ListOffsetsRequest, ListOffsetsResponse, 5, {
+    const { topics } = await client.send(LIST_OFFSETS, 5, {
       replicaId: -1,
       topics: [{ name: VISITED, partitions: [{ partitionIndex: 0, timestamp: EARLIEST }] }],
     });
@@ -196,9 +152,7 @@ function abandonFetchSession(to: ChurnConnections): Promise<void> {
       partitionMaxBytes: 100_000,
     };
     const fetch = { maxWaitMs: 0, minBytes: 1, topics: [{ topic: VISITED, partitions: [partition] }] };
-    const { sessionId } = accepted(
-      await client.send(FetchRequest, FetchResponse, 12, { ...fetch, sessionEpoch: 0 }),
-    );
+    const { sessionId } = accepted(await client.send(FETCH, 12, { ...fetch, sessionEpoch: 0 }));
     // The connection closes while this fetch waits.
     client.write(FetchRequest, 12, {
       ...fetch,
@@ -212,7 +166,7 @@ function abandonFetchSession(to: ChurnConnections): Promise<void> {
 }
 
 async function commit(client: WireClient, groupId: string, memberId: string, epoch: number): Promise<void> {
-  const { topics } = await client.send(OffsetCommitRequest, OffsetCommitResponse, 9, {
+  const { topics } = await client.send(OFFSET_COMMIT, 9, {
     groupId,
     memberId,
     generationIdOrMemberEpoch: epoch,
@@ -225,7 +179,7 @@ function joinClassicGroup(to: ChurnConnections): Promise<void> {
   const groupId = to.newName('classic');
   return to.atCoordinator(groupId, KeyType.GROUP, async client => {
     const join = (memberId: string) =>
-      client.send(JoinGroupRequest, JoinGroupResponse, 5, {
+      client.send(JOIN_GROUP, 5, {
         groupId,
         memberId,
         sessionTimeoutMs: SESSION_MS,
@@ -237,10 +191,9 @@ function joinClassicGroup(to: ChurnConnections): Promise<void> {
     const { memberId, generationId } = accepted(
       first.errorCode === MEMBER_ID_REQUIRED ? await join(first.memberId) : first,
     );
-    accepted(await client.send(SyncGroupRequest, SyncGroupResponse, 3, { groupId, memberId, generationId }));
+    accepted(await client.send(SYNC_GROUP, 3, { groupId, memberId, generationId }));
     await commit(client, groupId, memberId, generationId);
-    if (isPolite())
-      accepted(await client.send(LeaveGroupRequest, LeaveGroupResponse, 1, { groupId, memberId }));
+    if (isPolite()) accepted(await client.send(LEAVE_GROUP, 1, { groupId, memberId }));
   });
 }
 
@@ -248,9 +201,7 @@ function joinConsumerGroup(to: ChurnConnections): Promise<void> {
   const member = { groupId: to.newName('consumer'), memberId: to.newName('member') };
   return to.atCoordinator(member.groupId, KeyType.GROUP, async client => {
     const beat = (more: object) =>
-      client
-        .send(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, 1, { ...member, ...more })
-        .then(accepted);
+      client.send(CONSUMER_GROUP_HEARTBEAT, 1, { ...member, ...more }).then(accepted);
     const { memberEpoch } = await beat({
       memberEpoch: 0,
       rebalanceTimeoutMs: SESSION_MS,
@@ -267,13 +218,11 @@ function joinShareGroup(to: ChurnConnections): Promise<void> {
   const member = { groupId: 'share', memberId: randomBytes(16).toString('base64url') };
   return to.atCoordinator(member.groupId, KeyType.GROUP, async client => {
     const beat = (more: object) =>
-      client
-        .send(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, 1, { ...member, ...more })
-        .then(accepted);
+      client.send(SHARE_GROUP_HEARTBEAT, 1, { ...member, ...more }).then(accepted);
     await beat({ memberEpoch: 0, subscribedTopicNames: [VISITED] });
     await to.atLeader(VISITED, async (leader, { topicId }) => {
       const { responses } = await leader
-        .send(ShareFetchRequest, ShareFetchResponse, 1, {
+        .send(SHARE_FETCH, 1, {
           ...member,
           maxWaitMs: 500,
           minBytes: 1,
@@ -287,7 +236,7 @@ function joinShareGroup(to: ChurnConnections): Promise<void> {
       );
       const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }];
       const last = { ...member, shareSessionEpoch: LEAVING_EPOCH, topics };
-      if (isPolite()) accepted(await leader.send(ShareAcknowledgeRequest, ShareAcknowledgeResponse, 1, last));
+      if (isPolite()) accepted(await leader.send(SHARE_ACKNOWLEDGE, 1, last));
     });
     if (isPolite()) await beat({ memberEpoch: LEAVING_EPOCH });
   });
@@ -302,11 +251,11 @@ function useTopic(to: ChurnConnections): Promise<void> {
         topics: [{ name, numPartitions: 2, replicationFactor: 3, configs }],
         timeoutMs: TIMEOUT_MS,
       };
-      accepted((await client.send(CreateTopicsRequest, CreateTopicsResponse, 5, request)).topics[0]);
+      accepted((await client.send(CREATE_TOPICS, 5, request)).topics[0]);
       await sleep(1_000);
       await to.atLeader(name, leader => write(leader, name));
     } finally {
-      await client.send(DeleteTopicsRequest, DeleteTopicsResponse, 5, {
+      await client.send(DELETE_TOPICS, 5, {
         topicNames: [name],
         timeoutMs: TIMEOUT_MS,
       });
@@ -338,16 +287,12 @@ function grantAndRevoke(to: ChurnConnections): Promise<void> {
     permissionType: any,
   };
   return to.atWatched(async client => {
-    accepted((await client.send(CreateAclsRequest, CreateAclsResponse, 3, { creations: [acl] })).results[0]);
+    accepted((await client.send(CREATE_ACLS, 3, { creations: [acl] })).results[0]);
     for (const remove of [false, true]) {
       const entries = [{ entity, ops: [{ key: 'producer_byte_rate', value: 1e6, remove }] }];
-      accepted(
-        (await client.send(AlterClientQuotasRequest, AlterClientQuotasResponse, 1, { entries })).entries[0],
-      );
+      accepted((await client.send(ALTER_CLIENT_QUOTAS, 1, { entries })).entries[0]);
     }
-    accepted(
-      (await client.send(DeleteAclsRequest, DeleteAclsResponse, 3, { filters: [filter] })).filterResults[0],
-    );
+    accepted((await client.send(DELETE_ACLS, 3, { filters: [filter] })).filterResults[0]);
   });
 }
 

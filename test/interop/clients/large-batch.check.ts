@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { Session } from '../kafka-comparison/session.ts';
 import { startTarget } from '../../support/broker-target.ts';
@@ -19,7 +19,7 @@ test('a batch of 18 MiB in few bytes is accepted, as by Apache Kafka', async () 
       const partitionData = [{ index: 0, records: builder.build() }];
       const topicData = [{ name: session.name('t'), partitionData }];
       const body = { acks: -1, timeoutMs: 5_000, topicData };
-      const answer = await session.send('produce', ProduceRequest, ProduceResponse, body);
+      const answer = await session.send('produce', PRODUCE, body);
       expect(answer.responses[0]!.partitionResponses[0]!.errorCode).toBe(0);
     }
   } finally {

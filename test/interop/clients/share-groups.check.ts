@@ -1,10 +1,7 @@
 import { type Admin, Kafka, logLevel, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { ShareGroup } from '../kafka-comparison/share-group-requests.ts';
 import { WireClient } from '../kafka-comparison/wire-client.ts';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
@@ -167,7 +164,7 @@ function findAnomalies(): string[] {
 async function configure(values: Record<string, string>): Promise<void> {
   const client = await WireClient.open(target.broker.port, 10_000);
   const configs = Object.entries(values).map(([name, value]) => ({ name, configOperation: 0, value }));
-  const answer = await client.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, {
+  const answer = await client.send(INCREMENTAL_ALTER_CONFIGS, 1, {
     resources: [{ resourceType: ConfigResourceType.GROUP, resourceName: GROUP, configs }],
   });
   client.close();

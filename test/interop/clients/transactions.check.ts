@@ -1,10 +1,7 @@
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import {
-  DescribeTransactionsRequest,
-  DescribeTransactionsResponse,
-} from '../../../src/common/protocol/messages/65-describe-transactions.ts';
+import { DESCRIBE_TRANSACTIONS } from '../../../src/common/protocol/messages/65-describe-transactions.ts';
 import { WireClient } from '../kafka-comparison/wire-client.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
@@ -99,7 +96,7 @@ async function waitUntilOngoing(broker: BrokerProcess, transactionalId: string):
   const request = { transactionalIds: [transactionalId] };
   try {
     await vi.waitFor(async () => {
-      const answer = await client.send(DescribeTransactionsRequest, DescribeTransactionsResponse, 0, request);
+      const answer = await client.send(DESCRIBE_TRANSACTIONS, 0, request);
       expect(answer.transactionStates).toMatchObject([{ errorCode: 0, transactionState: 'Ongoing' }]);
     }, 30_000);
   } finally {

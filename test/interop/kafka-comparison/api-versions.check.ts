@@ -1,8 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../src/common/protocol/messages/18-api-versions.ts';
+import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
@@ -34,7 +31,7 @@ async function errorOf(port: number, clusterId: string | null, nodeId: number): 
   const software = { clientSoftwareName: 'wire', clientSoftwareVersion: '1' };
   const body = { ...software, clusterId, nodeId };
   try {
-    return (await client.send(ApiVersionsRequest, ApiVersionsResponse, 5, body)).errorCode;
+    return (await client.send(API_VERSIONS, 5, body)).errorCode;
   } catch (error) {
     if (error instanceof NoAnswer) return error.kind;
     throw error;

@@ -1,45 +1,16 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/common/protocol/messages/08-offset-commit.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
-import {
-  AddPartitionsToTxnRequest,
-  AddPartitionsToTxnResponse,
-} from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
-import {
-  CreateAclsRequest,
-  CreateAclsResponse,
-} from '../../../src/common/protocol/messages/30-create-acls.ts';
-import {
-  DescribeTransactionsRequest,
-  DescribeTransactionsResponse,
-} from '../../../src/common/protocol/messages/65-describe-transactions.ts';
-import {
-  CreateDelegationTokenRequest,
-  CreateDelegationTokenResponse,
-} from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
-import {
-  ReadShareGroupStateSummaryRequest,
-  ReadShareGroupStateSummaryResponse,
-} from '../../../src/common/protocol/messages/87-read-share-group-state-summary.ts';
+import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { ADD_PARTITIONS_TO_TXN } from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
+import { CREATE_ACLS } from '../../../src/common/protocol/messages/30-create-acls.ts';
+import { DESCRIBE_TRANSACTIONS } from '../../../src/common/protocol/messages/65-describe-transactions.ts';
+import { CREATE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
+import { READ_SHARE_GROUP_STATE_SUMMARY } from '../../../src/common/protocol/messages/87-read-share-group-state-summary.ts';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import { errorCodes } from '../../unit/broker/server/sample-request.ts';
 import { type BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
@@ -164,25 +135,25 @@ export async function createBroker(
 /** Creates topics, ACLs, groups and transactions. Returns the ids of the topics. */
 async function fill(ports: Ports, { topics, acls }: BrokerContents): Promise<Map<string, string>> {
   const admin = await connectAs(ports, SUPER_USER);
-  const created = await admin.send(CreateTopicsRequest, CreateTopicsResponse, 7, {
+  const created = await admin.send(CREATE_TOPICS, 7, {
     topics: topics.map(name => ({ name, numPartitions: 1, replicationFactor: 1 })),
     timeoutMs: 30_000,
   });
-  const granted = await admin.send(CreateAclsRequest, CreateAclsResponse, 3, { creations: [...acls] });
+  const granted = await admin.send(CREATE_ACLS, 3, { creations: [...acls] });
   const failed = [...errorCodes(created), ...errorCodes(granted)].filter(code => code !== 0);
   if (failed.length > 0) throw new Error(`the data cannot be made: ${failed.join(', ')}`);
   for (const groupId of ['group', 'group-offsets', 'hidden', 'open']) {
     const partitions = [{ partitionIndex: 0, committedOffset: 0 }];
-    await untilDone(admin, [OffsetCommitRequest, OffsetCommitResponse], 9, {
+    await untilDone(admin, OFFSET_COMMIT, 9, {
       groupId,
       topics: ['orders', 'secret'].map(name => ({ name, partitions })),
     });
   }
   for (const transactionalId of ['tx', 'hidden']) {
     const body = { transactionalId, transactionTimeoutMs: 10_000 };
-    await untilDone(admin, [InitProducerIdRequest, InitProducerIdResponse], 4, body);
+    await untilDone(admin, INIT_PRODUCER_ID, 4, body);
   }
-  const { errorCode } = await admin.send(CreateDelegationTokenRequest, CreateDelegationTokenResponse, 3, {
+  const { errorCode } = await admin.send(CREATE_DELEGATION_TOKEN, 3, {
     renewers: [],
     maxLifetimeMs: -1,
   });
@@ -190,11 +161,11 @@ async function fill(ports: Ports, { topics, acls }: BrokerContents): Promise<Map
   await fillGroups(admin, created.topics.find(({ name }) => name === 'orders')!.topicId);
   // One that stays open as long as a transaction may.
   const transactionalId = 'tx-open';
-  const { producerId, producerEpoch } = await admin.send(InitProducerIdRequest, InitProducerIdResponse, 4, {
+  const { producerId, producerEpoch } = await admin.send(INIT_PRODUCER_ID, 4, {
     transactionalId,
     transactionTimeoutMs: 900_000,
   });
-  await untilDone(admin, [AddPartitionsToTxnRequest, AddPartitionsToTxnResponse], 3, {
+  await untilDone(admin, ADD_PARTITIONS_TO_TXN, 3, {
     v3AndBelowTransactionalId: transactionalId,
     v3AndBelowProducerId: producerId,
     v3AndBelowProducerEpoch: producerEpoch,
@@ -207,13 +178,12 @@ async function fill(ports: Ports, { topics, acls }: BrokerContents): Promise<Map
 /** Waits until the coordinators have read their groups and transactions. */
 async function untilLoaded(ports: Ports, ordersId: string): Promise<void> {
   const admin = await connectAs(ports, SUPER_USER);
-  await untilDone(admin, [OffsetFetchRequest, OffsetFetchResponse], 7, { groupId: 'group', topics: null });
+  await untilDone(admin, OFFSET_FETCH, 7, { groupId: 'group', topics: null });
   const transactionalIds = ['tx'];
-  const messages = [DescribeTransactionsRequest, DescribeTransactionsResponse] as const;
-  await untilDone(admin, messages, 0, { transactionalIds });
+  await untilDone(admin, DESCRIBE_TRANSACTIONS, 0, { transactionalIds });
   const anyProducer = { transactionalId: null, transactionTimeoutMs: 1000 };
-  await untilDone(admin, [InitProducerIdRequest, InitProducerIdResponse], 4, anyProducer);
-  await untilDone(admin, [ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse], 1, {
+  await untilDone(admin, INIT_PRODUCER_ID, 4, anyProducer);
+  await untilDone(admin, READ_SHARE_GROUP_STATE_SUMMARY, 1, {
     groupId: SHARE_STATE_GROUP,
     topics: [{ topicId: ordersId, partitions: [{ partition: 0, leaderEpoch: 0 }] }],
   });
@@ -223,17 +193,17 @@ async function untilLoaded(ports: Ports, ordersId: string): Promise<void> {
 /** Repeats a request until its answer has no error: a coordinator starts when it is first asked for. */
 async function untilDone<Q extends Message, R extends Message>(
   client: WireClient,
-  [request, response]: readonly [Q, R],
+  api: Api<Q, R>,
   version: number,
   body: Input<Q>,
 ): Promise<Infer<R>> {
   for (let attempt = 0; ; attempt++) {
-    const answer = await client.send(request, response, version, body);
+    const answer = await client.send(api, version, body);
     if (errorCodes(answer).every(code => code === 0)) return answer;
-    if (attempt === 200) throw new Error(`${request.name}: ${errorCodes(answer).join(', ')}`);
+    if (attempt === 200) throw new Error(`${api.request.name}: ${errorCodes(answer).join(', ')}`);
     for (const keyType of [0, 1]) {
       const keys = { keyType, coordinatorKeys: ['group'] };
-      await client.send(FindCoordinatorRequest, FindCoordinatorResponse, 4, keys);
+      await client.send(FIND_COORDINATOR, 4, keys);
     }
     await new Promise(resolve => setTimeout(resolve, 50));
   }

@@ -1,7 +1,4 @@
-import {
-  InitializeShareGroupStateRequest,
-  InitializeShareGroupStateResponse,
-} from '../../../src/common/protocol/messages/83-initialize-share-group-state.ts';
+import { INITIALIZE_SHARE_GROUP_STATE } from '../../../src/common/protocol/messages/83-initialize-share-group-state.ts';
 import { subtopology } from '../../unit/broker/coordinator/group/streams/streams-members.ts';
 import { errorCodes } from '../../unit/broker/server/sample-request.ts';
 import { ShareGroup } from './share-group-requests.ts';
@@ -39,15 +36,10 @@ export async function fillGroups(admin: WireClient, ordersId: string): Promise<v
   await new ShareGroup(admin, SHARE_GROUP_WITHOUT_MEMBERS).alter({ secret: { 0: 0 } });
   const topology = { epoch: 0, subtopologies: [subtopology('0', ['orders'])] };
   await new StreamsBeats(admin, STREAMS_GROUP, topology).ready();
-  const initialized = await admin.send(
-    InitializeShareGroupStateRequest,
-    InitializeShareGroupStateResponse,
-    0,
-    {
-      groupId: SHARE_STATE_GROUP,
-      topics: [{ topicId: ordersId, partitions: [{ partition: 0, stateEpoch: 0, startOffset: 0 }] }],
-    },
-  );
+  const initialized = await admin.send(INITIALIZE_SHARE_GROUP_STATE, 0, {
+    groupId: SHARE_STATE_GROUP,
+    topics: [{ topicId: ordersId, partitions: [{ partition: 0, stateEpoch: 0, startOffset: 0 }] }],
+  });
   const failed = errorCodes(initialized).filter(code => code !== 0);
   if (failed.length > 0) throw new Error(`no state of a share group can be made: ${failed.join(', ')}`);
 }

@@ -1,3 +1,4 @@
+import type { Api } from '../../../src/common/protocol/api.ts';
 import type { Input, Message } from '../../../src/common/protocol/schema.ts';
 import {
   AclPermission,
@@ -16,10 +17,8 @@ import { NoAnswer, WireClient } from './wire-client.ts';
 export type Acl = CreateAclsRequest['creations'][number];
 
 /** An API of the matrix, with the rights that are given for it. */
-export interface MatrixApi {
+export interface MatrixApi extends Api {
   readonly name: string;
-  readonly request: Message;
-  readonly response: Message;
   readonly authorize: readonly Access[];
   readonly versions: readonly number[];
 }
@@ -198,8 +197,8 @@ async function askInTurn(
     const body = bodyOf(api.request, version, kind.values(names));
     try {
       if (kind.before !== undefined) {
-        const { request, response, version: at, values } = kind.before;
-        await connection.send(request, response, at, bodyOf(request, at, values(names)));
+        const { api: before, version: at, values } = kind.before;
+        await connection.send(before, at, bodyOf(before.request, at, values(names)));
       }
       answers.set(cell, await steadyAnswer(connection, cell, body));
     } catch (error) {
@@ -222,7 +221,7 @@ async function steadyAnswer(
   body: Input<Message>,
 ): Promise<readonly string[]> {
   for (let attempt = 1; ; attempt++) {
-    const outline = outlineOf(await connection.send(api.request, api.response, version, body));
+    const outline = outlineOf(await connection.send(api, version, body));
     if (attempt === ATTEMPTS_MAX || !outline.some(line => PASSING.test(line))) return outline;
     await new Promise(resolve => setTimeout(resolve, 50));
   }

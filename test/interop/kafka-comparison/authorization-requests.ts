@@ -1,8 +1,6 @@
 import { ZERO_UUID } from '../../../src/common/base/uuid.ts';
-import {
-  ShareFetchRequest,
-  ShareFetchResponse,
-} from '../../../src/common/protocol/messages/78-share-fetch.ts';
+import { SHARE_FETCH } from '../../../src/common/protocol/messages/78-share-fetch.ts';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import type { Message } from '../../../src/common/protocol/schema.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { subtopology } from '../../unit/broker/coordinator/group/streams/streams-members.ts';
@@ -34,8 +32,7 @@ export interface RequestKind {
   readonly lists?: boolean;
   /** A request that goes before it on the same connection, whatever its answer is. */
   readonly before?: {
-    readonly request: Message;
-    readonly response: Message;
+    readonly api: Api;
     readonly version: number;
     readonly values: (own: OwnNames) => Values;
   };
@@ -271,7 +268,7 @@ const KINDS: Readonly<Record<string, readonly RequestKind[]>> = {
     {
       name: 'in a session',
       values: own => ({ ...shareFetch(own), shareSessionEpoch: 1 }),
-      before: { request: ShareFetchRequest, response: ShareFetchResponse, version: 1, values: shareFetch },
+      before: { api: SHARE_FETCH, version: 1, values: shareFetch },
     },
   ],
   AlterShareGroupOffsets: [{ name: 'sample', values: own => ({ groupId: own.group }) }],

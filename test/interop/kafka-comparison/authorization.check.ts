@@ -1,18 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import { errorName } from '../../../src/common/protocol/errors.ts';
-import {
-  DescribeAclsRequest,
-  DescribeAclsResponse,
-} from '../../../src/common/protocol/messages/29-describe-acls.ts';
-import {
-  CreateAclsRequest,
-  CreateAclsResponse,
-} from '../../../src/common/protocol/messages/30-create-acls.ts';
-import {
-  DeleteAclsRequest,
-  DeleteAclsResponse,
-} from '../../../src/common/protocol/messages/31-delete-acls.ts';
+import { DESCRIBE_ACLS } from '../../../src/common/protocol/messages/29-describe-acls.ts';
+import { CREATE_ACLS } from '../../../src/common/protocol/messages/30-create-acls.ts';
+import { DELETE_ACLS } from '../../../src/common/protocol/messages/31-delete-acls.ts';
 import type { Input, Message } from '../../../src/common/protocol/schema.ts';
 import { AclResourceType, PatternType } from '../../../src/common/security/acl/acl.ts';
 import { deleteGroups } from '../../../src/broker/server/handlers/42-delete-groups.ts';
@@ -236,8 +228,7 @@ test(`ACLs of every kind allow the same from every address (SEED=${SEED})`, asyn
 
 describe('ACLs', () => {
   const admin = async <Q extends Message, A extends Message>(
-    request: Q,
-    response: A,
+    api: Api<Q, A>,
     version: number,
     body: Input<Q>,
   ) =>
@@ -245,7 +236,7 @@ describe('ACLs', () => {
       [pair.odradek, pair.apacheKafka].map(async ({ ports }) => {
         const client = await connectAs(ports, SUPER_USER);
         try {
-          return await client.send(request, response, version, body);
+          return await client.send(api, version, body);
         } finally {
           client.close();
         }
@@ -259,9 +250,9 @@ describe('ACLs', () => {
     const creations = [read('twice'), read('twice')];
     const filter = { resourceTypeFilter: AclResourceType.TOPIC, resourceNameFilter: 'twice', ...anyAcl };
     const filters = [filter, { ...filter, resourceTypeFilter: AclResourceType.GROUP }];
-    const created = await admin(CreateAclsRequest, CreateAclsResponse, version, { creations });
-    const deleted = await admin(DeleteAclsRequest, DeleteAclsResponse, version, { filters });
-    const again = await admin(DeleteAclsRequest, DeleteAclsResponse, version, { filters });
+    const created = await admin(CREATE_ACLS, version, { creations });
+    const deleted = await admin(DELETE_ACLS, version, { filters });
+    const again = await admin(DELETE_ACLS, version, { filters });
     for (const [odradek, apacheKafka] of [created, deleted, again]) expect(odradek).toEqual(apacheKafka);
   });
 
@@ -296,7 +287,7 @@ describe('ACLs', () => {
 
   test('that are unusual are taken or refused as by Apache Kafka', async () => {
     const creations = unusual.map((changes, i) => read(`unusual-${i}`, changes));
-    const answers = await admin(CreateAclsRequest, CreateAclsResponse, 3, { creations });
+    const answers = await admin(CREATE_ACLS, 3, { creations });
     const [odradek, apacheKafka] = answers.map(answer =>
       errorCodes(answer).map((code, i) => `${JSON.stringify(unusual[i])}: ${errorName(code)}`),
     );
@@ -307,11 +298,10 @@ describe('ACLs', () => {
     let listed = 0;
     for (const resourceNameFilter of ['ab', '*', 'abcd', null]) {
       const filter = { resourceTypeFilter: 1, resourceNameFilter, patternTypeFilter: pattern, ...anyAcl };
-      const [odradek, apacheKafka] = (await admin(DescribeAclsRequest, DescribeAclsResponse, 3, filter)).map(
-        ({ resources }) =>
-          resources
-            .flatMap(({ acls, ...resource }) => acls.map(acl => JSON.stringify({ ...resource, ...acl })))
-            .sort(),
+      const [odradek, apacheKafka] = (await admin(DESCRIBE_ACLS, 3, filter)).map(({ resources }) =>
+        resources
+          .flatMap(({ acls, ...resource }) => acls.map(acl => JSON.stringify({ ...resource, ...acl })))
+          .sort(),
       );
       listed += odradek!.length;
       expect(odradek).toEqual(apacheKafka);
@@ -326,15 +316,15 @@ test('ACLs that Apache Kafka has written are read by our broker on its directory
   const change = async ({ ports }: SecuredBroker, user: string): Promise<void> => {
     const admin = await connectAs(ports, SUPER_USER);
     const creations = randomAcls(SEED + 1, [user, 'gone']);
-    const created = await admin.send(CreateAclsRequest, CreateAclsResponse, 3, { creations });
+    const created = await admin.send(CREATE_ACLS, 3, { creations });
     const filters = [{ ...everything, ...anybody, principalFilter: 'User:gone' }];
-    const deleted = await admin.send(DeleteAclsRequest, DeleteAclsResponse, 3, { filters });
+    const deleted = await admin.send(DELETE_ACLS, 3, { filters });
     admin.close();
     expect(new Set([...errorCodes(created), ...errorCodes(deleted)])).toEqual(new Set([0]));
   };
   const listOf = async ({ ports }: SecuredBroker): Promise<string[]> => {
     const admin = await connectAs(ports, SUPER_USER);
-    const answer = await admin.send(DescribeAclsRequest, DescribeAclsResponse, 3, {
+    const answer = await admin.send(DESCRIBE_ACLS, 3, {
       ...everything,
       ...anybody,
     });
@@ -348,7 +338,7 @@ test('ACLs that Apache Kafka has written are read by our broker on its directory
   // Apache Kafka answers a change before its broker has applied it. So the list is known when a later change shows.
   const last = { ...randomAcls(SEED, ['last'])[0]!, principal: 'User:last' };
   const admin = await connectAs(apacheKafka.ports, SUPER_USER);
-  await admin.send(CreateAclsRequest, CreateAclsResponse, 3, { creations: [last] });
+  await admin.send(CREATE_ACLS, 3, { creations: [last] });
   admin.close();
   await vi.waitUntil(async () => `${await listOf(apacheKafka)}`.includes(last.principal), 30_000);
   const written = await listOf(apacheKafka);

@@ -1,36 +1,12 @@
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
-import {
-  ListGroupsRequest,
-  ListGroupsResponse,
-} from '../../../src/common/protocol/messages/16-list-groups.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../src/common/protocol/messages/32-describe-configs.ts';
-import {
-  DescribeClientQuotasRequest,
-  DescribeClientQuotasResponse,
-} from '../../../src/common/protocol/messages/48-describe-client-quotas.ts';
-import {
-  DescribeProducersRequest,
-  DescribeProducersResponse,
-} from '../../../src/common/protocol/messages/61-describe-producers.ts';
-import {
-  DescribeTransactionsRequest,
-  DescribeTransactionsResponse,
-} from '../../../src/common/protocol/messages/65-describe-transactions.ts';
-import {
-  ListTransactionsRequest,
-  ListTransactionsResponse,
-} from '../../../src/common/protocol/messages/66-list-transactions.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { LIST_GROUPS } from '../../../src/common/protocol/messages/16-list-groups.ts';
+import { DESCRIBE_CONFIGS } from '../../../src/common/protocol/messages/32-describe-configs.ts';
+import { DESCRIBE_CLIENT_QUOTAS } from '../../../src/common/protocol/messages/48-describe-client-quotas.ts';
+import { DESCRIBE_PRODUCERS } from '../../../src/common/protocol/messages/61-describe-producers.ts';
+import { DESCRIBE_TRANSACTIONS } from '../../../src/common/protocol/messages/65-describe-transactions.ts';
+import { LIST_TRANSACTIONS } from '../../../src/common/protocol/messages/66-list-transactions.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { readTopic } from '../../support/kcat-records.ts';
 import { WireClient } from './wire-client.ts';
@@ -69,7 +45,7 @@ export interface BrokerView {
 export async function viewOf(broker: BrokerProcess): Promise<BrokerView> {
   const client = await WireClient.open(broker.port, PATIENCE_MS);
   try {
-    const { topics } = await client.send(MetadataRequest, MetadataResponse, 12, { topics: null });
+    const { topics } = await client.send(METADATA, 12, { topics: null });
     const sorted = topics
       .map(({ name, topicId, partitions }) => ({ name: name!, topicId, partitions: partitions.length }))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -116,7 +92,7 @@ async function configsOf(client: WireClient, topics: readonly Topic[]): Promise<
     resource(BROKER, ''),
   ];
   const body = { resources, includeSynonyms: false, includeDocumentation: false };
-  const { results } = await client.send(DescribeConfigsRequest, DescribeConfigsResponse, 4, body);
+  const { results } = await client.send(DESCRIBE_CONFIGS, 4, body);
   return results
     .flatMap(({ resourceName, configs }) =>
       configs
@@ -128,7 +104,7 @@ async function configsOf(client: WireClient, topics: readonly Topic[]): Promise<
 
 async function quotasOf(client: WireClient): Promise<string[]> {
   const body = { components: [], strict: false };
-  const answer = await client.send(DescribeClientQuotasRequest, DescribeClientQuotasResponse, 1, body);
+  const answer = await client.send(DESCRIBE_CLIENT_QUOTAS, 1, body);
   return (answer.entries ?? [])
     .map(({ entity, values }) => {
       const names = entity.map(({ entityType, entityName }) => `${entityType}=${entityName}`).sort();
@@ -140,12 +116,12 @@ async function quotasOf(client: WireClient): Promise<string[]> {
 
 async function groupsOf(client: WireClient): Promise<string[]> {
   const body = { statesFilter: [], typesFilter: [] };
-  const { groups } = await loaded(() => client.send(ListGroupsRequest, ListGroupsResponse, 5, body));
+  const { groups } = await loaded(() => client.send(LIST_GROUPS, 5, body));
   const lines: string[] = [];
   for (const { groupId, groupType } of groups) {
     const answer = await loaded(async () => {
       const question = { groups: [{ groupId, topics: null }], requireStable: false };
-      return (await client.send(OffsetFetchRequest, OffsetFetchResponse, 8, question)).groups[0]!;
+      return (await client.send(OFFSET_FETCH, 8, question)).groups[0]!;
     });
     for (const { name, partitions } of answer.topics) {
       for (const { partitionIndex, committedOffset, committedLeaderEpoch, metadata } of partitions) {
@@ -159,9 +135,9 @@ async function groupsOf(client: WireClient): Promise<string[]> {
 
 async function transactionsOf(client: WireClient): Promise<string[]> {
   const body = { stateFilters: [], producerIdFilters: [] };
-  const listed = await loaded(() => client.send(ListTransactionsRequest, ListTransactionsResponse, 1, body));
+  const listed = await loaded(() => client.send(LIST_TRANSACTIONS, 1, body));
   const transactionalIds = listed.transactionStates.map(({ transactionalId }) => transactionalId);
-  const described = await client.send(DescribeTransactionsRequest, DescribeTransactionsResponse, 0, {
+  const described = await client.send(DESCRIBE_TRANSACTIONS, 0, {
     transactionalIds,
   });
   return described.transactionStates
@@ -180,7 +156,7 @@ async function offsetsOf(client: WireClient, topics: readonly Topic[]): Promise<
         partitions: indexes(topic).map(partitionIndex => ({ partitionIndex, timestamp })),
       }));
       const body = { replicaId: -1, isolationLevel, topics: asked };
-      const response = await client.send(ListOffsetsRequest, ListOffsetsResponse, 7, body);
+      const response = await client.send(LIST_OFFSETS, 7, body);
       const partitions = response.topics.flatMap(topic => topic.partitions);
       const errorCode = partitions.find(partition => partition.errorCode !== 0)?.errorCode ?? 0;
       return { errorCode, topics: response.topics };
@@ -202,7 +178,7 @@ async function offsetsOf(client: WireClient, topics: readonly Topic[]): Promise<
 async function producersOf(client: WireClient, topics: readonly Topic[]): Promise<string[]> {
   const asked = topics.map(topic => ({ name: topic.name, partitionIndexes: indexes(topic) }));
   const body = { topics: asked };
-  const answer = await client.send(DescribeProducersRequest, DescribeProducersResponse, 0, body);
+  const answer = await client.send(DESCRIBE_PRODUCERS, 0, body);
   return answer.topics
     .flatMap(({ name, partitions }) =>
       partitions.flatMap(({ partitionIndex, activeProducers }) =>

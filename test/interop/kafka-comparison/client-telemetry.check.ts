@@ -3,18 +3,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ZERO_UUID } from '../../../src/common/base/uuid.ts';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  GetTelemetrySubscriptionsRequest,
-  GetTelemetrySubscriptionsResponse,
-} from '../../../src/common/protocol/messages/71-get-telemetry-subscriptions.ts';
-import {
-  PushTelemetryRequest,
-  PushTelemetryResponse,
-} from '../../../src/common/protocol/messages/72-push-telemetry.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { GET_TELEMETRY_SUBSCRIPTIONS } from '../../../src/common/protocol/messages/71-get-telemetry-subscriptions.ts';
+import { PUSH_TELEMETRY } from '../../../src/common/protocol/messages/72-push-telemetry.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
@@ -57,14 +48,9 @@ class PushingClient {
   }
 
   async subscriptions(clientInstanceId = this.instanceId): Promise<object> {
-    const answer = await this.wire.send(
-      GetTelemetrySubscriptionsRequest,
-      GetTelemetrySubscriptionsResponse,
-      0,
-      {
-        clientInstanceId,
-      },
-    );
+    const answer = await this.wire.send(GET_TELEMETRY_SUBSCRIPTIONS, 0, {
+      clientInstanceId,
+    });
     const { errorCode, clientInstanceId: given, subscriptionId, ...told } = answer;
     if (errorCode === Errors.NONE) {
       this.instanceId = given;
@@ -74,7 +60,7 @@ class PushingClient {
   }
 
   async push(more: object = {}): Promise<string> {
-    const { errorCode } = await this.wire.send(PushTelemetryRequest, PushTelemetryResponse, 0, {
+    const { errorCode } = await this.wire.send(PUSH_TELEMETRY, 0, {
       clientInstanceId: this.instanceId,
       subscriptionId: this.subscriptionId,
       terminating: false,
@@ -96,7 +82,7 @@ async function subscribe(port: number, values: Readonly<Record<string, string>>)
   const configs = Object.entries(values).map(([name, value]) => ({ name, configOperation: SET, value }));
   const resources = [{ resourceType: ConfigResourceType.CLIENT_METRICS, resourceName: 'wire', configs }];
   const body = { resources, validateOnly: false };
-  const answer = await wire.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, body);
+  const answer = await wire.send(INCREMENTAL_ALTER_CONFIGS, 1, body);
   wire.close();
   expect(answer.responses.map(({ errorCode }) => errorName(errorCode))).toEqual(['NONE']);
 }

@@ -1,11 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { JoinGroupRequest, JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
-} from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
+import { JOIN_GROUP } from '../../../src/common/protocol/messages/11-join-group.ts';
+import { CONSUMER_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
 import { subscriptionTo } from '../../support/consumer-subscription.ts';
@@ -367,11 +364,11 @@ test('kafka-consumer-groups --verbose for a group in which both protocols are sp
     const groupId = `${side}-mixed`;
     await runTool(['topic', 'create', groupId, '-p', '12', '-b', bootstrap]);
     const times = { rebalanceTimeoutMs: 600_000 };
-    const joined = await client.send(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, 1, {
+    const joined = await client.send(CONSUMER_GROUP_HEARTBEAT, 1, {
       ...{ groupId, memberId: 'new', memberEpoch: 0, instanceId: 'a', ...times },
       ...{ subscribedTopicNames: [groupId], topicPartitions: [] },
     });
-    const old = await client.send(JoinGroupRequest, JoinGroupResponse, 3, {
+    const old = await client.send(JOIN_GROUP, 3, {
       ...{ groupId, memberId: '', sessionTimeoutMs: 600_000, ...times, protocolType: 'consumer' },
       protocols: [{ name: 'range', metadata: subscriptionTo(groupId) }],
     });

@@ -1,15 +1,9 @@
 import { copyFileSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  DescribeProducersRequest,
-  DescribeProducersResponse,
-} from '../../../src/common/protocol/messages/61-describe-producers.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { DESCRIBE_PRODUCERS } from '../../../src/common/protocol/messages/61-describe-producers.ts';
 import { createTopic } from '../clients/records.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { type ReadRecord, readTopic } from '../../support/kcat-records.ts';
@@ -123,7 +117,7 @@ export class CompactionSide {
     const client = await WireClient.open(this.broker.port, PATIENCE_MS);
     try {
       return await this.writeEach(async ({ topic, ...written }) => {
-        const answer = await client.send(ProduceRequest, ProduceResponse, 11, {
+        const answer = await client.send(PRODUCE, 11, {
           acks: -1,
           timeoutMs: PATIENCE_MS,
           topicData: [{ name: topic, partitionData: [{ index: 0, records: batch(written) }] }],
@@ -203,7 +197,7 @@ export class CompactionSide {
   ): Promise<void> {
     const client = await WireClient.open(this.broker.port, PATIENCE_MS);
     try {
-      const answer = await client.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, {
+      const answer = await client.send(INCREMENTAL_ALTER_CONFIGS, 1, {
         resources: changes.map(([resourceType, resourceName, name, value]) => ({
           resourceType,
           resourceName,
@@ -222,7 +216,7 @@ export class CompactionSide {
     const client = await WireClient.open(this.broker.port, PATIENCE_MS);
     try {
       const topics = [{ name: topic, partitionIndexes: [0] }];
-      const answer = await client.send(DescribeProducersRequest, DescribeProducersResponse, 0, { topics });
+      const answer = await client.send(DESCRIBE_PRODUCERS, 0, { topics });
       const partition = answer.topics[0]!.partitions[0]!;
       if (partition.errorCode !== 0) throw new Error(`DescribeProducers: error ${partition.errorCode}`);
       return partition.activeProducers;

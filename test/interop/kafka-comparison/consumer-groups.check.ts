@@ -1,16 +1,10 @@
 import { expect, test } from 'vitest';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
+  CONSUMER_GROUP_HEARTBEAT,
+  type ConsumerGroupHeartbeatRequest,
 } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
-import {
-  ConsumerGroupDescribeRequest,
-  ConsumerGroupDescribeResponse,
-} from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
+import { CONSUMER_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
 import { createTopic } from '../clients/records.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
@@ -44,8 +38,7 @@ class Beats {
       ...(memberEpoch === 0 ? join : {}),
       ...more,
     };
-    const types = [ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse] as const;
-    const answer = await this.client.send(...types, 1, body);
+    const answer = await this.client.send(CONSUMER_GROUP_HEARTBEAT, 1, body);
     const partitions = answer.assignment?.topicPartitions.flatMap(each => [...each.partitions].sort());
     return [memberId, memberEpoch, answer.errorCode, answer.memberEpoch, partitions];
   }
@@ -58,8 +51,7 @@ class Beats {
   }
 
   async describe() {
-    const types = [ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse] as const;
-    const { groups } = await this.client.send(...types, 1, { groupIds: [this.groupId] });
+    const { groups } = await this.client.send(CONSUMER_GROUP_DESCRIBE, 1, { groupIds: [this.groupId] });
     const [group] = groups;
     return { ...group!, members: group!.members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)) };
   }
@@ -114,7 +106,7 @@ test('members live in a group as with Apache Kafka, and go on when the broker is
   };
   /** Waits for the coordinator of all groups. Returns the id of the topic. */
   const topicOf = async (client: WireClient): Promise<string> => {
-    await client.send(FindCoordinatorRequest, FindCoordinatorResponse, 4, { coordinatorKeys: ['probe'] });
+    await client.send(FIND_COORDINATOR, 4, { coordinatorKeys: ['probe'] });
     const beats = new Beats(client, 'probe');
     while ((await beats.beat('p', 0))[2] !== 0) await new Promise(resolve => setTimeout(resolve, 100));
     const { members } = await beats.describe();

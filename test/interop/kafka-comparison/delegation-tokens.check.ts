@@ -1,22 +1,14 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import {
-  CreateDelegationTokenRequest,
-  CreateDelegationTokenResponse,
+  CREATE_DELEGATION_TOKEN,
+  type CreateDelegationTokenRequest,
 } from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
-import {
-  RenewDelegationTokenRequest,
-  RenewDelegationTokenResponse,
-} from '../../../src/common/protocol/messages/39-renew-delegation-token.ts';
-import {
-  ExpireDelegationTokenRequest,
-  ExpireDelegationTokenResponse,
-} from '../../../src/common/protocol/messages/40-expire-delegation-token.ts';
-import {
-  DescribeDelegationTokenRequest,
-  DescribeDelegationTokenResponse,
-} from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
+import { RENEW_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/39-renew-delegation-token.ts';
+import { EXPIRE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/40-expire-delegation-token.ts';
+import { DESCRIBE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
 import { tokenHmac } from '../../../src/common/security/delegation-token.ts';
 import type { RawClient } from '../../unit/broker/server/raw-client.ts';
 import { logInByPlain, logInByScram } from '../../unit/broker/server/sasl-login.ts';
@@ -24,11 +16,6 @@ import { type StartedTarget, startTarget } from '../../support/broker-target.ts'
 import { freePort } from '../../support/free-ports.ts';
 
 /* The same requests for delegation tokens go to our broker and to Apache Kafka: the answers must be equal. */
-
-const CREATE = [CreateDelegationTokenRequest, CreateDelegationTokenResponse] as const;
-const RENEW = [RenewDelegationTokenRequest, RenewDelegationTokenResponse] as const;
-const EXPIRE = [ExpireDelegationTokenRequest, ExpireDelegationTokenResponse] as const;
-const DESCRIBE = [DescribeDelegationTokenRequest, DescribeDelegationTokenResponse] as const;
 
 const SECRET = 'a secret';
 const HOUR = 3_600_000;
@@ -75,14 +62,14 @@ class Transcript {
 
   async ask<Q extends Message, A extends Message>(
     client: RawClient,
-    messages: readonly [Q, A],
+    api: Api<Q, A>,
     version: number,
     body: Input<Q>,
   ): Promise<Infer<A>> {
-    const answer = await client.ask(messages, version, body);
+    const answer = await client.ask(api, version, body);
     const { issueTimestampMs } = (answer ?? {}) as { issueTimestampMs?: number };
     if (issueTimestampMs !== undefined && issueTimestampMs > 0) this.issued = issueTimestampMs;
-    this.lines.push([messages[0].name, this.masked(answer, '')]);
+    this.lines.push([api.request.name, this.masked(answer, '')]);
     return answer!;
   }
 
@@ -122,10 +109,10 @@ async function transcriptOf({ port }: Side, version: number): Promise<unknown[]>
   const create = (client: RawClient, changes: Partial<Input<typeof CreateDelegationTokenRequest>> = {}) => {
     const owner = version < 3 ? {} : { ownerPrincipalType: null, ownerPrincipalName: null };
     const body = { ...owner, renewers: [], maxLifetimeMs: -1, ...changes };
-    return transcript.ask(client, CREATE, version, body);
+    return transcript.ask(client, CREATE_DELEGATION_TOKEN, version, body);
   };
   const describe = (client: RawClient, owners: ReturnType<typeof user>[] | null) =>
-    transcript.ask(client, DESCRIBE, version, { owners });
+    transcript.ask(client, DESCRIBE_DELEGATION_TOKEN, version, { owners });
 
   const token = await create(alice, { renewers: [user('bob'), user('bob')] });
   expect(token.hmac).toEqual(tokenHmac(SECRET, token.tokenId));
@@ -148,33 +135,36 @@ async function transcriptOf({ port }: Side, version: number): Promise<unknown[]>
   };
   for (const client of [await logIn(short, 2), await logIn(token, 24)]) client.close();
   await eventually(
-    async () => (await alice.ask(RENEW, 2, { hmac: short.hmac, renewPeriodMs: -1 }))!,
+    async () => (await alice.ask(RENEW_DELEGATION_TOKEN, 2, { hmac: short.hmac, renewPeriodMs: -1 }))!,
     ({ errorCode }) => errorCode === Errors.NONE,
   );
   for (const owners of [[], [user('alice')], [user('bob')], [user('carol')]]) await describe(bob, owners);
   for (const renewPeriodMs of [HOUR, -1, 0, 1000 * HOUR]) {
-    await transcript.ask(bob, RENEW, shared, { hmac, renewPeriodMs });
+    await transcript.ask(bob, RENEW_DELEGATION_TOKEN, shared, { hmac, renewPeriodMs });
   }
-  await transcript.ask(bob, RENEW, shared, { hmac: short.hmac, renewPeriodMs: -1 });
-  await transcript.ask(bob, EXPIRE, shared, { hmac: short.hmac, expiryTimePeriodMs: -1 });
-  await transcript.ask(bob, RENEW, shared, { hmac: Buffer.from('x'), renewPeriodMs: -1 });
-  await transcript.ask(bob, EXPIRE, shared, { hmac: Buffer.alloc(0), expiryTimePeriodMs: -1 });
+  await transcript.ask(bob, RENEW_DELEGATION_TOKEN, shared, { hmac: short.hmac, renewPeriodMs: -1 });
+  await transcript.ask(bob, EXPIRE_DELEGATION_TOKEN, shared, { hmac: short.hmac, expiryTimePeriodMs: -1 });
+  await transcript.ask(bob, RENEW_DELEGATION_TOKEN, shared, { hmac: Buffer.from('x'), renewPeriodMs: -1 });
+  await transcript.ask(bob, EXPIRE_DELEGATION_TOKEN, shared, {
+    hmac: Buffer.alloc(0),
+    expiryTimePeriodMs: -1,
+  });
   for (const expiryTimePeriodMs of [HOUR, 1000 * HOUR]) {
-    await transcript.ask(alice, EXPIRE, shared, { hmac, expiryTimePeriodMs });
+    await transcript.ask(alice, EXPIRE_DELEGATION_TOKEN, shared, { hmac, expiryTimePeriodMs });
   }
 
   // A client that has logged in with a token.
   const withToken = await logIn(token, 7 * 24);
   await create(withToken);
   await describe(withToken, null);
-  await transcript.ask(withToken, RENEW, shared, { hmac, renewPeriodMs: -1 });
-  await transcript.ask(withToken, EXPIRE, shared, { hmac, expiryTimePeriodMs: -1 });
+  await transcript.ask(withToken, RENEW_DELEGATION_TOKEN, shared, { hmac, renewPeriodMs: -1 });
+  await transcript.ask(withToken, EXPIRE_DELEGATION_TOKEN, shared, { hmac, expiryTimePeriodMs: -1 });
 
   for (const each of tokens) {
-    await transcript.ask(alice, EXPIRE, shared, { hmac: each.hmac, expiryTimePeriodMs: -1 });
+    await transcript.ask(alice, EXPIRE_DELEGATION_TOKEN, shared, { hmac: each.hmac, expiryTimePeriodMs: -1 });
   }
   await eventually(
-    async () => (await alice.ask(DESCRIBE, 3, { owners: null }))!,
+    async () => (await alice.ask(DESCRIBE_DELEGATION_TOKEN, 3, { owners: null }))!,
     answer => answer.tokens.length === 0,
   );
   await describe(alice, null);

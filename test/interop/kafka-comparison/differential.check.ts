@@ -1,13 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
 import { ALLOWED_DIFFERENCES } from './allowed-differences.ts';
 import { configCases } from './cases/config-cases.ts';
@@ -71,7 +65,7 @@ afterAll(async () => {
 async function warmUp(port: number): Promise<void> {
   const client = await WireClient.open(port);
   for (let attempt = 0; attempt < 200; attempt++) {
-    const answer = await client.send(FindCoordinatorRequest, FindCoordinatorResponse, 2, {
+    const answer = await client.send(FIND_COORDINATOR, 2, {
       key: 'g',
       keyType: 0,
     });
@@ -80,7 +74,7 @@ async function warmUp(port: number): Promise<void> {
   }
   for (let attempt = 0; attempt < 200; attempt++) {
     const body = { transactionalId: null, transactionTimeoutMs: 1_000 };
-    const answer = await client.send(InitProducerIdRequest, InitProducerIdResponse, 2, body);
+    const answer = await client.send(INIT_PRODUCER_ID, 2, body);
     if (answer.errorCode === 0) break;
     await new Promise(resolve => setTimeout(resolve, 50));
   }

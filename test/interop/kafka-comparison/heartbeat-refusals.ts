@@ -1,21 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorName, isRetriable } from '../../../src/common/protocol/errors.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
-} from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
-import {
-  ShareGroupHeartbeatRequest,
-  ShareGroupHeartbeatResponse,
-} from '../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
-import {
-  StreamsGroupHeartbeatRequest,
-  StreamsGroupHeartbeatResponse,
-} from '../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { CONSUMER_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
+import { SHARE_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
+import { STREAMS_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
 import type { WireClient } from './wire-client.ts';
 
 /** Heartbeats that a coordinator refuses, and the keys of the broker that they need. */
@@ -30,12 +18,12 @@ export const heartbeatRefusals = {
   /** The error of each heartbeat, by its case. */
   async run(client: WireClient) {
     const consumer = (memberId: string, more: object = {}) =>
-      client.send(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, 1, {
+      client.send(CONSUMER_GROUP_HEARTBEAT, 1, {
         ...{ groupId: 'consumer', memberId, memberEpoch: 0, rebalanceTimeoutMs: 60_000 },
         ...{ subscribedTopicNames: ['t'], topicPartitions: [], ...more },
       });
     const share = (memberId: string, groupId = 'share') =>
-      client.send(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, 1, {
+      client.send(SHARE_GROUP_HEARTBEAT, 1, {
         ...{ groupId, memberId, memberEpoch: 0, subscribedTopicNames: ['t'] },
       });
     const streams = (memberId: string, topic = 't') => {
@@ -43,13 +31,13 @@ export const heartbeatRefusals = {
         ...{ subtopologyId: '0', sourceTopics: [topic], sourceTopicRegex: [], stateChangelogTopics: [] },
         ...{ repartitionSinkTopics: [], repartitionSourceTopics: [], copartitionGroups: [] },
       };
-      return client.send(StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, 0, {
+      return client.send(STREAMS_GROUP_HEARTBEAT, 0, {
         ...{ groupId: 'streams', memberId, memberEpoch: 0, rebalanceTimeoutMs: 60_000, processId: 'p' },
         ...{ activeTasks: [], standbyTasks: [], warmupTasks: [], clientTags: [] },
         topology: { epoch: 0, subtopologies: [subtopology] },
       });
     };
-    await client.send(FindCoordinatorRequest, FindCoordinatorResponse, 4, { coordinatorKeys: ['consumer'] });
+    await client.send(FIND_COORDINATOR, 4, { coordinatorKeys: ['consumer'] });
     while (isRetriable((await consumer('a')).errorCode)) await sleep(20);
     await share('a');
     await streams('a');

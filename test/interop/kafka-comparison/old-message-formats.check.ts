@@ -3,11 +3,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import { parsePropertiesFile } from '../../../src/common/config/properties/properties-file.ts';
-import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { storedBatchAt } from '../../../src/common/record/stored-batch.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
@@ -121,7 +118,7 @@ async function ask<T>(id: number, question: (client: WireClient) => Promise<T>):
 async function batchAt(id: number, topic: string, fetchOffset: number) {
   const topics = [{ topic, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1 }] }];
   const request = { maxWaitMs: 0, minBytes: 0, maxBytes: 1, topics };
-  const { responses } = await ask(id, client => client.send(FetchRequest, FetchResponse, 12, request));
+  const { responses } = await ask(id, client => client.send(FETCH, 12, request));
   const { errorCode, records } = responses[0]!.partitions[0]!;
   expect(errorCode).toBe(0);
   return storedBatchAt(Buffer.from(records as Buffer), 0)!;
@@ -135,9 +132,7 @@ async function readFrom(id: number, topic: string, from: number): Promise<Buffer
 
 async function offsetAt(id: number, name: string, timestamp: number) {
   const request = { replicaId: -1, topics: [{ name, partitions: [{ partitionIndex: 0, timestamp }] }] };
-  const { topics } = await ask(id, client =>
-    client.send(ListOffsetsRequest, ListOffsetsResponse, 7, request),
-  );
+  const { topics } = await ask(id, client => client.send(LIST_OFFSETS, 7, request));
   const { errorCode, offset, timestamp: found } = topics[0]!.partitions[0]!;
   return { errorCode, offset, timestamp: found };
 }

@@ -1,11 +1,5 @@
-import {
-  DescribeClientQuotasRequest,
-  DescribeClientQuotasResponse,
-} from '../../../src/common/protocol/messages/48-describe-client-quotas.ts';
-import {
-  AlterClientQuotasRequest,
-  AlterClientQuotasResponse,
-} from '../../../src/common/protocol/messages/49-alter-client-quotas.ts';
+import { DESCRIBE_CLIENT_QUOTAS } from '../../../src/common/protocol/messages/48-describe-client-quotas.ts';
+import { ALTER_CLIENT_QUOTAS } from '../../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import type { Session } from './session.ts';
 import { WireClient } from './wire-client.ts';
 
@@ -29,7 +23,7 @@ export async function untilPublishedAt(port: number): Promise<void> {
 
 async function untilRead(client: WireClient, name: string): Promise<void> {
   for (const remove of [false, true]) {
-    await client.send(AlterClientQuotasRequest, AlterClientQuotasResponse, 1, {
+    await client.send(ALTER_CLIENT_QUOTAS, 1, {
       entries: [
         {
           entity: [{ entityType: 'user', entityName: name }],
@@ -41,7 +35,7 @@ async function untilRead(client: WireClient, name: string): Promise<void> {
     const components = [{ entityType: 'user', matchType: EXACT, match: name }];
     for (let attempt = 0; ; attempt++) {
       const body = { components, strict: true };
-      const answer = await client.send(DescribeClientQuotasRequest, DescribeClientQuotasResponse, 1, body);
+      const answer = await client.send(DESCRIBE_CLIENT_QUOTAS, 1, body);
       if ((answer.entries?.length === 0) === remove) break;
       if (attempt === 2_000) throw new Error('the broker does not read what the controller writes');
       await new Promise(resolve => setTimeout(resolve, 10));

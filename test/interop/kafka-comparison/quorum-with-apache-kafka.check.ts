@@ -5,30 +5,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { MemoryLogger, silentLogger } from '../../../src/common/base/logger.ts';
 import { randomUuid } from '../../../src/common/base/uuid.ts';
-import { type Api, NetworkClient } from '../../../src/common/client/connection/network-client.ts';
+import { NetworkClient } from '../../../src/common/client/connection/network-client.ts';
 import { loadKafkaConfig } from '../../../src/common/config/loader/config-loader.ts';
 import { SUPPORTED_FEATURES } from '../../../src/broker/metadata/features.ts';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DescribeQuorumRequest,
-  DescribeQuorumResponse,
-} from '../../../src/common/protocol/messages/55-describe-quorum.ts';
-import {
-  BrokerRegistrationRequest,
-  BrokerRegistrationResponse,
-} from '../../../src/common/protocol/messages/62-broker-registration.ts';
-import {
-  AddRaftVoterRequest,
-  AddRaftVoterResponse,
-} from '../../../src/common/protocol/messages/80-add-raft-voter.ts';
-import {
-  RemoveRaftVoterRequest,
-  RemoveRaftVoterResponse,
-} from '../../../src/common/protocol/messages/81-remove-raft-voter.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { DESCRIBE_QUORUM } from '../../../src/common/protocol/messages/55-describe-quorum.ts';
+import { BROKER_REGISTRATION } from '../../../src/common/protocol/messages/62-broker-registration.ts';
+import { ADD_RAFT_VOTER } from '../../../src/common/protocol/messages/80-add-raft-voter.ts';
+import { REMOVE_RAFT_VOTER } from '../../../src/common/protocol/messages/81-remove-raft-voter.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
@@ -37,9 +23,6 @@ import { apacheKafka, runKafkaTool } from '../../support/apache-kafka.ts';
 import { type BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
 import { freePort } from '../../support/free-ports.ts';
 
-const DESCRIBE = { request: DescribeQuorumRequest, response: DescribeQuorumResponse };
-const ADD = { request: AddRaftVoterRequest, response: AddRaftVoterResponse };
-const REMOVE = { request: RemoveRaftVoterRequest, response: RemoveRaftVoterResponse };
 const METADATA = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
 /** Of the node that is Apache Kafka's. */
 const APACHE = 3;
@@ -186,7 +169,7 @@ class MixedQuorum {
   async described() {
     for (const id of this.running) {
       try {
-        const answer = await this.send(id, DESCRIBE, { topics: METADATA });
+        const answer = await this.send(id, DESCRIBE_QUORUM, { topics: METADATA });
         const partition = answer.topics[0]?.partitions[0];
         if (
           answer.errorCode === Errors.NONE &&
@@ -258,8 +241,7 @@ afterEach(() => quorum.close());
 
 /** Any record will do: a registration that the leader refuses writes none, so topics are not needed. */
 async function writeMetadata(leader: number, topic: string): Promise<void> {
-  const register = { request: BrokerRegistrationRequest, response: BrokerRegistrationResponse };
-  const answer = await quorum.send(leader, register, {
+  const answer = await quorum.send(leader, BROKER_REGISTRATION, {
     brokerId: 100,
     clusterId: quorum.clusterId,
     incarnationId: uuid(),
@@ -272,8 +254,7 @@ async function writeMetadata(leader: number, topic: string): Promise<void> {
     logDirs: [uuid()],
   });
   expect(answer.errorCode).toBe(Errors.NONE);
-  const create = { request: CreateTopicsRequest, response: CreateTopicsResponse };
-  const created = await quorum.send(leader, create, {
+  const created = await quorum.send(leader, CREATE_TOPICS, {
     topics: [{ name: topic, numPartitions: 1, replicationFactor: 1, assignments: [] }],
     timeoutMs: 10_000,
   });
@@ -335,7 +316,7 @@ describe('a voter of Apache Kafka 4.4 beside two of ours', () => {
     expect(await quorum.settled()).toBe(1);
     for (const id of [2, APACHE]) {
       const observer = (await quorum.described())!.observers.find(({ replicaId }) => replicaId === id)!;
-      const added = await quorum.send(1, ADD, {
+      const added = await quorum.send(1, ADD_RAFT_VOTER, {
         clusterId: quorum.clusterId,
         timeoutMs: 20_000,
         voterId: id,
@@ -350,14 +331,16 @@ describe('a voter of Apache Kafka 4.4 beside two of ours', () => {
     // Apache Kafka, as the leader, changes the voters of which two are ours.
     const voter = (await quorum.described())!.currentVoters.find(({ replicaId }) => replicaId === 2)!;
     const change = { clusterId: quorum.clusterId, voterId: 2, voterDirectoryId: voter.replicaDirectoryId };
-    expect(await quorum.send(APACHE, REMOVE, change)).toMatchObject({ errorCode: Errors.NONE });
+    expect(await quorum.send(APACHE, REMOVE_RAFT_VOTER, change)).toMatchObject({ errorCode: Errors.NONE });
     await quorum.settled();
     expect((await quorum.described())!.currentVoters.map(({ replicaId }) => replicaId).sort()).toEqual([
       1,
       APACHE,
     ]);
     const listeners = [{ name: 'CONTROLLER', host: '127.0.0.1', port: ports[1]! }];
-    expect(await quorum.send(APACHE, ADD, { ...change, timeoutMs: 20_000, listeners })).toMatchObject({
+    expect(
+      await quorum.send(APACHE, ADD_RAFT_VOTER, { ...change, timeoutMs: 20_000, listeners }),
+    ).toMatchObject({
       errorCode: Errors.NONE,
     });
     await expectEqualLogs();

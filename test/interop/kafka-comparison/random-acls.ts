@@ -1,12 +1,6 @@
-import {
-  DescribeGroupsRequest,
-  DescribeGroupsResponse,
-} from '../../../src/common/protocol/messages/15-describe-groups.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { DESCRIBE_GROUPS } from '../../../src/common/protocol/messages/15-describe-groups.ts';
+import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
 import {
   AclOperationCode,
   AclPermission,
@@ -59,16 +53,16 @@ export function randomAcls(seed: number, users: readonly string[]): Acl[] {
 /** What a user may do to each topic and group from an address, as a broker says. */
 export async function operationsOf(ports: Ports, user: string, address: string): Promise<string[]> {
   const client = await connectAs(ports, user, address);
-  const topics = await client.send(MetadataRequest, MetadataResponse, 9, {
+  const topics = await client.send(METADATA, 9, {
     topics: NAMES.map(name => ({ name })),
     includeTopicAuthorizedOperations: true,
   });
-  const groups = await client.send(DescribeGroupsRequest, DescribeGroupsResponse, 5, {
+  const groups = await client.send(DESCRIBE_GROUPS, 5, {
     groups: GROUPS,
     includeAuthorizedOperations: true,
   });
   // Who may write to some topic may have a producer id.
-  const producer = await client.send(InitProducerIdRequest, InitProducerIdResponse, 4, {
+  const producer = await client.send(INIT_PRODUCER_ID, 4, {
     transactionalId: null,
     transactionTimeoutMs: 1000,
   });

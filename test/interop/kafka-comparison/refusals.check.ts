@@ -1,35 +1,15 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  SaslHandshakeRequest,
-  SaslHandshakeResponse,
-} from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../src/common/protocol/messages/18-api-versions.ts';
-import {
-  AlterReplicaLogDirsRequest,
-  AlterReplicaLogDirsResponse,
-} from '../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
-import {
-  SaslAuthenticateRequest,
-  SaslAuthenticateResponse,
-} from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
-import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  OffsetForLeaderEpochRequest,
-  OffsetForLeaderEpochResponse,
-} from '../../../src/common/protocol/messages/23-offset-for-leader-epoch.ts';
+import type { Message } from '../../../src/common/protocol/schema.ts';
+import { SASL_HANDSHAKE } from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
+import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
+import { ALTER_REPLICA_LOG_DIRS } from '../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
+import { SASL_AUTHENTICATE } from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
+import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { OFFSET_FOR_LEADER_EPOCH } from '../../../src/common/protocol/messages/23-offset-for-leader-epoch.ts';
 import { apacheKafka, runKafkaTool } from '../../support/apache-kafka.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, startTarget, targetName, temporaryFolder } from '../../support/broker-target.ts';
@@ -112,13 +92,13 @@ describe.each([targetName(), 'apache-kafka-4.4.0'] as const)('%s', name => {
 
   async function afterHandshake(): Promise<WireClient> {
     const client = await WireClient.open(saslPort, PATIENCE_MS);
-    await client.send(SaslHandshakeRequest, SaslHandshakeResponse, 1, { mechanism: 'OAUTHBEARER' });
+    await client.send(SASL_HANDSHAKE, 1, { mechanism: 'OAUTHBEARER' });
     return client;
   }
 
   test('a listener at 0.0.0.0 takes IPv6', async () => {
     const client = await WireClient.openAt({ host: '::1', port: broker.port }, PATIENCE_MS);
-    expect((await client.send(ApiVersionsRequest, ApiVersionsResponse, 0, {})).errorCode).toBe(0);
+    expect((await client.send(API_VERSIONS, 0, {})).errorCode).toBe(0);
     client.close();
   });
 
@@ -126,7 +106,7 @@ describe.each([targetName(), 'apache-kafka-4.4.0'] as const)('%s', name => {
     const client = await WireClient.open(broker.port, PATIENCE_MS);
     const session = new Session(broker.port, 'early', 0);
     const path = `${folder.path}/second`;
-    const { results } = await client.send(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, 2, {
+    const { results } = await client.send(ALTER_REPLICA_LOG_DIRS, 2, {
       dirs: [{ path, topics: [{ name: session.name('t'), partitions: [0, 1, 2] }] }],
     });
     expect(results[0]!.partitions[0]!.errorCode).toBe(Errors.UNKNOWN_TOPIC_OR_PARTITION);
@@ -149,21 +129,20 @@ describe.each([targetName(), 'apache-kafka-4.4.0'] as const)('%s', name => {
   });
 
   test.each([
-    ['ApiVersions', ApiVersionsRequest, ApiVersionsResponse, {}],
-    ['SaslHandshake', SaslHandshakeRequest, SaslHandshakeResponse, { mechanism: 'OAUTHBEARER' }],
-  ] as const)(
-    '%s in the middle of a login gets ILLEGAL_SASL_STATE',
-    async (_api, request, response, body) => {
-      const client = await afterHandshake();
-      expect((await client.send(request, response, 1, body)).errorCode).toBe(Errors.ILLEGAL_SASL_STATE);
-      expect(await client.frame()).toBe('closed');
-    },
-  );
+    ['ApiVersions', API_VERSIONS, {}],
+    ['SaslHandshake', SASL_HANDSHAKE, { mechanism: 'OAUTHBEARER' }],
+  ] as const)('%s in the middle of a login gets ILLEGAL_SASL_STATE', async (_name, api, body) => {
+    const client = await afterHandshake();
+    expect((await client.send<Message, typeof api.response>(api, 1, body)).errorCode).toBe(
+      Errors.ILLEGAL_SASL_STATE,
+    );
+    expect(await client.frame()).toBe('closed');
+  });
 
   test.each(QUIRKS)('a login by a token: $name', async quirk => {
     const client = await afterHandshake();
     const authBytes = Buffer.from(`n,,\x01auth=Bearer ${quirkyToken(quirk, Date.now())}\x01\x01`);
-    const answer = await client.send(SaslAuthenticateRequest, SaslAuthenticateResponse, 2, { authBytes });
+    const answer = await client.send(SASL_AUTHENTICATE, 2, { authBytes });
     client.close();
     const isAccepted = answer.errorCode === 0 && answer.authBytes.length === 0;
     expect(isAccepted).toBe(quirk.isAccepted || (isKafka && quirk.isStricter === true));
@@ -184,16 +163,16 @@ describe.each([targetName(), 'apache-kafka-4.4.0'] as const)('%s', name => {
     const client = await WireClient.open(broker.port, PATIENCE_MS);
     const codesOf = async (currentLeaderEpoch: number) => {
       const wanted = { partition: 0, partitionIndex: 0, currentLeaderEpoch };
-      const fetched = await client.send(FetchRequest, FetchResponse, 10, {
+      const fetched = await client.send(FETCH, 10, {
         maxWaitMs: 0,
         minBytes: 0,
         topics: [{ topic: 'followed', partitions: [{ ...wanted, fetchOffset: 0, partitionMaxBytes: 100 }] }],
       });
-      const listed = await client.send(ListOffsetsRequest, ListOffsetsResponse, 5, {
+      const listed = await client.send(LIST_OFFSETS, 5, {
         replicaId: -1,
         topics: [{ name: 'followed', partitions: [{ ...wanted, timestamp: -1 }] }],
       });
-      const ended = await client.send(OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, 4, {
+      const ended = await client.send(OFFSET_FOR_LEADER_EPOCH, 4, {
         topics: [{ topic: 'followed', partitions: [{ ...wanted, leaderEpoch: 0 }] }],
       });
       return [fetched.responses, listed.topics, ended.topics].map(
@@ -202,7 +181,7 @@ describe.each([targetName(), 'apache-kafka-4.4.0'] as const)('%s', name => {
     };
     try {
       const assignments = [{ partitionIndex: 0, brokerIds: [2, 1] }];
-      await client.send(CreateTopicsRequest, CreateTopicsResponse, 5, {
+      await client.send(CREATE_TOPICS, 5, {
         topics: [{ name: 'followed', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }],
       });
       await expect

@@ -3,10 +3,7 @@ import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  CreateDelegationTokenRequest,
-  CreateDelegationTokenResponse,
-} from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
+import { CREATE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
 import type { RawClient } from '../../unit/broker/server/raw-client.ts';
 import { logInByScram } from '../../unit/broker/server/sasl-login.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
@@ -21,8 +18,6 @@ import { odradek } from '../../support/odradek-process.ts';
 const MODULES = 'org.apache.kafka.common.security';
 const SCRAM = `${MODULES}.scram.ScramLoginModule required`;
 const PLAIN = `${MODULES}.plain.PlainLoginModule required`;
-
-const CREATE_TOKEN = [CreateDelegationTokenRequest, CreateDelegationTokenResponse] as const;
 
 const folder = temporaryFolder('sasl-cluster');
 const nodes: BrokerProcess[] = [];
@@ -127,12 +122,12 @@ test('a delegation token of any node is one of all of them', async () => {
   };
   for (const port of loginPorts) {
     const owner = await logIn(port, 'node', 'secret', false);
-    const token = (await owner.ask(CREATE_TOKEN, 3, forItself))!;
+    const token = (await owner.ask(CREATE_DELEGATION_TOKEN, 3, forItself))!;
     owner.close();
     expect(token).toMatchObject({ errorCode: 0, principalName: 'node' });
     for (const other of loginPorts) {
       const client = await logIn(other, token.tokenId, token.hmac.toString('base64'), true);
-      const refused = (await client.ask(CREATE_TOKEN, 3, forItself))!;
+      const refused = (await client.ask(CREATE_DELEGATION_TOKEN, 3, forItself))!;
       expect(refused.errorCode).toBe(Errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
       client.close();
     }

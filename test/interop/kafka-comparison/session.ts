@@ -1,16 +1,8 @@
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../src/common/protocol/messages/18-api-versions.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import { BATCH_TIME } from './raw-batch.ts';
 import { NoAnswer, WireClient } from './wire-client.ts';
@@ -68,8 +60,7 @@ export class Session {
   /** Sends a request at the case's version on the session's first connection and keeps its answer. */
   async send<Q extends Message, R extends Message>(
     step: string,
-    request: Q,
-    response: R,
+    api: Api<Q, R>,
     body: Input<Q>,
     options: { version?: number; keep?: (answer: Infer<R>) => unknown } = {},
   ): Promise<Infer<R>> {
@@ -77,7 +68,7 @@ export class Session {
     const client = this.clients[0] ?? (await this.connect());
     let answer: Infer<R>;
     try {
-      answer = await client.send(request, response, version, body);
+      answer = await client.send(api, version, body);
     } catch (error) {
       if (error instanceof NoAnswer) this.transcript.push({ step, answer: `<${error.kind}>` });
       throw error;
@@ -94,7 +85,7 @@ export class Session {
   async createTopic(suffix: string, partitions = 1, configs: Record<string, string> = {}): Promise<string> {
     const name = this.name(suffix);
     const client = this.clients[0] ?? (await this.connect());
-    const created = await client.send(CreateTopicsRequest, CreateTopicsResponse, CREATE_TOPICS_VERSION, {
+    const created = await client.send(CREATE_TOPICS, CREATE_TOPICS_VERSION, {
       topics: [
         {
           name,
@@ -124,7 +115,7 @@ export class Session {
   /** The id of a topic that exists. */
   async idOf(name: string): Promise<string> {
     const client = this.clients[0] ?? (await this.connect());
-    const metadata = await client.send(MetadataRequest, MetadataResponse, METADATA_VERSION, {
+    const metadata = await client.send(METADATA, METADATA_VERSION, {
       topics: [{ name }],
       allowAutoTopicCreation: false,
     });
@@ -135,7 +126,7 @@ export class Session {
 
   private async topicId(name: string, partitions: number): Promise<string | undefined> {
     const client = this.clients[0] ?? (await this.connect());
-    const metadata = await client.send(MetadataRequest, MetadataResponse, METADATA_VERSION, {
+    const metadata = await client.send(METADATA, METADATA_VERSION, {
       topics: [{ name }],
       allowAutoTopicCreation: false,
     });
@@ -147,7 +138,7 @@ export class Session {
     // Apache Kafka shows a leader before it is ready to serve as one, and then answers NOT_LEADER_OR_FOLLOWER.
     const indexes = topic.partitions.map(({ partitionIndex }) => ({ partitionIndex, timestamp: -1 }));
     const body = { replicaId: -1, topics: [{ name, partitions: indexes }] };
-    const offsets = await client.send(ListOffsetsRequest, ListOffsetsResponse, LIST_OFFSETS_VERSION, body);
+    const offsets = await client.send(LIST_OFFSETS, LIST_OFFSETS_VERSION, body);
     if (offsets.topics[0]?.partitions.some(({ errorCode }) => errorCode !== 0)) return undefined;
     this.names.set(topic.topicId, name);
     return topic.topicId;
@@ -220,7 +211,7 @@ function compareText(a: string, b: string): number {
 /** What a broker advertises: the range of versions of each API. */
 export async function advertisedVersions(port: number): Promise<Map<number, { min: number; max: number }>> {
   const client = await WireClient.open(port);
-  const answer = await client.send(ApiVersionsRequest, ApiVersionsResponse, 3, {
+  const answer = await client.send(API_VERSIONS, 3, {
     clientSoftwareName: 'wire',
     clientSoftwareVersion: '1',
   });

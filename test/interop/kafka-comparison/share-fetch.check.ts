@@ -1,18 +1,9 @@
 import { expect, test } from 'vitest';
 import { errorName } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  ShareFetchRequest,
-  ShareFetchResponse,
-} from '../../../src/common/protocol/messages/78-share-fetch.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { SHARE_FETCH, type ShareFetchRequest } from '../../../src/common/protocol/messages/78-share-fetch.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
@@ -33,12 +24,12 @@ const MISSING = 9;
 
 /** The partitions in the answers to the requests of a session, by step. */
 async function listedPartitions(client: WireClient): Promise<Record<string, string[]>> {
-  const created = await client.send(CreateTopicsRequest, CreateTopicsResponse, 7, {
+  const created = await client.send(CREATE_TOPICS, 7, {
     topics: [{ name: 't', numPartitions: PARTITIONS, replicationFactor: 1 }],
     timeoutMs: 20_000,
   });
   const { topicId } = created.topics[0]!;
-  await client.send(FindCoordinatorRequest, FindCoordinatorResponse, 4, { coordinatorKeys: ['g'] });
+  await client.send(FIND_COORDINATOR, 4, { coordinatorKeys: ['g'] });
   const group = new ShareGroup(client, 'g');
   while ((await group.beat('m', 0))[2] !== 'NONE') await new Promise(resolve => setTimeout(resolve, 100));
   await group.settle(PARTITIONS);
@@ -47,7 +38,7 @@ async function listedPartitions(client: WireClient): Promise<Record<string, stri
       .append({ timestamp: Date.now(), key: null, value: null })
       .build();
     const topicData = [{ name: 't', partitionData: [{ index, records }] }];
-    return client.send(ProduceRequest, ProduceResponse, 12, { acks: -1, timeoutMs: 5_000, topicData });
+    return client.send(PRODUCE, 12, { acks: -1, timeoutMs: 5_000, topicData });
   };
   const listed: Record<string, string[]> = {};
   let epoch = 0;
@@ -62,7 +53,7 @@ async function listedPartitions(client: WireClient): Promise<Record<string, stri
       acknowledgementBatches:
         offset === undefined ? [] : [{ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [1] }],
     }));
-    const answer = await client.send(ShareFetchRequest, ShareFetchResponse, 2, {
+    const answer = await client.send(SHARE_FETCH, 2, {
       groupId: 'g',
       memberId: 'm',
       shareSessionEpoch: epoch++,

@@ -1,44 +1,20 @@
 import { errorName } from '../../../src/common/protocol/errors.ts';
+import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { DESCRIBE_GROUPS } from '../../../src/common/protocol/messages/15-describe-groups.ts';
+import { LIST_GROUPS } from '../../../src/common/protocol/messages/16-list-groups.ts';
+import { DELETE_GROUPS } from '../../../src/common/protocol/messages/42-delete-groups.ts';
 import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/common/protocol/messages/08-offset-commit.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
-import {
-  DescribeGroupsRequest,
-  DescribeGroupsResponse,
-} from '../../../src/common/protocol/messages/15-describe-groups.ts';
-import {
-  ListGroupsRequest,
-  ListGroupsResponse,
-} from '../../../src/common/protocol/messages/16-list-groups.ts';
-import {
-  DeleteGroupsRequest,
-  DeleteGroupsResponse,
-} from '../../../src/common/protocol/messages/42-delete-groups.ts';
-import {
-  ShareGroupHeartbeatRequest,
-  ShareGroupHeartbeatResponse,
+  SHARE_GROUP_HEARTBEAT,
+  type ShareGroupHeartbeatRequest,
 } from '../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
+import { SHARE_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/77-share-group-describe.ts';
 import {
-  ShareGroupDescribeRequest,
-  ShareGroupDescribeResponse,
-} from '../../../src/common/protocol/messages/77-share-group-describe.ts';
-import {
-  DescribeShareGroupOffsetsRequest,
-  DescribeShareGroupOffsetsResponse,
+  DESCRIBE_SHARE_GROUP_OFFSETS,
+  type DescribeShareGroupOffsetsRequest,
 } from '../../../src/common/protocol/messages/90-describe-share-group-offsets.ts';
-import {
-  AlterShareGroupOffsetsRequest,
-  AlterShareGroupOffsetsResponse,
-} from '../../../src/common/protocol/messages/91-alter-share-group-offsets.ts';
-import {
-  DeleteShareGroupOffsetsRequest,
-  DeleteShareGroupOffsetsResponse,
-} from '../../../src/common/protocol/messages/92-delete-share-group-offsets.ts';
+import { ALTER_SHARE_GROUP_OFFSETS } from '../../../src/common/protocol/messages/91-alter-share-group-offsets.ts';
+import { DELETE_SHARE_GROUP_OFFSETS } from '../../../src/common/protocol/messages/92-delete-share-group-offsets.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
 import type { WireClient } from './wire-client.ts';
 
@@ -68,8 +44,11 @@ export class ShareGroup {
       ...(memberEpoch === 0 ? { subscribedTopicNames: ['t'] } : {}),
       ...more,
     };
-    const types = [ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse] as const;
-    const { errorCode, memberEpoch: epoch, assignment } = await this.client.send(...types, 1, body);
+    const {
+      errorCode,
+      memberEpoch: epoch,
+      assignment,
+    } = await this.client.send(SHARE_GROUP_HEARTBEAT, 1, body);
     const partitions = assignment?.topicPartitions
       .filter(each => each.partitions.length > 0)
       .map(each => [each.topicId, ...each.partitions.toSorted((a, b) => a - b)])
@@ -78,8 +57,7 @@ export class ShareGroup {
   }
 
   async describe() {
-    const types = [ShareGroupDescribeRequest, ShareGroupDescribeResponse] as const;
-    const { groups } = await this.client.send(...types, 1, { groupIds: [this.groupId] });
+    const { groups } = await this.client.send(SHARE_GROUP_DESCRIBE, 1, { groupIds: [this.groupId] });
     const { errorMessage: _, members, ...group } = groups[0]!;
     const described = members.map(({ assignment, ...member }) => ({
       ...member,
@@ -112,8 +90,7 @@ export class ShareGroup {
   }
 
   async offsets(topics: Input<typeof DescribeShareGroupOffsetsRequest>['groups']) {
-    const types = [DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse] as const;
-    const { groups } = await this.client.send(...types, 1, { groups: topics });
+    const { groups } = await this.client.send(DESCRIBE_SHARE_GROUP_OFFSETS, 1, { groups: topics });
     return groups.map(group => ({
       ...group,
       errorMessage: null,
@@ -122,7 +99,6 @@ export class ShareGroup {
   }
 
   async alter(offsets: Record<string, Record<number, number>>) {
-    const types = [AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse] as const;
     const topics = Object.entries(offsets).map(([topicName, partitions]) => ({
       topicName,
       partitions: Object.entries(partitions).map(([index, startOffset]) => ({
@@ -130,7 +106,7 @@ export class ShareGroup {
         startOffset,
       })),
     }));
-    const answer = await this.client.send(...types, 0, { groupId: this.groupId, topics });
+    const answer = await this.client.send(ALTER_SHARE_GROUP_OFFSETS, 0, { groupId: this.groupId, topics });
     const results = answer.responses.flatMap(({ topicName, partitions }) =>
       partitions.map(({ partitionIndex, errorCode }) => [topicName, partitionIndex, errorName(errorCode)]),
     );
@@ -138,16 +114,14 @@ export class ShareGroup {
   }
 
   async deleteOffsets(...topics: string[]) {
-    const types = [DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse] as const;
     const body = { groupId: this.groupId, topics: topics.map(topicName => ({ topicName })) };
-    const answer = await this.client.send(...types, 0, body);
+    const answer = await this.client.send(DELETE_SHARE_GROUP_OFFSETS, 0, body);
     const results = answer.responses.map(({ topicName, errorCode }) => [topicName, errorName(errorCode)]);
     return [errorName(answer.errorCode), results.sort()];
   }
 
   async delete() {
-    const types = [DeleteGroupsRequest, DeleteGroupsResponse] as const;
-    const { results } = await this.client.send(...types, 2, { groupsNames: [this.groupId] });
+    const { results } = await this.client.send(DELETE_GROUPS, 2, { groupsNames: [this.groupId] });
     return results.map(({ errorCode }) => errorName(errorCode));
   }
 
@@ -155,21 +129,21 @@ export class ShareGroup {
   async asOtherTypes(): Promise<unknown[]> {
     const { client, groupId } = this;
     const topics = [{ name: 't', partitions: [{ partitionIndex: 0, committedOffset: 1 }] }];
-    const commit = await client.send(OffsetCommitRequest, OffsetCommitResponse, 9, {
+    const commit = await client.send(OFFSET_COMMIT, 9, {
       groupId,
       generationIdOrMemberEpoch: -1,
       topics,
     });
-    const fetch = await client.send(OffsetFetchRequest, OffsetFetchResponse, 9, {
+    const fetch = await client.send(OFFSET_FETCH, 9, {
       groups: [
         { groupId, topics: null },
         { groupId, topics: [{ name: 't', partitionIndexes: [0] }] },
       ],
     });
-    const described = await client.send(DescribeGroupsRequest, DescribeGroupsResponse, 6, {
+    const described = await client.send(DESCRIBE_GROUPS, 6, {
       groups: [groupId],
     });
-    const listed = await client.send(ListGroupsRequest, ListGroupsResponse, 5, { typesFilter: ['share'] });
+    const listed = await client.send(LIST_GROUPS, 5, { typesFilter: ['share'] });
     return [
       commit.topics[0]!.partitions.map(({ errorCode }) => errorName(errorCode)),
       fetch.groups,

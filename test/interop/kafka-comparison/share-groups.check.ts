@@ -1,13 +1,7 @@
 import { expect, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
@@ -28,7 +22,7 @@ async function createTopics(client: WireClient): Promise<void> {
     numPartitions,
     replicationFactor: 1,
   }));
-  const answer = await client.send(CreateTopicsRequest, CreateTopicsResponse, 7, {
+  const answer = await client.send(CREATE_TOPICS, 7, {
     topics,
     timeoutMs: 20_000,
   });
@@ -47,7 +41,7 @@ test('share groups live as with Apache Kafka, and go on when the broker is chang
       await broker.start();
       const client = await WireClient.open(broker.port, 20_000);
       if (label === 'first') await createTopics(client);
-      await client.send(FindCoordinatorRequest, FindCoordinatorResponse, 4, { coordinatorKeys: ['probe'] });
+      await client.send(FIND_COORDINATOR, 4, { coordinatorKeys: ['probe'] });
       const probe = new ShareGroup(client, 'probe');
       while ((await probe.beat('p', 0))[2] !== 'NONE') await new Promise(resolve => setTimeout(resolve, 100));
       await probe.settle(TOPICS.t);

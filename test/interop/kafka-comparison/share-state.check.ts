@@ -6,11 +6,8 @@ import {
   SHARE_STATE_APIS,
   type ShareStateApi,
 } from '../../../src/broker/coordinator/share-state/share-state-apis.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { createTopic } from '../clients/records.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
@@ -51,11 +48,11 @@ class Group {
     this.topicId = topicId;
   }
 
-  async ask(api: ShareStateApi, partitions: object[], more: object = {}) {
-    const { request, response } = SHARE_STATE_APIS[api];
+  async ask(name: ShareStateApi, partitions: object[], more: object = {}) {
+    const api = SHARE_STATE_APIS[name];
     const topics = [{ topicId: this.topicId, partitions }];
     const body = { groupId: this.groupId, topics, ...more };
-    const answer = await this.client.send(request, response, request.maxVersion, body as never);
+    const answer = await this.client.send(api, api.request.maxVersion, body as never);
     const results = answer.results.map(({ topicId, partitions: results }) => ({
       isKnown: topicId === this.topicId,
       partitions: results
@@ -185,7 +182,7 @@ test('share groups have the same state as with Apache Kafka, also when the broke
       await broker.start();
       if (label === 'first') await createTopic(broker.bootstrap, 't', 4);
       const client = await WireClient.open(broker.port, 20_000);
-      const { topics } = await client.send(MetadataRequest, MetadataResponse, 12, { topics: null });
+      const { topics } = await client.send(METADATA, 12, { topics: null });
       topicId = topics.find(each => each.name === 't')!.topicId;
       await use(client);
       client.close();
@@ -206,8 +203,7 @@ test('share groups have the same state as with Apache Kafka, also when the broke
       'g',
       '',
     ];
-    const types = [FindCoordinatorRequest, FindCoordinatorResponse] as const;
-    const ask = () => client.send(...types, 6, { keyType: 2, coordinatorKeys });
+    const ask = () => client.send(FIND_COORDINATOR, 6, { keyType: 2, coordinatorKeys });
     let answer = await ask();
     while (COORDINATOR_ERRORS.includes(answer.coordinators[0]!.errorCode)) {
       await new Promise(resolve => setTimeout(resolve, 100));

@@ -1,15 +1,9 @@
 import {
-  StreamsGroupHeartbeatRequest,
-  StreamsGroupHeartbeatResponse,
+  STREAMS_GROUP_HEARTBEAT,
+  type StreamsGroupHeartbeatRequest,
 } from '../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
-import {
-  StreamsGroupDescribeRequest,
-  StreamsGroupDescribeResponse,
-} from '../../../src/common/protocol/messages/89-streams-group-describe.ts';
-import {
-  StreamsGroupTopologyDescriptionUpdateRequest,
-  StreamsGroupTopologyDescriptionUpdateResponse,
-} from '../../../src/common/protocol/messages/93-streams-group-topology-description-update.ts';
+import { STREAMS_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/89-streams-group-describe.ts';
+import { STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE } from '../../../src/common/protocol/messages/93-streams-group-topology-description-update.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
 import { subtopology } from '../../unit/broker/coordinator/group/streams/streams-members.ts';
 import type { WireClient } from './wire-client.ts';
@@ -58,8 +52,7 @@ export class StreamsBeats {
       ...(memberEpoch === 0 ? { ...join, clientTags: [] } : {}),
       ...more,
     };
-    const types = [StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse] as const;
-    const answer = await this.client.send(...types, version, body);
+    const answer = await this.client.send(STREAMS_GROUP_HEARTBEAT, version, body);
     const tasks = (ids: typeof answer.activeTasks) =>
       ids?.map(({ subtopologyId, partitions }) => `${subtopologyId}:${partitions.join(',')}`).sort();
     return {
@@ -87,8 +80,7 @@ export class StreamsBeats {
   }
 
   async describe() {
-    const types = [StreamsGroupDescribeRequest, StreamsGroupDescribeResponse] as const;
-    const { groups } = await this.client.send(...types, 1, {
+    const { groups } = await this.client.send(STREAMS_GROUP_DESCRIBE, 1, {
       groupIds: [this.groupId],
       includeTopologyDescription: true,
     });
@@ -142,12 +134,12 @@ export class StreamsBeats {
     await beat('c', -1, {}, 0);
     await beat('x', -2);
     said.push(
-      await this.client.send(
-        StreamsGroupTopologyDescriptionUpdateRequest,
-        StreamsGroupTopologyDescriptionUpdateResponse,
-        0,
-        { groupId: this.groupId, memberId: 'a', topologyEpoch: 0, topologyDescription: {} },
-      ),
+      await this.client.send(STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, 0, {
+        groupId: this.groupId,
+        memberId: 'a',
+        topologyEpoch: 0,
+        topologyDescription: {},
+      }),
     );
     return said;
   }

@@ -1,8 +1,5 @@
 import { expect, test } from 'vitest';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { createTopic } from '../clients/records.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
@@ -43,7 +40,7 @@ test('threads of an application live in a group as with Apache Kafka, and go on 
       await broker.start();
       if (label === 'first') await createTopic(broker.bootstrap, 't', 4);
       const client = await WireClient.open(broker.port, 20_000);
-      await client.send(FindCoordinatorRequest, FindCoordinatorResponse, 4, { coordinatorKeys: ['probe'] });
+      await client.send(FIND_COORDINATOR, 4, { coordinatorKeys: ['probe'] });
       await new StreamsBeats(client, 'probe').ready();
       const result = await use(client);
       client.close();

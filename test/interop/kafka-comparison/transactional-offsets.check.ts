@@ -1,34 +1,19 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { JOIN_GROUP } from '../../../src/common/protocol/messages/11-join-group.ts';
+import { SYNC_GROUP } from '../../../src/common/protocol/messages/14-sync-group.ts';
 import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/common/protocol/messages/08-offset-commit.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import { JoinGroupRequest, JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../../src/common/protocol/messages/14-sync-group.ts';
-import {
-  WriteTxnMarkersRequest,
-  WriteTxnMarkersResponse,
+  WRITE_TXN_MARKERS,
+  type WriteTxnMarkersRequest,
 } from '../../../src/common/protocol/messages/27-write-txn-markers.ts';
 import {
-  TxnOffsetCommitRequest,
-  TxnOffsetCommitResponse,
+  TXN_OFFSET_COMMIT,
+  type TxnOffsetCommitRequest,
 } from '../../../src/common/protocol/messages/28-txn-offset-commit.ts';
-import {
-  DeleteGroupsRequest,
-  DeleteGroupsResponse,
-} from '../../../src/common/protocol/messages/42-delete-groups.ts';
-import {
-  OffsetDeleteRequest,
-  OffsetDeleteResponse,
-} from '../../../src/common/protocol/messages/47-offset-delete.ts';
+import { DELETE_GROUPS } from '../../../src/common/protocol/messages/42-delete-groups.ts';
+import { OFFSET_DELETE } from '../../../src/common/protocol/messages/47-offset-delete.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { Session } from './session.ts';
@@ -68,9 +53,9 @@ afterAll(async () => {
 async function warmUp(port: number): Promise<void> {
   const client = await WireClient.open(port);
   for (let attempt = 0; attempt < 400; attempt++) {
-    await client.send(FindCoordinatorRequest, FindCoordinatorResponse, 2, { key: 'g', keyType: 0 });
+    await client.send(FIND_COORDINATOR, 2, { key: 'g', keyType: 0 });
     const body = { groupId: 'warm', topics: null };
-    const answer = await client.send(OffsetFetchRequest, OffsetFetchResponse, 5, body);
+    const answer = await client.send(OFFSET_FETCH, 5, body);
     if (answer.errorCode === 0) break;
     await new Promise(resolve => setTimeout(resolve, 50));
   }
@@ -103,14 +88,14 @@ class Conversation {
       topics: [{ name: this.topic, partitions }],
       ...fields,
     };
-    return this.session.send(step, TxnOffsetCommitRequest, TxnOffsetCommitResponse, body);
+    return this.session.send(step, TXN_OFFSET_COMMIT, body);
   }
 
   ordinaryCommit(step: string, offset: number) {
     const partitions = [{ partitionIndex: 0, committedOffset: offset, committedMetadata: '' }];
     const topics = [{ name: this.topic, partitions }];
     const body = { groupId: this.group, memberId: '', topics };
-    return this.session.send(step, OffsetCommitRequest, OffsetCommitResponse, body, { version: 7 });
+    return this.session.send(step, OFFSET_COMMIT, body, { version: 7 });
   }
 
   end(step: string, isCommit: boolean, fields: Marker = {}) {
@@ -124,7 +109,7 @@ class Conversation {
     };
     const version = marker.transactionVersion === undefined ? 1 : 2;
     const body = { markers: [marker] };
-    return this.session.send(step, WriteTxnMarkersRequest, WriteTxnMarkersResponse, body, { version });
+    return this.session.send(step, WRITE_TXN_MARKERS, body, { version });
   }
 
   /** What consumers are told: those that want stable offsets, the others, and who asks for all of the group. */
@@ -137,7 +122,7 @@ class Conversation {
     ] as const) {
       const kind = `${step}: ${requireStable ? 'stable' : 'any'}${asked === null ? ', all' : ''}`;
       const body = { groupId: this.group, topics: asked, requireStable };
-      await this.session.send(kind, OffsetFetchRequest, OffsetFetchResponse, body, { version: 7 });
+      await this.session.send(kind, OFFSET_FETCH, body, { version: 7 });
     }
   }
 
@@ -150,7 +135,7 @@ class Conversation {
       protocolType: 'consumer',
       protocols: [{ name: 'range', metadata: SUBSCRIPTION }],
     };
-    return this.session.send('join', JoinGroupRequest, JoinGroupResponse, body, { version: 5 });
+    return this.session.send('join', JOIN_GROUP, body, { version: 5 });
   }
 }
 
@@ -251,12 +236,12 @@ const cases: Record<string, (talk: Conversation) => Promise<void>> = {
     await talk.commit('pending, other partition', 3, {}, { partitionIndex: 1 });
     const topics = [{ name: talk.topic, partitions: [{ partitionIndex: 0 }] }];
     const deletion = { groupId: talk.group, topics };
-    await talk.session.send('offset deleted', OffsetDeleteRequest, OffsetDeleteResponse, deletion, {
+    await talk.session.send('offset deleted', OFFSET_DELETE, deletion, {
       version: 0,
     });
     await talk.look('one left');
     const groups = { groupsNames: [talk.group] };
-    await talk.session.send('group deleted', DeleteGroupsRequest, DeleteGroupsResponse, groups, {
+    await talk.session.send('group deleted', DELETE_GROUPS, groups, {
       version: 2,
     });
     await talk.look('none left');
@@ -288,7 +273,7 @@ const cases: Record<string, (talk: Conversation) => Promise<void>> = {
       memberId,
       assignments: [{ memberId, assignment: Buffer.alloc(0) }],
     };
-    await talk.session.send('sync', SyncGroupRequest, SyncGroupResponse, body, { version: 3 });
+    await talk.session.send('sync', SYNC_GROUP, body, { version: 3 });
     await talk.commit('as the member', 2, named(generationId, memberId));
     await talk.commit('as nobody', 3);
     await talk.commit('old generation', 4, named(generationId - 1, memberId));

@@ -1,15 +1,10 @@
 import { connect, type Socket } from 'node:net';
 import { ByteReader } from '../../../src/common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../src/common/base/bytes/byte-writer.ts';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import { codecOf } from '../../../src/common/protocol/codec.ts';
-import {
-  SaslHandshakeRequest,
-  SaslHandshakeResponse,
-} from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
-import {
-  SaslAuthenticateRequest,
-  SaslAuthenticateResponse,
-} from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
+import { SASL_HANDSHAKE } from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
+import { SASL_AUTHENTICATE } from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import { PlainClient } from '../../../src/common/security/sasl/plain.ts';
 
@@ -99,20 +94,20 @@ export class WireClient {
 
   /** Logs in by PLAIN. Rejects if the broker refuses. */
   async logIn(user: string, password: string): Promise<void> {
-    await this.send(SaslHandshakeRequest, SaslHandshakeResponse, 1, { mechanism: 'PLAIN' });
+    await this.send(SASL_HANDSHAKE, 1, { mechanism: 'PLAIN' });
     const authBytes = new PlainClient(user, password).initialResponse();
-    const answer = await this.send(SaslAuthenticateRequest, SaslAuthenticateResponse, 2, { authBytes });
+    const answer = await this.send(SASL_AUTHENTICATE, 2, { authBytes });
     if (answer.errorCode !== 0) throw new Error(`${user} cannot log in: ${answer.errorMessage}`);
   }
 
   /** Sends a request and decodes its answer. Rejects with {@link NoAnswer} when none comes. */
   async send<Q extends Message, R extends Message>(
-    request: Q,
-    response: R,
+    api: Api<Q, R>,
     version: number,
     body: Input<Q>,
     clientId = this.clientId,
   ): Promise<Infer<R>> {
+    const { request, response } = api;
     this.write(request, version, body, clientId);
     const answer = await this.frame();
     if (typeof answer === 'string') throw new NoAnswer(answer, `${request.name} v${version}`);

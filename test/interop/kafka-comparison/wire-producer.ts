@@ -1,17 +1,8 @@
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
-import {
-  AddPartitionsToTxnRequest,
-  AddPartitionsToTxnResponse,
-} from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../src/common/protocol/messages/26-end-txn.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { ADD_PARTITIONS_TO_TXN } from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
+import { END_TXN } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import { type BatchOptions, batch } from './raw-batch.ts';
 import { WireClient } from './wire-client.ts';
 
@@ -69,7 +60,7 @@ export class WireProducer {
     if (transactionalId !== null) {
       // The question for the coordinator has the broker create the coordinators' topic.
       const key = { key: transactionalId, keyType: TRANSACTION };
-      await patiently(() => client.send(FindCoordinatorRequest, FindCoordinatorResponse, FIND_VERSION, key));
+      await patiently(() => client.send(FIND_COORDINATOR, FIND_VERSION, key));
     }
     await producer.init();
     return producer;
@@ -87,9 +78,7 @@ export class WireProducer {
   async init(): Promise<void> {
     const { transactionalId, timeoutMs: transactionTimeoutMs } = this;
     const body = { transactionalId, transactionTimeoutMs, producerId: -1, producerEpoch: -1 };
-    const answer = await patiently(() =>
-      this.client.send(InitProducerIdRequest, InitProducerIdResponse, INIT_VERSION, body),
-    );
+    const answer = await patiently(() => this.client.send(INIT_PRODUCER_ID, INIT_VERSION, body));
     this.take(answer);
   }
 
@@ -112,12 +101,7 @@ export class WireProducer {
       v3AndBelowTopics: [{ name: topic, partitions }],
     };
     await patiently(async () => {
-      const answer = await this.client.send(
-        AddPartitionsToTxnRequest,
-        AddPartitionsToTxnResponse,
-        ADD_VERSION,
-        body,
-      );
+      const answer = await this.client.send(ADD_PARTITIONS_TO_TXN, ADD_VERSION, body);
       const results = answer.resultsByTopicV3AndBelow[0]?.resultsByPartition ?? [];
       return { errorCode: results.find(result => result.partitionErrorCode !== 0)?.partitionErrorCode ?? 0 };
     });
@@ -143,7 +127,7 @@ export class WireProducer {
       topicData: [{ name: topic, partitionData: [{ index: partition, records }] }],
     };
     const result = await patiently(async () => {
-      const answer = await this.client.send(ProduceRequest, ProduceResponse, version, body);
+      const answer = await this.client.send(PRODUCE, version, body);
       return answer.responses[0]!.partitionResponses[0]!;
     });
     this.sequences.set(at, baseSequence + (written.records?.length ?? 3));
@@ -155,7 +139,7 @@ export class WireProducer {
     if (transactionalId === null) throw new Error('it has no transactions');
     const body = { transactionalId, ...this.identity, committed };
     const version = END_VERSIONS[transactionVersion];
-    const answer = await patiently(() => this.client.send(EndTxnRequest, EndTxnResponse, version, body));
+    const answer = await patiently(() => this.client.send(END_TXN, version, body));
     if (transactionVersion === 2) this.take(answer);
   }
 

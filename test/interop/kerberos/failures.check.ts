@@ -3,14 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  SaslHandshakeRequest,
-  SaslHandshakeResponse,
-} from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
-import {
-  SaslAuthenticateRequest,
-  SaslAuthenticateResponse,
-} from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
+import { SASL_HANDSHAKE } from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
+import { SASL_AUTHENTICATE } from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
 import type { ServiceTicket } from '../../../src/common/runtime/kerberos.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { TICKET_TAG } from '../../../src/common/security/kerberos/gssapi.ts';
@@ -74,9 +68,8 @@ async function ticketFor(service = 'kafka'): Promise<ServiceTicket> {
 async function connection(version = 1) {
   const client = await WireClient.open(broker.port, NOT_HELD_UP_MS);
   onTestFinished(() => client.close());
-  await client.send(SaslHandshakeRequest, SaslHandshakeResponse, version, { mechanism: 'GSSAPI' });
-  const send = (authBytes: Buffer) =>
-    client.send(SaslAuthenticateRequest, SaslAuthenticateResponse, 2, { authBytes });
+  await client.send(SASL_HANDSHAKE, version, { mechanism: 'GSSAPI' });
+  const send = (authBytes: Buffer) => client.send(SASL_AUTHENTICATE, 2, { authBytes });
   return { client, send };
 }
 

@@ -1,8 +1,5 @@
 import { join } from 'node:path';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../src/common/protocol/messages/18-api-versions.ts';
+import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
 import { WireClient } from '../kafka-comparison/wire-client.ts';
 import { type BrokerLaunch, type BrokerOptions, BrokerProcess } from '../../support/broker-process.ts';
 import { propertiesOf, snippetWith } from '../../support/document-snippets.ts';
@@ -54,7 +51,7 @@ async function answersVersions(port: number): Promise<boolean> {
   let client: WireClient | undefined;
   try {
     client = await WireClient.open(port);
-    await client.send(ApiVersionsRequest, ApiVersionsResponse, 0, {});
+    await client.send(API_VERSIONS, 0, {});
     return true;
   } catch {
     await new Promise(resolve => setTimeout(resolve, 100));

@@ -1,16 +1,10 @@
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import { type ClusterClient, topLevel } from '../../../src/common/client/cluster/cluster-client.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { withClient } from '../../../src/programs/tools/frame/with-cluster.ts';
 import { toolContext } from '../../support/tool-runner.ts';
-
-const INIT = { request: InitProducerIdRequest, response: InitProducerIdResponse };
-const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
 
 const at = <T>(bootstrapServer: string, run: (client: ClusterClient) => Promise<T>) =>
   withClient(toolContext(), { bootstrapServer, commandConfig: undefined }, run);
@@ -35,7 +29,10 @@ export class SequencedProducer {
           for (let made = 0; made < count; made++) {
             const body = { transactionalId: null, transactionTimeoutMs: -1 };
             producers.push(
-              new SequencedProducer(topic, (await own.ask('get an id', INIT, body, topLevel)).producerId),
+              new SequencedProducer(
+                topic,
+                (await own.ask('get an id', INIT_PRODUCER_ID, body, topLevel)).producerId,
+              ),
             );
           }
         });

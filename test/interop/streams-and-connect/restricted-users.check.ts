@@ -2,19 +2,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  CreateAclsRequest,
-  CreateAclsResponse,
-} from '../../../src/common/protocol/messages/30-create-acls.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { CREATE_ACLS } from '../../../src/common/protocol/messages/30-create-acls.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { PatternType } from '../../../src/common/security/acl/acl.ts';
 import type { Access } from '../../../src/broker/access/access.ts';
@@ -49,7 +40,7 @@ beforeAll(async () => {
     numPartitions: 1,
     replicationFactor: 1,
   }));
-  const created = await admin.send(CreateTopicsRequest, CreateTopicsResponse, 7, {
+  const created = await admin.send(CREATE_TOPICS, 7, {
     topics,
     timeoutMs: 30_000,
   });
@@ -76,12 +67,12 @@ async function allow(user: string, rights: readonly (readonly [Access, name: str
     const resourcePatternType = isPrefix ? PatternType.PREFIXED : PatternType.LITERAL;
     return aclFor(user, access, { resourceName, resourcePatternType });
   });
-  const answer = await admin.send(CreateAclsRequest, CreateAclsResponse, 3, { creations });
+  const answer = await admin.send(CREATE_ACLS, 3, { creations });
   expect(new Set(errorCodes(answer))).toEqual(new Set([0]));
 }
 
 async function endOf(name: string): Promise<number> {
-  const answer = await admin.send(ListOffsetsRequest, ListOffsetsResponse, 5, {
+  const answer = await admin.send(LIST_OFFSETS, 5, {
     replicaId: -1,
     topics: [{ name, partitions: [{ partitionIndex: 0, timestamp: -1 }] }],
   });
@@ -93,7 +84,7 @@ async function write(name: string, key: string, value: string): Promise<void> {
   const records = new RecordBatchBuilder().append(record).build();
   const topicData = [{ name, partitionData: [{ index: 0, records }] }];
   const body = { acks: -1, timeoutMs: 30_000, topicData };
-  expect(errorCodes(await admin.send(ProduceRequest, ProduceResponse, 9, body))).toEqual([0]);
+  expect(errorCodes(await admin.send(PRODUCE, 9, body))).toEqual([0]);
 }
 
 async function until(what: string, isSo: () => boolean | Promise<boolean>, details: () => string) {

@@ -1,8 +1,5 @@
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import {
-  StreamsGroupDescribeRequest,
-  StreamsGroupDescribeResponse,
-} from '../../../src/common/protocol/messages/89-streams-group-describe.ts';
+import { STREAMS_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/89-streams-group-describe.ts';
 import { WireClient } from '../kafka-comparison/wire-client.ts';
 import type { ClusterProcess } from '../../support/cluster-process.ts';
 import { targetName } from '../../support/broker-target.ts';
@@ -55,7 +52,7 @@ async function waitForEvenTasks(cluster: ClusterProcess): Promise<{ warmedUp: st
   const client = await WireClient.open(cluster.brokers[0]!.process.port);
   onTestFinished(() => client.close());
   return vi.waitFor(async () => {
-    const { groups } = await client.send(StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, 0, {
+    const { groups } = await client.send(STREAMS_GROUP_DESCRIBE, 0, {
       groupIds: ['shop'],
     });
     const { groupState, members } = groups[0]!;

@@ -2,10 +2,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
 import { waitForLeaders } from '../../bench/bench-client.ts';
 import { writeBack } from '../../bench/warm-brokers.ts';
 import { contentsOf, difference } from '../../faults/killed-brokers/replicas.ts';
@@ -263,7 +260,7 @@ export class TakeOver {
       committedOffset: this.old.endOffset,
     }));
     await this.cluster.eventually(`the first commit of ${groupId}`, SOON.timeout, async client => {
-      const { topics } = await client.send(OffsetCommitRequest, OffsetCommitResponse, 7, {
+      const { topics } = await client.send(OFFSET_COMMIT, 7, {
         groupId,
         topics: [{ name, partitions }],
       });

@@ -1,14 +1,8 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../src/common/protocol/messages/20-delete-topics.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../src/common/protocol/messages/20-delete-topics.ts';
 import { WireProducer } from '../kafka-comparison/wire-producer.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, temporaryFolder } from '../../support/broker-target.ts';
@@ -96,7 +90,7 @@ function create(broker: BrokerProcess, name: string, values: Record<string, stri
   const configs = Object.entries(values).map(([key, value]) => ({ name: key, value }));
   const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }];
   return withClient(broker, async client => {
-    const answer = await client.send(CreateTopicsRequest, CreateTopicsResponse, 7, {
+    const answer = await client.send(CREATE_TOPICS, 7, {
       topics,
       timeoutMs: 30_000,
       validateOnly,
@@ -180,7 +174,7 @@ test('Apache Kafka, Odradek and Apache Kafka again give the same records and off
   await waitUntilTiered(apache, 'orders');
   expect((await viewOf(apache, 'orders', [])).committed[0]).toEqual(expected);
   const request = { topicNames: ['orders'], timeoutMs: 30_000 };
-  await withClient(apache, client => client.send(DeleteTopicsRequest, DeleteTopicsResponse, 5, request));
+  await withClient(apache, client => client.send(DELETE_TOPICS, 5, request));
   await expect.poll(tierFiles).toEqual([]);
 });
 

@@ -2,15 +2,9 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import {
-  DescribeProducersRequest,
-  DescribeProducersResponse,
-} from '../../../src/common/protocol/messages/61-describe-producers.ts';
+import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { DESCRIBE_PRODUCERS } from '../../../src/common/protocol/messages/61-describe-producers.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { WireClient } from '../kafka-comparison/wire-client.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
@@ -90,7 +84,7 @@ export function viewOf(
       view.committed[start] = values;
     }
     const body = { topics: [{ name: topic, partitionIndexes: [0] }] };
-    const { topics } = await client.send(DescribeProducersRequest, DescribeProducersResponse, 0, body);
+    const { topics } = await client.send(DESCRIBE_PRODUCERS, 0, body);
     for (const { producerId, producerEpoch, lastSequence, currentTxnStartOffset } of topics[0]!.partitions[0]!
       .activeProducers) {
       view.producers.push(`${producerId} ${producerEpoch} ${lastSequence} ${currentTxnStartOffset}`);
@@ -115,8 +109,7 @@ export async function withClient<T>(
 async function listOffset(client: WireClient, name: string, timestamp: number, isolationLevel: number) {
   const topics = [{ name, partitions: [{ partitionIndex: 0, timestamp }] }];
   const body = { replicaId: -1, isolationLevel, topics, timeoutMs: 30_000 };
-  const answer = (await client.send(ListOffsetsRequest, ListOffsetsResponse, 11, body)).topics[0]!
-    .partitions[0]!;
+  const answer = (await client.send(LIST_OFFSETS, 11, body)).topics[0]!.partitions[0]!;
   const { errorCode, leaderEpoch } = answer;
   return { errorCode, offset: Number(answer.offset), timestamp: Number(answer.timestamp), leaderEpoch };
 }
@@ -127,7 +120,7 @@ async function* read(client: WireClient, topic: string, start: number, end: numb
     expect(empty, `fetches without records at ${fetchOffset}`).toBeLessThan(20);
     const topics = [{ topic, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 700 }] }];
     const body = { maxWaitMs: 500, minBytes: 1, isolationLevel, topics };
-    const answer = (await client.send(FetchRequest, FetchResponse, 12, body)).responses[0]!.partitions[0]!;
+    const answer = (await client.send(FETCH, 12, body)).responses[0]!.partitions[0]!;
     expect(answer.errorCode, `the fetch at ${fetchOffset}`).toBe(0);
     const aborted = [...(answer.abortedTransactions ?? [])];
     for (const batch of batchesOf(answer.records ?? Buffer.alloc(0))) {

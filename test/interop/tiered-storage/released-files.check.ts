@@ -2,10 +2,7 @@ import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import {
-  AlterReplicaLogDirsRequest,
-  AlterReplicaLogDirsResponse,
-} from '../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
+import { ALTER_REPLICA_LOG_DIRS } from '../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
 import { createTopic } from '../clients/records.ts';
 import { WireClient } from '../kafka-comparison/wire-client.ts';
 import { GROUP_PROPERTIES, LiveGroups } from '../../release/compatibility/live-groups.ts';
@@ -131,7 +128,7 @@ describe.each(RELEASES.filter(({ format }) => format === 6))(
       const client = await WireClient.open(port);
       onTestFinished(() => client.close());
       const dirs = [{ path, topics: [{ name: 'state', partitions: [0] }] }];
-      await client.send(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, 2, { dirs });
+      await client.send(ALTER_REPLICA_LOG_DIRS, 2, { dirs });
       await expect
         .poll(() => files(/state-0\/removal-checkpoint$/))
         .toEqual([join(path, 'state-0/removal-checkpoint')]);

@@ -15,8 +15,8 @@ import { LATEST, positionsAt } from '../../../src/common/client/cluster/list-off
 import { TopicLeaders } from '../../../src/common/client/cluster/topic-leaders.ts';
 import { RecordProducer } from '../../../src/common/client/producer/record-producer.ts';
 import { Errors, isRetriable } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../src/common/protocol/messages/26-end-txn.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { END_TXN } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
 import { odradek } from '../../support/odradek-process.ts';
@@ -100,7 +100,7 @@ async function versionTwoWorker(client: ClusterClient, worker: number): Promise<
         const { responses } = await client.send(
           'write',
           leaders.leaderOf({ topic, partition })!,
-          { request: ProduceRequest, response: ProduceResponse },
+          PRODUCE,
           {
             transactionalId,
             acks: -1,
@@ -119,7 +119,7 @@ async function versionTwoWorker(client: ClusterClient, worker: number): Promise<
       client,
       transactionalId,
       'end the transaction',
-      { request: EndTxnRequest, response: EndTxnResponse },
+      END_TXN,
       { transactionalId, producerId, producerEpoch, committed },
       topLevel,
       { kind: CoordinatorKind.TRANSACTION },

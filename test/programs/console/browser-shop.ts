@@ -5,14 +5,8 @@ import { ClusterClient, topLevel } from '../../../src/common/client/cluster/clus
 import { askCoordinator } from '../../../src/common/client/cluster/coordinator.ts';
 import { GroupMember } from '../../../src/common/client/consumer/group-member.ts';
 import { AcknowledgeType, ShareConsumer } from '../../../src/common/client/consumer/share-consumer.ts';
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
-} from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
-import {
-  StreamsGroupHeartbeatRequest,
-  StreamsGroupHeartbeatResponse,
-} from '../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
+import { CONSUMER_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
+import { STREAMS_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { subtopology } from '../../unit/broker/coordinator/group/streams/streams-members.ts';
@@ -215,7 +209,7 @@ export class Shop {
       this.client,
       'shipping',
       'join a consumer group',
-      { request: ConsumerGroupHeartbeatRequest, response: ConsumerGroupHeartbeatResponse },
+      CONSUMER_GROUP_HEARTBEAT,
       {
         ...joining,
         groupId: 'shipping',
@@ -231,7 +225,7 @@ export class Shop {
       this.client,
       'revenue',
       'join a streams group',
-      { request: StreamsGroupHeartbeatRequest, response: StreamsGroupHeartbeatResponse },
+      STREAMS_GROUP_HEARTBEAT,
       { ...joining, ...tasks, groupId: 'revenue', memberId: 'counter', processId: 'process', topology },
       topLevel,
     );

@@ -1,50 +1,23 @@
 import { expect } from 'vitest';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { errorName } from '../../../src/common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { JOIN_GROUP } from '../../../src/common/protocol/messages/11-join-group.ts';
+import { HEARTBEAT } from '../../../src/common/protocol/messages/12-heartbeat.ts';
+import { SYNC_GROUP } from '../../../src/common/protocol/messages/14-sync-group.ts';
+import { DESCRIBE_GROUPS } from '../../../src/common/protocol/messages/15-describe-groups.ts';
+import { LIST_GROUPS } from '../../../src/common/protocol/messages/16-list-groups.ts';
+import { DESCRIBE_CONFIGS } from '../../../src/common/protocol/messages/32-describe-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/common/protocol/messages/08-offset-commit.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import { JoinGroupRequest, JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
-import { HeartbeatRequest, HeartbeatResponse } from '../../../src/common/protocol/messages/12-heartbeat.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../../src/common/protocol/messages/14-sync-group.ts';
-import {
-  DescribeGroupsRequest,
-  DescribeGroupsResponse,
-} from '../../../src/common/protocol/messages/15-describe-groups.ts';
-import {
-  ListGroupsRequest,
-  ListGroupsResponse,
-} from '../../../src/common/protocol/messages/16-list-groups.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../src/common/protocol/messages/32-describe-configs.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
+  CONSUMER_GROUP_HEARTBEAT,
+  type ConsumerGroupHeartbeatRequest,
 } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
-import {
-  ConsumerGroupDescribeRequest,
-  ConsumerGroupDescribeResponse,
-} from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
-import {
-  ShareFetchRequest,
-  ShareFetchResponse,
-} from '../../../src/common/protocol/messages/78-share-fetch.ts';
-import {
-  ShareAcknowledgeRequest,
-  ShareAcknowledgeResponse,
-} from '../../../src/common/protocol/messages/79-share-acknowledge.ts';
+import { CONSUMER_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
+import { SHARE_FETCH } from '../../../src/common/protocol/messages/78-share-fetch.ts';
+import { SHARE_ACKNOWLEDGE } from '../../../src/common/protocol/messages/79-share-acknowledge.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
 import { createTopic } from '../../interop/clients/records.ts';
 import { ShareGroup, TOPICS } from '../../interop/kafka-comparison/share-group-requests.ts';
@@ -112,15 +85,15 @@ export class LiveGroups {
     this.client = await WireClient.open(this.port, PATIENCE_MS);
     this.shareSessionEpoch = 0;
     const errors = async () => {
-      const found = await this.client.send(FindCoordinatorRequest, FindCoordinatorResponse, 4, {
+      const found = await this.client.send(FIND_COORDINATOR, 4, {
         coordinatorKeys: ['classic'],
       });
-      const listed = await this.client.send(ListGroupsRequest, ListGroupsResponse, 5, {});
+      const listed = await this.client.send(LIST_GROUPS, 5, {});
       const described = await this.describeClassic();
       return [found.coordinators[0]!, listed, described].map(({ errorCode }) => errorName(errorCode));
     };
     await expect.poll(errors).toEqual(['NONE', 'NONE', 'NONE']);
-    const { topics } = await this.client.send(MetadataRequest, MetadataResponse, 12, {
+    const { topics } = await this.client.send(METADATA, 12, {
       topics: [{ name: 't' }],
     });
     this.topicId = topics[0]!.topicId;
@@ -131,7 +104,7 @@ export class LiveGroups {
     const resources = [
       { resourceType: ConfigResourceType.GROUP, resourceName: 'share', configurationKeys: null },
     ];
-    const { results } = await this.client.send(DescribeConfigsRequest, DescribeConfigsResponse, 4, {
+    const { results } = await this.client.send(DESCRIBE_CONFIGS, 4, {
       resources,
     });
     return {
@@ -149,7 +122,7 @@ export class LiveGroups {
   async heartbeats(): Promise<unknown[]> {
     const { consumer, streams, share } = await this.describe();
     const answers: { errorCode: number }[] = [
-      await this.client.send(HeartbeatRequest, HeartbeatResponse, 4, {
+      await this.client.send(HEARTBEAT, 4, {
         groupId: 'classic',
         ...this.classicMember,
       }),
@@ -175,7 +148,7 @@ export class LiveGroups {
         { partitionIndex: 0, committedOffset, committedLeaderEpoch: 0, committedMetadata: groupId },
       ];
       const body = { groupId, memberId, generationIdOrMemberEpoch, topics: [{ name: 't', partitions }] };
-      const answer = await this.client.send(OffsetCommitRequest, OffsetCommitResponse, 9, body);
+      const answer = await this.client.send(OFFSET_COMMIT, 9, body);
       expect(errorName(answer.topics[0]!.partitions[0]!.errorCode), groupId).toBe('NONE');
     }
   }
@@ -184,7 +157,7 @@ export class LiveGroups {
   async acquire(): Promise<string[]> {
     const acquired: string[] = [];
     const fetch = async () => {
-      const answer = await this.client.send(ShareFetchRequest, ShareFetchResponse, 1, {
+      const answer = await this.client.send(SHARE_FETCH, 1, {
         ...this.nextShareRequest(),
         maxWaitMs: 500,
         minBytes: 1,
@@ -210,7 +183,7 @@ export class LiveGroups {
       lastOffset: Number(offset),
       acknowledgeTypes: [ACKNOWLEDGE_TYPES[type]],
     }));
-    const answer = await this.client.send(ShareAcknowledgeRequest, ShareAcknowledgeResponse, 1, {
+    const answer = await this.client.send(SHARE_ACKNOWLEDGE, 1, {
       ...this.nextShareRequest(),
       topics: [{ topicId: this.topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }],
     });
@@ -230,7 +203,7 @@ export class LiveGroups {
   }
 
   private async joinClassic(): Promise<void> {
-    const { memberId, generationId } = await this.client.send(JoinGroupRequest, JoinGroupResponse, 3, {
+    const { memberId, generationId } = await this.client.send(JOIN_GROUP, 3, {
       groupId: 'classic',
       sessionTimeoutMs: SESSION_MS,
       rebalanceTimeoutMs: SESSION_MS,
@@ -239,7 +212,7 @@ export class LiveGroups {
     });
     this.classicMember = { memberId, generationId };
     const assignments = [{ memberId, assignment: Buffer.from('assignment') }];
-    await this.client.send(SyncGroupRequest, SyncGroupResponse, 3, {
+    await this.client.send(SYNC_GROUP, 3, {
       groupId: 'classic',
       ...this.classicMember,
       assignments,
@@ -257,7 +230,7 @@ export class LiveGroups {
   }
 
   private beatConsumer(beat: ConsumerBeat) {
-    return this.client.send(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, 1, {
+    return this.client.send(CONSUMER_GROUP_HEARTBEAT, 1, {
       groupId: 'consumer',
       ...beat,
     });
@@ -266,7 +239,7 @@ export class LiveGroups {
   private async joinShare(): Promise<void> {
     const configs = [{ name: 'share.auto.offset.reset', configOperation: 0, value: 'earliest' }];
     const resources = [{ resourceType: ConfigResourceType.GROUP, resourceName: 'share', configs }];
-    await this.client.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, { resources });
+    await this.client.send(INCREMENTAL_ALTER_CONFIGS, 1, { resources });
     await this.share.beat('worker', 0);
     await this.share.settle(TOPICS.t);
     expect(await this.acquire()).toHaveLength(10);
@@ -286,19 +259,14 @@ export class LiveGroups {
   }
 
   private async describeClassic() {
-    const { groups } = await this.client.send(DescribeGroupsRequest, DescribeGroupsResponse, 5, {
+    const { groups } = await this.client.send(DESCRIBE_GROUPS, 5, {
       groups: ['classic'],
     });
     return groups[0]!;
   }
 
   private async describeConsumer() {
-    const { groups } = await this.client.send(
-      ConsumerGroupDescribeRequest,
-      ConsumerGroupDescribeResponse,
-      1,
-      { groupIds: ['consumer'] },
-    );
+    const { groups } = await this.client.send(CONSUMER_GROUP_DESCRIBE, 1, { groupIds: ['consumer'] });
     return {
       ...groups[0]!,
       members: groups[0]!.members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)),

@@ -1,13 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  AlterClientQuotasRequest,
-  AlterClientQuotasResponse,
-} from '../../../src/common/protocol/messages/49-alter-client-quotas.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { ALTER_CLIENT_QUOTAS } from '../../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import { createTopic } from '../../interop/clients/records.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { deleteRecords } from '../../support/delete-records.ts';
@@ -105,7 +99,7 @@ async function configure(port: number): Promise<void> {
     quota('ip', '127.0.0.9', 'connection_creation_rate', 1000),
   ];
   const quotas = { entries, validateOnly: false };
-  const altered = await client.send(AlterClientQuotasRequest, AlterClientQuotasResponse, 1, quotas);
+  const altered = await client.send(ALTER_CLIENT_QUOTAS, 1, quotas);
   const value = (resourceType: number, resourceName: string, name: string, text: string) => ({
     resourceType,
     resourceName,
@@ -117,7 +111,7 @@ async function configure(port: number): Promise<void> {
     value(4, '', 'message.max.bytes', '2000000'),
   ];
   const configs = { resources, validateOnly: false };
-  const set = await client.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, configs);
+  const set = await client.send(INCREMENTAL_ALTER_CONFIGS, 1, configs);
   client.close();
   const codes = [...altered.entries, ...set.responses].map(({ errorCode }) => errorCode);
   expect(codes).toEqual(codes.map(() => 0));

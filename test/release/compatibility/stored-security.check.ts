@@ -1,23 +1,11 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { errorName } from '../../../src/common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  DescribeAclsRequest,
-  DescribeAclsResponse,
-} from '../../../src/common/protocol/messages/29-describe-acls.ts';
-import {
-  CreateDelegationTokenRequest,
-  CreateDelegationTokenResponse,
-} from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
-import {
-  DescribeDelegationTokenRequest,
-  DescribeDelegationTokenResponse,
-} from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
-import {
-  DescribeUserScramCredentialsRequest,
-  DescribeUserScramCredentialsResponse,
-} from '../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { DESCRIBE_ACLS } from '../../../src/common/protocol/messages/29-describe-acls.ts';
+import { CREATE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
+import { DESCRIBE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
+import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
 import { createTopic } from '../../interop/clients/records.ts';
 import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import type { BrokerOptions, BrokerProcess } from '../../support/broker-process.ts';
@@ -83,7 +71,7 @@ async function fill(commit: string, { bootstrap }: BrokerProcess): Promise<void>
 async function createToken(loginPort: number): Promise<[string, string]> {
   const { client } = await logInByScram(loginPort, 'alice', 'first');
   const body = { renewers: [{ principalType: 'User', principalName: 'bob' }], maxLifetimeMs: -1 };
-  const token = (await client.ask([CreateDelegationTokenRequest, CreateDelegationTokenResponse], 2, body))!;
+  const token = (await client.ask(CREATE_DELEGATION_TOKEN, 2, body))!;
   client.close();
   expect(errorName(token.errorCode)).toBe('NONE');
   return [token.tokenId, Buffer.from(token.hmac).toString('base64')];
@@ -92,13 +80,8 @@ async function createToken(loginPort: number): Promise<[string, string]> {
 /** The users and ACLs as the administrator sees them, each as a line of JSON. */
 async function listings({ port }: BrokerProcess) {
   const client = await WireClient.open(port, PATIENCE_MS);
-  const users = await client.send(
-    DescribeUserScramCredentialsRequest,
-    DescribeUserScramCredentialsResponse,
-    0,
-    { users: null },
-  );
-  const acls = await client.send(DescribeAclsRequest, DescribeAclsResponse, 3, {
+  const users = await client.send(DESCRIBE_USER_SCRAM_CREDENTIALS, 0, { users: null });
+  const acls = await client.send(DESCRIBE_ACLS, 3, {
     resourceTypeFilter: ANY,
     resourceNameFilter: null,
     patternTypeFilter: ANY,
@@ -114,7 +97,7 @@ async function listings({ port }: BrokerProcess) {
 
 async function tokensOfAlice(loginPort: number) {
   const { client } = await logInByScram(loginPort, 'alice', 'first');
-  const answer = await client.ask([DescribeDelegationTokenRequest, DescribeDelegationTokenResponse], 3, {
+  const answer = await client.ask(DESCRIBE_DELEGATION_TOKEN, 3, {
     owners: null,
   });
   client.close();
@@ -122,7 +105,7 @@ async function tokensOfAlice(loginPort: number) {
 }
 
 async function visibleTopics(client: RawClient): Promise<string[]> {
-  const answer = await client.ask([MetadataRequest, MetadataResponse], 12, { topics: null });
+  const answer = await client.ask(METADATA, 12, { topics: null });
   client.close();
   return answer!.topics.map(({ name }) => name!).sort();
 }

@@ -1,57 +1,22 @@
 import type { Int64 } from '../../../src/common/base/int64.ts';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/common/protocol/messages/08-offset-commit.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../src/common/protocol/messages/20-delete-topics.ts';
-import {
-  DeleteRecordsRequest,
-  DeleteRecordsResponse,
-} from '../../../src/common/protocol/messages/21-delete-records.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
-import {
-  AddPartitionsToTxnRequest,
-  AddPartitionsToTxnResponse,
-} from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
-import {
-  AddOffsetsToTxnRequest,
-  AddOffsetsToTxnResponse,
-} from '../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../src/common/protocol/messages/26-end-txn.ts';
-import {
-  TxnOffsetCommitRequest,
-  TxnOffsetCommitResponse,
-} from '../../../src/common/protocol/messages/28-txn-offset-commit.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { DELETE_TOPICS } from '../../../src/common/protocol/messages/20-delete-topics.ts';
+import { DELETE_RECORDS } from '../../../src/common/protocol/messages/21-delete-records.ts';
+import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { ADD_PARTITIONS_TO_TXN } from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
+import { ADD_OFFSETS_TO_TXN } from '../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
+import { END_TXN } from '../../../src/common/protocol/messages/26-end-txn.ts';
+import { TXN_OFFSET_COMMIT } from '../../../src/common/protocol/messages/28-txn-offset-commit.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { type ClusterClient, type KnownPartition, NO_BROKER } from '../clients/cluster-client.ts';
 import { createTopic, ifAnswered, TIMEOUT_MS } from '../clients/plain-requests.ts';
-import type { Api } from '../clients/protocol-connection.ts';
 import { type BackupOptions, PASSING_TOPIC, type TopicDraft } from './backup-options.ts';
 import { INPUT_TOPIC, type Ledger, type LedgerRecord, type Write } from './ledger.ts';
-
-const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
-const OFFSET_COMMIT = { request: OffsetCommitRequest, response: OffsetCommitResponse };
-const FIND_COORDINATOR = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };
-const DELETE_TOPICS = { request: DeleteTopicsRequest, response: DeleteTopicsResponse };
-const DELETE_RECORDS = { request: DeleteRecordsRequest, response: DeleteRecordsResponse };
-const INIT_PRODUCER_ID = { request: InitProducerIdRequest, response: InitProducerIdResponse };
-const ADD_PARTITIONS = { request: AddPartitionsToTxnRequest, response: AddPartitionsToTxnResponse };
-const ADD_OFFSETS = { request: AddOffsetsToTxnRequest, response: AddOffsetsToTxnResponse };
-const END_TXN = { request: EndTxnRequest, response: EndTxnResponse };
-const TXN_OFFSET_COMMIT = { request: TxnOffsetCommitRequest, response: TxnOffsetCommitResponse };
 
 /** The versions of requests in each protocol of transactions. */
 const VERSIONS = {
@@ -326,7 +291,7 @@ export class TransactionWriter extends LedgerClient {
     };
     const answer = await this.call(
       'transaction',
-      ADD_PARTITIONS,
+      ADD_PARTITIONS_TO_TXN,
       3,
       body,
       ({ resultsByTopicV3AndBelow: topics }) =>
@@ -344,7 +309,7 @@ export class TransactionWriter extends LedgerClient {
     const group = { ...this.producer!, groupId: this.role };
     if (
       version === 1 &&
-      !(await this.call('transaction', ADD_OFFSETS, 3, group, ({ errorCode }) => errorCode))
+      !(await this.call('transaction', ADD_OFFSETS_TO_TXN, 3, group, ({ errorCode }) => errorCode))
     )
       return false;
     const body = { ...group, memberId: '', topics: this.commitIn(write) };

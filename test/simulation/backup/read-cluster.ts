@@ -1,13 +1,7 @@
 import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { type ClusterClient, type KnownPartition, NO_BROKER } from '../clients/cluster-client.ts';
 import { committedRecords, fetchCommitted } from '../clients/committed-fetch.ts';
@@ -16,9 +10,6 @@ import { ifAnswered } from '../clients/plain-requests.ts';
 import { type GroupCommit, INPUT_TOPIC, type Reading, type ReadPartition } from './ledger.ts';
 import type { LostRange } from './restore-checker.ts';
 
-const METADATA = { request: MetadataRequest, response: MetadataResponse };
-const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
-const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
 const EARLIEST = -2;
 const LATEST = -1;
 const RETRY_MS = 100;

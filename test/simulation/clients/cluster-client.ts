@@ -1,13 +1,13 @@
 import type { Uuid } from '../../../src/common/base/uuid.ts';
 import type { HostAndPort } from '../../../src/common/config/listeners.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { METADATA, type MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import type { Runtime, Timer } from '../../../src/common/runtime/runtime.ts';
 import { type PartitionKey, partitionKey } from '../checkers/history.ts';
 import type { SimRandom } from '../sim-random.ts';
 import {
-  type Api,
   type FinalizedFeatures,
   type LateBytes,
   ProtocolConnection,
@@ -54,7 +54,6 @@ export interface Cut {
   onCut(late: LateBytes): void;
 }
 
-const METADATA = { request: MetadataRequest, response: MetadataResponse };
 /** Java's retry.backoff.ms. */
 const RETRY_BACKOFF_MS = 100;
 /** Any broker will do. */

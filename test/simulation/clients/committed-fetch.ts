@@ -1,13 +1,12 @@
 import { add64, type Int64, type Offset } from '../../../src/common/base/int64.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
+import { FETCH, type FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
 import type { Infer } from '../../../src/common/protocol/schema.ts';
 import { controlRecordTypeId, ControlRecordType } from '../../../src/common/record/control-records.ts';
 import { batchesOf, type RecordBatch } from '../../../src/common/record/record-batch.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
 import { textOf } from './padded-value.ts';
 
-const FETCH = { request: FetchRequest, response: FetchResponse };
 /** The last one that does not compare the end of the log with the client's. */
 const FETCH_VERSION = 11;
 const READ_COMMITTED = 1;

@@ -1,17 +1,9 @@
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  CreatePartitionsRequest,
-  CreatePartitionsResponse,
-} from '../../../src/common/protocol/messages/37-create-partitions.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { CREATE_PARTITIONS } from '../../../src/common/protocol/messages/37-create-partitions.ts';
 import { type ClusterClient, NO_BROKER } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';
 
-const FIND_COORDINATOR = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };
-const CREATE_PARTITIONS = { request: CreatePartitionsRequest, response: CreatePartitionsResponse };
 const GROUP_COORDINATOR = 0;
 const TIMEOUT_MS = 1_000;
 

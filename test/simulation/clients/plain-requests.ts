@@ -1,10 +1,10 @@
 import type { Offset } from '../../../src/common/base/int64.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH, type FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
 import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
+  CREATE_TOPICS,
+  type CreateTopicsRequest,
 } from '../../../src/common/protocol/messages/19-create-topics.ts';
 import type { Infer, Input } from '../../../src/common/protocol/schema.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
@@ -14,9 +14,6 @@ import { type ProtocolConnection, Unanswered } from './protocol-connection.ts';
 // Single requests for clients that keep no state. Each is written in the turn of its call, and gives `undefined` for an
 // error or no answer.
 
-const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
-const FETCH = { request: FetchRequest, response: FetchResponse };
-const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
 /** Versions that name topics. */
 const PRODUCE_VERSION = 12;
 const FETCH_VERSION = 11;

@@ -2,22 +2,15 @@ import { ByteReader } from '../../../src/common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../src/common/base/bytes/byte-writer.ts';
 import type { Int64 } from '../../../src/common/base/int64.ts';
 import type { HostAndPort } from '../../../src/common/config/listeners.ts';
+import { ApiKeys } from '../../../src/common/protocol/api-keys.ts';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import { codecOf } from '../../../src/common/protocol/codec.ts';
 import { FrameDecoder } from '../../../src/common/protocol/frame-decoder.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../src/common/protocol/messages/18-api-versions.ts';
+import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
 import { RequestHeader } from '../../../src/common/protocol/records/data.ts';
 import { type Infer, type Input, inVersions, type Message } from '../../../src/common/protocol/schema.ts';
 import type { Runtime, Socket, Timer } from '../../../src/common/runtime/runtime.ts';
 import { SimSocket } from '../sim-connection.ts';
-
-/** A request and its response. */
-export interface Api<Req extends Message, Res extends Message> {
-  readonly request: Req;
-  readonly response: Res;
-}
 
 /** No answer: the request may have had its effect, unless it never left. */
 export class Unanswered extends Error {
@@ -56,7 +49,6 @@ interface InFlight {
   fail(error: Error): void;
 }
 
-const API_VERSIONS = 18;
 const API_VERSIONS_VERSION = 3;
 const MAX_FRAME_BYTES = 64 * 1024 * 1024;
 
@@ -114,9 +106,8 @@ export class ProtocolConnection {
       throw new Unanswered(`no connection to ${address.host}:${address.port}: ${String(error)}`, false);
     }
     const connection = new ProtocolConnection(runtime, address, clientId, socket, onProtocolError);
-    const api = { request: ApiVersionsRequest, response: ApiVersionsResponse };
     const answer = await connection.requestAt(
-      api,
+      API_VERSIONS,
       API_VERSIONS_VERSION,
       { clientSoftwareName: 'sim', clientSoftwareVersion: '1' },
       timeoutMs,
@@ -194,7 +185,8 @@ export class ProtocolConnection {
           this.destroy(`no answer to ${request.name} within ${timeoutMs} ms`),
         ),
         answer: frame => {
-          const flexibleHeader = request.apiKey !== API_VERSIONS && inVersions(response.flexible, version);
+          const flexibleHeader =
+            request.apiKey !== ApiKeys.API_VERSIONS && inVersions(response.flexible, version);
           const reader = new ByteReader(frame, flexibleHeader ? 5 : 4);
           const value = codecOf(response, version).decode(reader);
           if (reader.remaining !== 0) throw new Error(`${reader.remaining} bytes behind ${response.name}`);

@@ -1,15 +1,10 @@
 import type { Uuid } from '../../../src/common/base/uuid.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  ShareGroupHeartbeatRequest,
-  ShareGroupHeartbeatResponse,
-} from '../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
+import { SHARE_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
 import { SHARED_TOPIC } from '../checkers/share-groups.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
 import { FORGOTTEN, findCoordinator, JOIN, LEAVE } from './group-requests.ts';
 import { Unanswered } from './protocol-connection.ts';
-
-const HEARTBEAT = { request: ShareGroupHeartbeatRequest, response: ShareGroupHeartbeatResponse };
 
 /** The place of a member in its share group: it lasts as long as there are heartbeats. */
 export class ShareMembership {
@@ -65,7 +60,7 @@ export class ShareMembership {
     try {
       const coordinator = (this.coordinator ??= await findCoordinator(cluster, groupId));
       if (coordinator === undefined) return undefined;
-      return await cluster.ask(coordinator, HEARTBEAT, () => ({
+      return await cluster.ask(coordinator, SHARE_GROUP_HEARTBEAT, () => ({
         groupId,
         memberId,
         memberEpoch,

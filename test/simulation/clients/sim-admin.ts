@@ -1,34 +1,13 @@
 import type { Uuid } from '../../../src/common/base/uuid.ts';
 import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../src/common/protocol/messages/20-delete-topics.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../src/common/protocol/messages/32-describe-configs.ts';
-import {
-  CreatePartitionsRequest,
-  CreatePartitionsResponse,
-} from '../../../src/common/protocol/messages/37-create-partitions.ts';
-import {
-  ElectLeadersRequest,
-  ElectLeadersResponse,
-} from '../../../src/common/protocol/messages/43-elect-leaders.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../src/common/protocol/messages/20-delete-topics.ts';
+import { DESCRIBE_CONFIGS } from '../../../src/common/protocol/messages/32-describe-configs.ts';
+import { CREATE_PARTITIONS } from '../../../src/common/protocol/messages/37-create-partitions.ts';
+import { ELECT_LEADERS } from '../../../src/common/protocol/messages/43-elect-leaders.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { ALTER_PARTITION_REASSIGNMENTS } from '../../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
 import type { AdminCall, History } from '../checkers/history.ts';
 import { type ClusterClient, type KnownPartition, NO_BROKER } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';
@@ -60,20 +39,6 @@ interface Outcome {
   readonly value?: string | undefined;
 }
 
-const METADATA = { request: MetadataRequest, response: MetadataResponse };
-const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
-const DELETE_TOPICS = { request: DeleteTopicsRequest, response: DeleteTopicsResponse };
-const DESCRIBE_CONFIGS = { request: DescribeConfigsRequest, response: DescribeConfigsResponse };
-const CREATE_PARTITIONS = { request: CreatePartitionsRequest, response: CreatePartitionsResponse };
-const ELECT_LEADERS = { request: ElectLeadersRequest, response: ElectLeadersResponse };
-const ALTER_CONFIGS = {
-  request: IncrementalAlterConfigsRequest,
-  response: IncrementalAlterConfigsResponse,
-};
-const REASSIGN = {
-  request: AlterPartitionReassignmentsRequest,
-  response: AlterPartitionReassignmentsResponse,
-};
 const TOPIC_RESOURCE = 2;
 const BROKER_RESOURCE = 4;
 const SET = 0;
@@ -236,7 +201,7 @@ export class SimAdmin extends SimWorker<AdminSettings> {
       const configs = [{ name, configOperation: value === null ? DELETE : SET, value }];
       const answer = await cluster.ask(
         NO_BROKER,
-        ALTER_CONFIGS,
+        INCREMENTAL_ALTER_CONFIGS,
         () => ({ resources: [{ resourceType: BROKER_RESOURCE, resourceName: broker, configs }] }),
         { timeoutMs: 2 * CALL_TIMEOUT_MS },
       );
@@ -253,7 +218,7 @@ export class SimAdmin extends SimWorker<AdminSettings> {
     return this.call({ name: 'setConfig', topic, key: REGISTER_KEY, value }, async () => {
       const answer = await cluster.ask(
         NO_BROKER,
-        ALTER_CONFIGS,
+        INCREMENTAL_ALTER_CONFIGS,
         () => ({
           resources: [
             {
@@ -327,7 +292,7 @@ export class SimAdmin extends SimWorker<AdminSettings> {
     await this.call({ name: 'other', what }, async () => {
       const answer = await cluster.ask(
         NO_BROKER,
-        REASSIGN,
+        ALTER_PARTITION_REASSIGNMENTS,
         () => ({
           timeoutMs: CALL_TIMEOUT_MS,
           topics: [{ name: topic, partitions: [{ partitionIndex: index, replicas: target }] }],

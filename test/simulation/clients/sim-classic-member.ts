@@ -3,23 +3,16 @@ import {
   encodeAssignment,
 } from '../../../src/broker/coordinator/group/classic/consumer-protocol.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { JoinGroupRequest, JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
-import { HeartbeatRequest, HeartbeatResponse } from '../../../src/common/protocol/messages/12-heartbeat.ts';
-import {
-  LeaveGroupRequest,
-  LeaveGroupResponse,
-} from '../../../src/common/protocol/messages/13-leave-group.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../../src/common/protocol/messages/14-sync-group.ts';
+import { JOIN_GROUP, type JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
+import { HEARTBEAT } from '../../../src/common/protocol/messages/12-heartbeat.ts';
+import { LEAVE_GROUP } from '../../../src/common/protocol/messages/13-leave-group.ts';
+import { SYNC_GROUP } from '../../../src/common/protocol/messages/14-sync-group.ts';
 import { subscriptionTo } from '../../support/consumer-subscription.ts';
 import { GROUPED_TOPICS, SESSION_MS } from '../checkers/consumer-groups.ts';
 import type { KnownPartition } from './cluster-client.ts';
 import { FORGOTTEN, JOIN } from './group-requests.ts';
 import { SimGroupMember } from './sim-group-member.ts';
 
-const JOIN_GROUP = { request: JoinGroupRequest, response: JoinGroupResponse };
-const SYNC_GROUP = { request: SyncGroupRequest, response: SyncGroupResponse };
-const HEARTBEAT = { request: HeartbeatRequest, response: HeartbeatResponse };
-const LEAVE_GROUP = { request: LeaveGroupRequest, response: LeaveGroupResponse };
 const HEARTBEAT_MS = 300;
 const REBALANCE_MS = 2 * SESSION_MS;
 /** JoinGroup and SyncGroup wait for the other members. */

@@ -1,15 +1,11 @@
 import type { Uuid } from '../../../src/common/base/uuid.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
-} from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
+import { CONSUMER_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { GROUPED_TOPICS, SESSION_MS } from '../checkers/consumer-groups.ts';
 import { partitionKey } from '../checkers/history.ts';
 import { FORGOTTEN, JOIN, LEAVE } from './group-requests.ts';
 import { SimGroupMember } from './sim-group-member.ts';
 
-const HEARTBEAT = { request: ConsumerGroupHeartbeatRequest, response: ConsumerGroupHeartbeatResponse };
 const LEAVE_FOR_A_WHILE = -2;
 
 /** A member that speaks the consumer protocol (KIP-848). */
@@ -44,7 +40,7 @@ export class SimConsumerMember extends SimGroupMember {
   private send(coordinator: number, memberEpoch: number) {
     const { hasPattern, isStatic, assignor } = this.settings;
     if (memberEpoch <= JOIN) this.assigned = [];
-    return this.cluster.ask(coordinator, HEARTBEAT, () => ({
+    return this.cluster.ask(coordinator, CONSUMER_GROUP_HEARTBEAT, () => ({
       ...this.identity,
       memberEpoch,
       instanceId: isStatic ? this.name : null,

@@ -1,20 +1,22 @@
 import { diff64, type Int64, type Offset } from '../../../src/common/base/int64.ts';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
 import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
+  FETCH,
+  type FetchRequest,
+  type FetchResponse,
+} from '../../../src/common/protocol/messages/01-fetch.ts';
+import {
+  LIST_OFFSETS,
+  type ListOffsetsRequest,
+  type ListOffsetsResponse,
 } from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import {
-  OffsetForLeaderEpochRequest,
-  OffsetForLeaderEpochResponse,
-} from '../../../src/common/protocol/messages/23-offset-for-leader-epoch.ts';
+import { OFFSET_FOR_LEADER_EPOCH } from '../../../src/common/protocol/messages/23-offset-for-leader-epoch.ts';
 import type { Infer, Input } from '../../../src/common/protocol/schema.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import type { History, Observation, PartitionKey, PositionEvent, ReadRecord } from '../checkers/history.ts';
 import type { SimClient } from '../simulation-types.ts';
 import type { ClusterClient, KnownPartition, TrafficSettings } from './cluster-client.ts';
-import type { Api } from './protocol-connection.ts';
 import { Unanswered } from './protocol-connection.ts';
 import { textOf } from './padded-value.ts';
 
@@ -68,12 +70,6 @@ interface FetchSession {
   readonly known: Map<PartitionKey, { partition: KnownPartition; position: Offset; leaderEpoch: number }>;
 }
 
-const FETCH = { request: FetchRequest, response: FetchResponse };
-const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
-const OFFSET_FOR_LEADER_EPOCH = {
-  request: OffsetForLeaderEpochRequest,
-  response: OffsetForLeaderEpochResponse,
-};
 const LATEST = -1;
 const EARLIEST = -2;
 const LOOK_MS = 50;

@@ -1,8 +1,5 @@
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  UpdateFeaturesRequest,
-  UpdateFeaturesResponse,
-} from '../../../src/common/protocol/messages/57-update-features.ts';
+import { UPDATE_FEATURES } from '../../../src/common/protocol/messages/57-update-features.ts';
 import type { History } from '../checkers/history.ts';
 import { type ClusterClient, NO_BROKER } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';
@@ -14,7 +11,6 @@ export interface FeatureAdminSettings extends WorkerSettings {
   readonly levels: readonly number[];
 }
 
-const UPDATE_FEATURES = { request: UpdateFeaturesRequest, response: UpdateFeaturesResponse };
 const UPGRADE = 1;
 const SAFE_DOWNGRADE = 2;
 const TIMEOUT_MS = 2_000;

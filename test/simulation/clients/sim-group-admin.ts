@@ -1,7 +1,4 @@
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
 import { GROUPED_TOPIC, LATE_TOPIC } from '../checkers/consumer-groups.ts';
 import { NO_BROKER } from './cluster-client.ts';
 import { addPartition } from './group-requests.ts';
@@ -13,8 +10,6 @@ export interface GroupAdminSettings extends WorkerSettings {
   readonly partitionsMax: number;
   readonly replicationFactor: number;
 }
-
-const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
 
 /** Changes what a consumer group subscribes to: adds partitions, and creates a second topic while the group runs. */
 export class SimGroupAdmin extends SimWorker<GroupAdminSettings> {

@@ -1,13 +1,7 @@
 import type { Offset } from '../../../src/common/base/int64.ts';
 import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
-import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/common/protocol/messages/08-offset-commit.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
 import { GROUPED_TOPICS, SESSION_MS, unreadRecords } from '../checkers/consumer-groups.ts';
 import type { GroupAssignedEvent, History, PartitionKey } from '../checkers/history.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
@@ -30,8 +24,6 @@ export interface GroupMemberSettings extends WorkerSettings {
   readonly meetsCorruption: boolean;
 }
 
-const OFFSET_COMMIT = { request: OffsetCommitRequest, response: OffsetCommitResponse };
-const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
 /** The last version of both that names topics. */
 const BY_NAME = { maxVersion: 9 };
 const GROUP = 'readers';

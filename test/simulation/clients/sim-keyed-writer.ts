@@ -1,4 +1,4 @@
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
@@ -19,7 +19,6 @@ export interface KeyedWriterSettings extends WorkerSettings {
   readonly maxBatches: number;
 }
 
-const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
 const PRODUCE_TIMEOUT_MS = 1_500;
 /** The last version that names the topic. */
 const PRODUCE_VERSION = 12;

@@ -1,17 +1,8 @@
 import { add64, diff64, max64, type Int64, type Offset } from '../../../src/common/base/int64.ts';
 import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import {
-  DeleteRecordsRequest,
-  DeleteRecordsResponse,
-} from '../../../src/common/protocol/messages/21-delete-records.ts';
-import {
-  AlterReplicaLogDirsRequest,
-  AlterReplicaLogDirsResponse,
-} from '../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { DELETE_RECORDS } from '../../../src/common/protocol/messages/21-delete-records.ts';
+import { ALTER_REPLICA_LOG_DIRS } from '../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
 import type { SimRandom } from '../sim-random.ts';
 import type { KnownPartition } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';
@@ -26,12 +17,6 @@ export interface LogAdminSettings extends WorkerSettings {
   readonly logDirs: ReadonlyMap<number, readonly string[]>;
 }
 
-const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
-const DELETE_RECORDS = { request: DeleteRecordsRequest, response: DeleteRecordsResponse };
-const ALTER_REPLICA_LOG_DIRS = {
-  request: AlterReplicaLogDirsRequest,
-  response: AlterReplicaLogDirsResponse,
-};
 const LATEST = -1;
 const EARLIEST = -2;
 /** Further beyond the end than anything is written while a request is on its way. */

@@ -1,12 +1,8 @@
-import {
-  ElectLeadersRequest,
-  ElectLeadersResponse,
-} from '../../../src/common/protocol/messages/43-elect-leaders.ts';
+import { ELECT_LEADERS } from '../../../src/common/protocol/messages/43-elect-leaders.ts';
 import type { AbandonedPartition, SimClient, WorldView } from '../simulation-types.ts';
 import { type ClusterClient, NO_BROKER } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';
 
-const ELECT_LEADERS = { request: ElectLeadersRequest, response: ElectLeadersResponse };
 const UNCLEAN_ELECTION = 1;
 /** How long an operator takes to see that a partition stays without a leader, ms. */
 const LOOK_MS = 2_000;

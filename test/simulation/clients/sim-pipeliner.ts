@@ -1,18 +1,9 @@
 import type { Offset } from '../../../src/common/base/int64.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/common/protocol/messages/08-offset-commit.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
 import type { BurstStep } from '../checkers/history.ts';
 import { PIPELINED_TOPIC } from '../checkers/pipelined-reads.ts';
 import { type KnownPartition, NO_BROKER } from './cluster-client.ts';
@@ -21,10 +12,6 @@ import { fetchFrom, ifAnswered, leaderConnection, produceTo, TIMEOUT_MS } from '
 import type { ProtocolConnection } from './protocol-connection.ts';
 import { SimWorker, type WorkerSettings } from './sim-worker.ts';
 
-const METADATA = { request: MetadataRequest, response: MetadataResponse };
-const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
-const OFFSET_COMMIT = { request: OffsetCommitRequest, response: OffsetCommitResponse };
-const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
 /** The last version of both requests for offsets that names topics. */
 const OFFSETS_VERSION = 9;
 const LATEST = -1;

@@ -1,11 +1,12 @@
 import type { Int64 } from '../../../src/common/base/int64.ts';
 import type { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { Errors, errorName, isRetriable } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
 import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+  PRODUCE,
+  ProduceRequest,
+  type ProduceResponse,
+} from '../../../src/common/protocol/messages/00-produce.ts';
+import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import type { Infer, Input } from '../../../src/common/protocol/schema.ts';
 import { incrementSequence } from '../../../src/common/record/record.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
@@ -75,8 +76,6 @@ interface PartitionQueue {
   unresolved: boolean;
 }
 
-const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
-const INIT_PRODUCER_ID = { request: InitProducerIdRequest, response: InitProducerIdResponse };
 const NO_ID = -1;
 /** A sweep for expired batches and for those whose backoff is over. */
 const SWEEP_MS = 25;

@@ -1,9 +1,6 @@
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { RETAINED_TOPIC, UNREACHED_LIMIT } from '../checkers/kept-records.ts';
 import type { SimRandom } from '../sim-random.ts';
 import type { WorldOptions } from '../world-options.ts';
@@ -17,7 +14,6 @@ export interface RetentionPlan {
   readonly admin: WorkerSettings;
 }
 
-const ALTER_CONFIGS = { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse };
 const SET = 0;
 const DELETE = 1;
 /** The values that are drawn for each key; null removes the key. */
@@ -61,7 +57,7 @@ export class SimRetentionAdmin extends SimWorker<WorkerSettings> {
       return { name, configOperation: value === null ? DELETE : SET, value };
     });
     try {
-      const { responses } = await cluster.ask(NO_BROKER, ALTER_CONFIGS, () => ({
+      const { responses } = await cluster.ask(NO_BROKER, INCREMENTAL_ALTER_CONFIGS, () => ({
         resources: [{ resourceType: ConfigResourceType.TOPIC, resourceName: RETAINED_TOPIC, configs }],
       }));
       const error = errorName(responses[0]?.errorCode ?? Errors.UNKNOWN_SERVER_ERROR);

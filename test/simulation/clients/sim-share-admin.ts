@@ -1,13 +1,7 @@
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../src/common/protocol/messages/32-describe-configs.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { DESCRIBE_CONFIGS } from '../../../src/common/protocol/messages/32-describe-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import type { History } from '../checkers/history.ts';
 import { DELIVERY_LIMIT, LOCK_MS, SHARED_TOPIC } from '../checkers/share-groups.ts';
 import { type ClusterClient, NO_BROKER } from './cluster-client.ts';
@@ -25,8 +19,6 @@ export interface ShareAdminSettings extends WorkerSettings {
   readonly partitionsMax: number;
 }
 
-const ALTER_CONFIGS = { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse };
-const DESCRIBE_CONFIGS = { request: DescribeConfigsRequest, response: DescribeConfigsResponse };
 const SET = 0;
 
 /** Configures a share group before it begins, then adds partitions to its topic. */
@@ -76,7 +68,7 @@ export class SimShareAdmin extends SimWorker<ShareAdminSettings> {
   private async configure(): Promise<boolean> {
     const { cluster, settings, configs } = this;
     const resource = { resourceType: ConfigResourceType.GROUP, resourceName: settings.group };
-    const altered = await cluster.ask(NO_BROKER, ALTER_CONFIGS, () => ({
+    const altered = await cluster.ask(NO_BROKER, INCREMENTAL_ALTER_CONFIGS, () => ({
       resources: [
         {
           ...resource,

@@ -1,13 +1,10 @@
 import type { Offset } from '../../../src/common/base/int64.ts';
 import { errorName, Errors } from '../../../src/common/protocol/errors.ts';
 import {
-  ShareFetchRequest,
-  ShareFetchResponse,
+  SHARE_FETCH,
+  type ShareFetchResponse,
 } from '../../../src/common/protocol/messages/78-share-fetch.ts';
-import {
-  ShareAcknowledgeRequest,
-  ShareAcknowledgeResponse,
-} from '../../../src/common/protocol/messages/79-share-acknowledge.ts';
+import { SHARE_ACKNOWLEDGE } from '../../../src/common/protocol/messages/79-share-acknowledge.ts';
 import type { Infer } from '../../../src/common/protocol/schema.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { AcknowledgeType } from '../../../src/broker/share-delivery/record-state.ts';
@@ -46,8 +43,6 @@ export interface ShareConsumerOptions {
   readonly leadershipOf: (broker: number, partition: PartitionKey) => string;
 }
 
-const SHARE_FETCH = { request: ShareFetchRequest, response: ShareFetchResponse };
-const SHARE_ACKNOWLEDGE = { request: ShareAcknowledgeRequest, response: ShareAcknowledgeResponse };
 const MAX_WAIT_MS = 200;
 const FINAL_EPOCH = -1;
 /** `record_limit` */

@@ -1,38 +1,33 @@
 import type { Int64 } from '../../../src/common/base/int64.ts';
 import { FeatureName } from '../../../src/broker/metadata/features.ts';
+import type { Api } from '../../../src/common/protocol/api.ts';
 import { Errors, isRetriable } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
+import { PRODUCE, ProduceRequest } from '../../../src/common/protocol/messages/00-produce.ts';
+import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
+  INIT_PRODUCER_ID,
   InitProducerIdRequest,
-  InitProducerIdResponse,
 } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import {
+  ADD_PARTITIONS_TO_TXN,
   AddPartitionsToTxnRequest,
-  AddPartitionsToTxnResponse,
 } from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
 import {
+  ADD_OFFSETS_TO_TXN,
   AddOffsetsToTxnRequest,
-  AddOffsetsToTxnResponse,
 } from '../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../src/common/protocol/messages/26-end-txn.ts';
+import { END_TXN, EndTxnRequest } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import {
+  TXN_OFFSET_COMMIT,
   TxnOffsetCommitRequest,
-  TxnOffsetCommitResponse,
 } from '../../../src/common/protocol/messages/28-txn-offset-commit.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import { incrementSequence } from '../../../src/common/record/record.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import type { History, PartitionKey, TransactionOutcome } from '../checkers/history.ts';
 import { type ClusterClient, type Cut, type KnownPartition, NO_BROKER } from './cluster-client.ts';
-import { type Api, type LateBytes, Unanswered } from './protocol-connection.ts';
+import { type LateBytes, Unanswered } from './protocol-connection.ts';
 import { SimWorker, type WorkerSettings } from './sim-worker.ts';
 import { paddedValue } from './padded-value.ts';
 
@@ -70,15 +65,6 @@ export interface TransactionalProducerSettings extends WorkerSettings {
   /** Acknowledged records may be lost, and with them what the end waits for. */
   readonly mayLose: boolean;
 }
-
-const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
-const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
-const FIND_COORDINATOR = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };
-const INIT_PRODUCER_ID = { request: InitProducerIdRequest, response: InitProducerIdResponse };
-const ADD_PARTITIONS = { request: AddPartitionsToTxnRequest, response: AddPartitionsToTxnResponse };
-const ADD_OFFSETS = { request: AddOffsetsToTxnRequest, response: AddOffsetsToTxnResponse };
-const END_TXN = { request: EndTxnRequest, response: EndTxnResponse };
-const TXN_OFFSET_COMMIT = { request: TxnOffsetCommitRequest, response: TxnOffsetCommitResponse };
 
 const FIND_COORDINATOR_VERSION = 6;
 const INIT_PRODUCER_ID_VERSION = 5;
@@ -485,7 +471,7 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
     const { id, epoch } = this.producer!;
     const answered = await this.call(
       'transaction',
-      ADD_PARTITIONS,
+      ADD_PARTITIONS_TO_TXN,
       ADD_PARTITIONS_VERSION,
       {
         v3AndBelowTransactionalId: transactionalId,
@@ -577,7 +563,7 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
     if (this.version === 1) {
       const added = await this.call(
         'transaction',
-        ADD_OFFSETS,
+        ADD_OFFSETS_TO_TXN,
         ADD_PARTITIONS_VERSION,
         { ...producer, groupId: group },
         ({ errorCode }) => errorCode,

@@ -5,14 +5,8 @@ import { alterMirror, type MirrorStatus } from '../../../src/common/client/admin
 import { reassign } from '../../../src/common/client/admin/reassignments.ts';
 import { topLevel } from '../../../src/common/client/cluster/cluster-client.ts';
 import { askCoordinator } from '../../../src/common/client/cluster/coordinator.ts';
-import {
-  TxnOffsetCommitRequest,
-  TxnOffsetCommitResponse,
-} from '../../../src/common/protocol/messages/28-txn-offset-commit.ts';
-import {
-  AlterMirrorRequest,
-  AlterMirrorResponse,
-} from '../../../src/common/protocol/messages/30007-alter-mirror.ts';
+import { TXN_OFFSET_COMMIT } from '../../../src/common/protocol/messages/28-txn-offset-commit.ts';
+import { ALTER_MIRROR } from '../../../src/common/protocol/messages/30007-alter-mirror.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { leftOutNotes } from '../../../src/programs/diagnosis/mirror-summary.ts';
 import { MIRROR } from './mirror-stage.ts';
@@ -201,11 +195,18 @@ test('a planned promotion waits for the pending offsets in its topics, even for 
     memberId: '',
     topics: [{ name: OTHER, partitions: [{ partitionIndex: 0, committedOffset: 2 }] }],
   };
-  const api = { request: TxnOffsetCommitRequest, response: TxnOffsetCommitResponse };
   await east.must(() =>
-    askCoordinator(east.client, 'processor', 'commit', api, body, ({ topics }) => topics[0]!.partitions[0], {
-      maxVersion: 5,
-    }),
+    askCoordinator(
+      east.client,
+      'processor',
+      'commit',
+      TXN_OFFSET_COMMIT,
+      body,
+      ({ topics }) => topics[0]!.partitions[0],
+      {
+        maxVersion: 5,
+      },
+    ),
   );
   expect((await promote(west, TOPIC)).outcome).toBe('promoted');
   expect((await promote(west, OTHER)).obstacles).toMatchObject([
@@ -223,8 +224,7 @@ test.each(['pause', 'select', 'recopy', 'promote', 'delete'] as const)(
     const seen = await west.status();
     await west.alter('resume');
     const late = { ...seen, action, topics: null, isLast: true, timeoutMs: 1_000 };
-    const api = { request: AlterMirrorRequest, response: AlterMirrorResponse };
-    await expect(west.finish(west.client.ask(action, api, late, topLevel))).rejects.toThrow(
+    await expect(west.finish(west.client.ask(action, ALTER_MIRROR, late, topLevel))).rejects.toThrow(
       'INVALID_UPDATE_VERSION',
     );
     expect((await west.status()).state).toBe('copying');

@@ -3,10 +3,7 @@ import { mirrorsOf } from '../../../src/broker/metadata/mirrors.ts';
 import { promoteMirror } from '../../../src/common/client/admin/mirror-promotion.ts';
 import { alterMirror } from '../../../src/common/client/admin/mirrors.ts';
 import { createTopics } from '../../../src/common/client/admin/topics.ts';
-import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
 import { batchesOf, PRODUCER_ID_POSITION } from '../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { EVERYTHING } from './mirror-operator.ts';
@@ -64,9 +61,8 @@ describe('the copied offset of a group', () => {
     await east.commit('billing', 0);
     const partitions = [{ partitionIndex: 0, committedOffset: 1, committedLeaderEpoch: 7 }];
     const body = { groupId: 'billing', memberId: '', topics: [{ name: TOPIC, partitions }] };
-    const api = { request: OffsetCommitRequest, response: OffsetCommitResponse };
     await east.must(() =>
-      east.client.send('commit', east.world.bootstrap()[0]!, api, body, { maxVersion: 9 }),
+      east.client.send('commit', east.world.bootstrap()[0]!, OFFSET_COMMIT, body, { maxVersion: 9 }),
     );
     expect(await east.offsetsOf('billing')).toMatchObject([{ offset: 1, leaderEpoch: 7 }]);
     await west.mirror();

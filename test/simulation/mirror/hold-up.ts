@@ -1,12 +1,6 @@
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
-import {
-  AddPartitionsToTxnRequest,
-  AddPartitionsToTxnResponse,
-} from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
+import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { ADD_PARTITIONS_TO_TXN } from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
 import type { Ledger } from '../backup/ledger.ts';
 import { LedgerClient } from '../backup/ledger-clients.ts';
 import type { World } from '../world.ts';
@@ -14,8 +8,6 @@ import type { AnswerRewriter } from './answer-rewriter.ts';
 import { LATE_TOPIC, type MirrorOptions } from './mirror-options.ts';
 import type { MirrorStage } from './mirror-stage.ts';
 
-const INIT_PRODUCER_ID = { request: InitProducerIdRequest, response: InitProducerIdResponse };
-const ADD_PARTITIONS = { request: AddPartitionsToTxnRequest, response: AddPartitionsToTxnResponse };
 /** The last version in which a producer adds its partitions itself. */
 const PRODUCE_VERSION = 11;
 const TRANSACTION_TIMEOUT_MS = 120_000;
@@ -115,7 +107,7 @@ class HangingWriter extends LedgerClient {
     };
     const added = await this.call(
       'transaction',
-      ADD_PARTITIONS,
+      ADD_PARTITIONS_TO_TXN,
       3,
       body,
       ({ resultsByTopicV3AndBelow: [topic] }) => topic?.resultsByPartition[0]?.partitionErrorCode,

@@ -1,13 +1,7 @@
 import type { Int64 } from '../../../src/common/base/int64.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import { INPUT_TOPIC, Ledger } from '../backup/ledger.ts';
 import {
   type ClientOptions,
@@ -22,8 +16,6 @@ import type { World } from '../world.ts';
 import type { MirrorOptions } from './mirror-options.ts';
 import type { MirrorStage } from './mirror-stage.ts';
 
-const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
-const INIT_PRODUCER_ID = { request: InitProducerIdRequest, response: InitProducerIdResponse };
 const PRODUCE_VERSION = 13;
 
 export const PROCESSOR = 'processor';

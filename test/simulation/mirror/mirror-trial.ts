@@ -6,16 +6,10 @@ import { commitOffsets, committedOffsets } from '../../../src/common/client/clus
 import { EARLIEST, offsetsAt } from '../../../src/common/client/cluster/list-offsets.ts';
 import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import { Errors, KafkaError } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../src/common/protocol/messages/26-end-txn.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { END_TXN } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import type { CopyProgress, MirrorSelection } from '../../../src/common/protocol/mirror-structs.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
@@ -27,10 +21,6 @@ import { AnswerRewriter } from './answer-rewriter.ts';
 import { EVERYTHING, Operator } from './mirror-operator.ts';
 import { MirrorStage } from './mirror-stage.ts';
 
-const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
-const FIND_COORDINATOR = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };
-const INIT_PRODUCER_ID = { request: InitProducerIdRequest, response: InitProducerIdResponse };
-const END_TXN = { request: EndTxnRequest, response: EndTxnResponse };
 const LOOK_MS = 200;
 const LIMIT_MS = 60_000;
 

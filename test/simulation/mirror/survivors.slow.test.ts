@@ -3,7 +3,7 @@ import { ProducerIdControlManager } from '../../../src/broker/controller/cluster
 import { alterMirror } from '../../../src/common/client/admin/mirrors.ts';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import {
   DRAWN_PRODUCER_ID_MIN,
   FOREIGN_PRODUCER_ID_MIN,
@@ -14,7 +14,6 @@ import { patch } from '../mutants/mutant.ts';
 import { BROKER_PORT } from '../sim-node.ts';
 import { TOPIC, TrialSite } from './mirror-trial.ts';
 
-const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
 const REFUSED = errorName(Errors.OUT_OF_ORDER_SEQUENCE_NUMBER);
 
 type Producer = Awaited<ReturnType<TrialSite['producer']>>;

@@ -1,18 +1,9 @@
 import type { Uuid } from '../../../src/common/base/uuid.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../src/common/protocol/messages/20-delete-topics.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
+import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { DELETE_TOPICS } from '../../../src/common/protocol/messages/20-delete-topics.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { ALTER_PARTITION_REASSIGNMENTS } from '../../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { tracer } from '../../faults/month-of-routine/leftovers.ts';
@@ -33,13 +24,6 @@ export const VISITING_TOPIC = 'visiting';
 const SEGMENT_BYTES = 600;
 /** The longest time for which the last writes go on. */
 const COMPACTION_MS = 30_000;
-const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
-const DELETE_TOPICS = { request: DeleteTopicsRequest, response: DeleteTopicsResponse };
-const ALTER_CONFIGS = { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse };
-const REASSIGN = {
-  request: AlterPartitionReassignmentsRequest,
-  response: AlterPartitionReassignmentsResponse,
-};
 
 /**
  * Writes tracers into two topics, and deletes their keys and one of the topics. It also moves both, and changes their
@@ -129,7 +113,7 @@ export class SimHousekeeper extends SimWorker<HousekeeperSettings> {
     const replicas = Array.from({ length: factor }, () => left.splice(random.below(left.length), 1)[0]!);
     const partitions = [{ partitionIndex: index, replicas: random.chance(0.15) ? null : replicas }];
     await ifAnswered(
-      cluster.ask(NO_BROKER, REASSIGN, () => ({
+      cluster.ask(NO_BROKER, ALTER_PARTITION_REASSIGNMENTS, () => ({
         timeoutMs: TIMEOUT_MS,
         topics: [{ name: topic, partitions }],
       })),
@@ -139,7 +123,7 @@ export class SimHousekeeper extends SimWorker<HousekeeperSettings> {
   private async setPolicy(value: string): Promise<void> {
     const configs = [{ name: 'cleanup.policy', configOperation: 0, value }];
     const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: HOUSEHOLD_TOPIC, configs }];
-    await ifAnswered(this.cluster.ask(NO_BROKER, ALTER_CONFIGS, () => ({ resources })));
+    await ifAnswered(this.cluster.ask(NO_BROKER, INCREMENTAL_ALTER_CONFIGS, () => ({ resources })));
   }
 
   private create(name: string, numPartitions: number, settings: Record<string, string>): Promise<void> {

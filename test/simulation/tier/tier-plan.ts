@@ -1,17 +1,8 @@
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../src/common/protocol/messages/20-delete-topics.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../src/common/protocol/messages/20-delete-topics.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { NO_BROKER } from '../clients/cluster-client.ts';
 import { Unanswered } from '../clients/protocol-connection.ts';
 import type { TopicPlan } from '../clients/sim-admin.ts';
@@ -29,9 +20,6 @@ export const EXPIRING_BYTES = 6_000;
 /** The topic that is deleted and created again, and whose tier is switched off and on. */
 export const PASSING_TOPIC = 'passing';
 
-const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
-const DELETE_TOPICS = { request: DeleteTopicsRequest, response: DeleteTopicsResponse };
-const ALTER_CONFIGS = { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse };
 const SET = 0;
 const CALL_TIMEOUT_MS = 1_000;
 
@@ -180,6 +168,7 @@ export class SimTierAdmin extends SimWorker<WorkerSettings & { plan: TopicPlan; 
       { name: 'remote.log.delete.on.disable', configOperation: SET, value: 'true' },
     ];
     const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: PASSING_TOPIC, configs }];
-    return (await this.cluster.ask(NO_BROKER, ALTER_CONFIGS, () => ({ resources }))).responses[0]!.errorCode;
+    return (await this.cluster.ask(NO_BROKER, INCREMENTAL_ALTER_CONFIGS, () => ({ resources }))).responses[0]!
+      .errorCode;
   }
 }

@@ -14,10 +14,7 @@ import { formatEpochs, parseEpochs } from '../../../src/broker/log/state/leader-
 import type { MetadataImage } from '../../../src/broker/metadata/image/metadata-image.ts';
 import { InternalTopic } from '../../../src/broker/metadata/topic-name.ts';
 import { METADATA_DIRECTORY } from '../../../src/broker/quorum/metadata-log-names.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { type ClusterNode, type ClusterOptions, ClusterProcess } from '../cluster-process.ts';
 import { createTopic } from '../cluster-process-admin.ts';
 import { checkpointEntries } from '../log-directory-files.ts';
@@ -73,7 +70,7 @@ export class OldCluster {
       });
       for (const keyType of [0, 1]) {
         await cluster.eventually('a coordinator', 90_000, async client => {
-          const found = await client.send(FindCoordinatorRequest, FindCoordinatorResponse, 3, {
+          const found = await client.send(FIND_COORDINATOR, 3, {
             key: 'any',
             keyType,
           });

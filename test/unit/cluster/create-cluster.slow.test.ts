@@ -11,10 +11,7 @@ import {
   type Node,
 } from '../../../src/cluster/create-cluster.ts';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { NodeDisk } from '../../../src/common/runtime/node/disk/node-disk.ts';
 import { NodeTimers } from '../../../src/common/runtime/node/node-clock.ts';
@@ -338,7 +335,7 @@ describe('a cluster in this process', () => {
     };
     const client = await RawClient.connect(one.port);
     const configs = [{ name: 'root', configOperation: 0, value: 'FATAL' }];
-    const changed = await client.ask([IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse], 1, {
+    const changed = await client.ask(INCREMENTAL_ALTER_CONFIGS, 1, {
       resources: [{ resourceType: ConfigResourceType.BROKER_LOGGER, resourceName: String(one.id), configs }],
     });
     client.close();

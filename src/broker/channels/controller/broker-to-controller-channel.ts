@@ -1,12 +1,12 @@
 import type { Logger } from '../../../common/base/logger.ts';
 import { METADATA_TOPIC_ID } from '../../../common/base/uuid.ts';
 import type {
-  Api,
   HostAndPort,
   NetworkClient,
   VersionRange,
 } from '../../../common/client/connection/network-client.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
+import type { Api } from '../../../common/protocol/api.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Leadership } from '../../../common/protocol/request-stamp.ts';
 import type { Infer, Input, Message } from '../../../common/protocol/schema.ts';

@@ -4,18 +4,9 @@ import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { internalReplicationFactor, internalTopic } from '../../controller/topics/internal-topics.ts';
 import type { ProducerIdBlock } from '../../coordinator/transaction/producer-id-manager.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../common/protocol/messages/19-create-topics.ts';
-import {
-  AllocateProducerIdsRequest,
-  AllocateProducerIdsResponse,
-} from '../../../common/protocol/messages/67-allocate-producer-ids.ts';
+import { CREATE_TOPICS } from '../../../common/protocol/messages/19-create-topics.ts';
+import { ALLOCATE_PRODUCER_IDS } from '../../../common/protocol/messages/67-allocate-producer-ids.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
-
-const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
-const ALLOCATE_PRODUCER_IDS = { request: AllocateProducerIdsRequest, response: AllocateProducerIdsResponse };
 
 /** Requests a block of producer ids for this broker from the controller. Rejects with `KafkaError`. */
 export async function allocateProducerIds(

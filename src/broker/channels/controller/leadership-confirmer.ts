@@ -1,20 +1,14 @@
 import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import type { HostAndPort, NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  AlterPartitionRequest,
-  AlterPartitionResponse,
-  NO_PARTITION_EPOCH,
-} from '../../../common/protocol/messages/56-alter-partition.ts';
-import { EPOCH_ENDS } from '../../replication/follower/leader-end-point.ts';
+import { OFFSET_FOR_LEADER_EPOCH } from '../../../common/protocol/messages/23-offset-for-leader-epoch.ts';
+import { ALTER_PARTITION, NO_PARTITION_EPOCH } from '../../../common/protocol/messages/56-alter-partition.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import type { Timers } from '../../../common/runtime/runtime.ts';
 import type { ControllerEndpoint } from '../../quorum/quorum-access.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import { type Claim, type Verdict, Witness } from './witness.ts';
 import { groupBy } from '../../../common/base/collections/lists.ts';
-
-const ALTER_PARTITION = { request: AlterPartitionRequest, response: AlterPartitionResponse };
 
 /** How long followers may be silent before the controller is asked too, ms. */
 const FOLLOWERS_MS = 100;
@@ -166,7 +160,7 @@ export class LeadershipConfirmer {
       })),
     }));
     const body = { replicaId: nodeId, topics };
-    const answer = await client.send(address, EPOCH_ENDS, body, { timeoutMs: CONFIRMATION_MS });
+    const answer = await client.send(address, OFFSET_FOR_LEADER_EPOCH, body, { timeoutMs: CONFIRMATION_MS });
     return claims.map(({ topic, partition }) => {
       const found = answer.topics
         .find(each => each.topic === topic)

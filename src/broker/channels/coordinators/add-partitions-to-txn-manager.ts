@@ -3,8 +3,9 @@ import { topicPartitionKey } from '../../log/format/topic-partition.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import {
-  AddPartitionsToTxnRequest,
-  AddPartitionsToTxnResponse,
+  ADD_PARTITIONS_TO_TXN,
+  type AddPartitionsToTxnRequest,
+  type AddPartitionsToTxnResponse,
 } from '../../../common/protocol/messages/24-add-partitions-to-txn.ts';
 import type { TransactionOperation } from '../../../common/protocol/transaction-operation.ts';
 import type {
@@ -14,7 +15,6 @@ import type {
 import { coordinatorCodeOf, type LeaderChannel } from '../leader/leader-channel.ts';
 import { partitionsByTopic } from '../leader/partitions-by-topic.ts';
 
-const ADD_PARTITIONS_TO_TXN = { request: AddPartitionsToTxnRequest, response: AddPartitionsToTxnResponse };
 /** The first version for requests of brokers. They can contain several transactions. */
 const BROKER_MIN_VERSION = 4;
 

@@ -3,16 +3,12 @@ import type { EndOffset } from '../../coordinator/group/share/share-group-servic
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../common/protocol/messages/02-list-offsets.ts';
+import { LIST_OFFSETS, type ListOffsetsResponse } from '../../../common/protocol/messages/02-list-offsets.ts';
 import { CONSUMER } from '../../replication/fetch/fetch-params.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { LeaderChannel } from '../leader/leader-channel.ts';
 import { partitionsByTopic } from '../leader/partitions-by-topic.ts';
 
-const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
 /** The first version that answers with one offset, not with the offsets of segments. */
 const ONE_OFFSET_MIN_VERSION = 1;
 

@@ -11,16 +11,15 @@ import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  WriteTxnMarkersRequest,
-  WriteTxnMarkersResponse,
+  WRITE_TXN_MARKERS,
+  type WriteTxnMarkersRequest,
+  type WriteTxnMarkersResponse,
 } from '../../../common/protocol/messages/27-write-txn-markers.ts';
 import type { Leadership } from '../../../common/protocol/request-stamp.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import type { LeaderChannel } from '../leader/leader-channel.ts';
 import { LeaderQueue } from '../leader/leader-queue.ts';
 import { partitionsByTopic } from '../leader/partitions-by-topic.ts';
-
-const WRITE_TXN_MARKERS = { request: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse };
 
 /** The pause before markers are sent again to a partition that could not write them, in ms. */
 const RETRY_MS = 100;

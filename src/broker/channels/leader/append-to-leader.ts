@@ -1,11 +1,10 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../common/protocol/messages/00-produce.ts';
+import { PRODUCE } from '../../../common/protocol/messages/00-produce.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { IfLate, LeaderChannel } from './leader-channel.ts';
 
-const PRODUCE = { request: ProduceRequest, response: ProduceResponse };
 const ALL_REPLICAS = -1;
 
 interface Append {

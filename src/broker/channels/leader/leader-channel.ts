@@ -1,7 +1,8 @@
-import type { Api, NetworkClient } from '../../../common/client/connection/network-client.ts';
+import type { NetworkClient } from '../../../common/client/connection/network-client.ts';
 import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
+import type { Api } from '../../../common/protocol/api.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Leadership } from '../../../common/protocol/request-stamp.ts';
 import type { Infer, Input, Message } from '../../../common/protocol/schema.ts';

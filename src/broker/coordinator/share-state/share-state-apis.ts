@@ -1,24 +1,9 @@
 import { isUuid, type Uuid } from '../../../common/base/uuid.ts';
-import {
-  InitializeShareGroupStateRequest,
-  InitializeShareGroupStateResponse,
-} from '../../../common/protocol/messages/83-initialize-share-group-state.ts';
-import {
-  ReadShareGroupStateRequest,
-  ReadShareGroupStateResponse,
-} from '../../../common/protocol/messages/84-read-share-group-state.ts';
-import {
-  WriteShareGroupStateRequest,
-  WriteShareGroupStateResponse,
-} from '../../../common/protocol/messages/85-write-share-group-state.ts';
-import {
-  DeleteShareGroupStateRequest,
-  DeleteShareGroupStateResponse,
-} from '../../../common/protocol/messages/86-delete-share-group-state.ts';
-import {
-  ReadShareGroupStateSummaryRequest,
-  ReadShareGroupStateSummaryResponse,
-} from '../../../common/protocol/messages/87-read-share-group-state-summary.ts';
+import { INITIALIZE_SHARE_GROUP_STATE } from '../../../common/protocol/messages/83-initialize-share-group-state.ts';
+import { READ_SHARE_GROUP_STATE } from '../../../common/protocol/messages/84-read-share-group-state.ts';
+import { WRITE_SHARE_GROUP_STATE } from '../../../common/protocol/messages/85-write-share-group-state.ts';
+import { DELETE_SHARE_GROUP_STATE } from '../../../common/protocol/messages/86-delete-share-group-state.ts';
+import { READ_SHARE_GROUP_STATE_SUMMARY } from '../../../common/protocol/messages/87-read-share-group-state-summary.ts';
 import type { Infer } from '../../../common/protocol/schema.ts';
 
 /** The APIs of share group state, by the name of the persister's method. */
@@ -49,11 +34,11 @@ export interface ShareStateResponse<R extends SharePartitionResult = SharePartit
 
 export const SHARE_STATE_APIS = {
   /** Creates or resets the state with a start offset. With -1, the partition's leader chooses the offset. */
-  initialize: { request: InitializeShareGroupStateRequest, response: InitializeShareGroupStateResponse },
-  read: { request: ReadShareGroupStateRequest, response: ReadShareGroupStateResponse },
-  write: { request: WriteShareGroupStateRequest, response: WriteShareGroupStateResponse },
-  delete: { request: DeleteShareGroupStateRequest, response: DeleteShareGroupStateResponse },
-  readSummary: { request: ReadShareGroupStateSummaryRequest, response: ReadShareGroupStateSummaryResponse },
+  initialize: INITIALIZE_SHARE_GROUP_STATE,
+  read: READ_SHARE_GROUP_STATE,
+  write: WRITE_SHARE_GROUP_STATE,
+  delete: DELETE_SHARE_GROUP_STATE,
+  readSummary: READ_SHARE_GROUP_STATE_SUMMARY,
 } as const;
 
 /** The other fields of a partition's result if there is no state to return. */

@@ -1,6 +1,6 @@
-import { FETCH } from '../../../common/client/cluster/fetch.ts';
 import type { HostAndPort, NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { FETCH } from '../../../common/protocol/messages/01-fetch.ts';
 
 /** A version with the id of the replica at the top. Every broker of a KRaft cluster serves it. */
 const FETCH_VERSION = 12;

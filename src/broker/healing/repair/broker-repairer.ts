@@ -1,10 +1,11 @@
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
-import { FETCH } from '../../../common/client/cluster/fetch.ts';
 import type { HostAndPort, NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { Errors, errorCodeOf, errorName } from '../../../common/protocol/errors.ts';
+import { FETCH } from '../../../common/protocol/messages/01-fetch.ts';
 import {
-  ReadReplicaRequest,
-  ReadReplicaResponse,
+  READ_REPLICA,
+  type ReadReplicaRequest,
+  type ReadReplicaResponse,
 } from '../../../common/protocol/messages/30006-read-replica.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import {
@@ -40,7 +41,6 @@ export interface RepairingBroker {
   readonly tier?: { repairSourcesOf(log: UnifiedLog): RepairSource[] } | undefined;
 }
 
-const READ_REPLICA = { request: ReadReplicaRequest, response: ReadReplicaResponse };
 const READ_BYTES = 1024 * 1024;
 const READ_TIMEOUT_MS = 10_000;
 const RELEASE_MS = 50;

@@ -2,7 +2,6 @@ import type { MemoryReference } from '../../../common/base/bytes/counted-memory.
 import type { Offset } from '../../../common/base/int64.ts';
 import { type ClusterClient, failOn } from '../../../common/client/cluster/cluster-client.ts';
 import {
-  FETCH,
   fetchRequestOf,
   LAST_VERSION_WITH_NAMES,
   type PartitionAnswer,
@@ -19,6 +18,7 @@ import { openSource } from '../source/source-file.ts';
 import { FETCH_VERSION_MIN } from '../source/source-survey.ts';
 import type { FetchPace } from './fetch-pace.ts';
 import type { Link, PartitionCopy } from './partition-copy.ts';
+import { FETCH } from '../../../common/protocol/messages/01-fetch.ts';
 
 const MAX_WAIT_MS = 500;
 /** The most records of one partition in an answer. */

@@ -2,8 +2,8 @@ import type { Logger } from '../../../common/base/logger.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  UpdateMirrorRequest,
-  UpdateMirrorResponse,
+  UPDATE_MIRROR,
+  type UpdateMirrorRequest,
 } from '../../../common/protocol/messages/30010-update-mirror.ts';
 import type { MirrorNote } from '../../../common/protocol/mirror-structs.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
@@ -15,7 +15,6 @@ import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { Mirror } from '../../metadata/mirrors.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 
-const UPDATE_MIRROR = { request: UpdateMirrorRequest, response: UpdateMirrorResponse };
 const UPDATE_TIMEOUT_MS = 15_000;
 
 /** The coordinator reads all settings and ACLs once in this many intervals. */

@@ -7,13 +7,12 @@ import { LATEST, offsetsAt } from '../../../common/client/cluster/list-offsets.t
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { addressKey, type HostAndPort } from '../../../common/client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
+import { METADATA, type MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import type { CopyRecord } from '../../metadata/mirrors.ts';
 import type { MirrorBroker } from '../shared/mirror-broker.ts';
 import { openSource } from './source-file.ts';
 
-const METADATA = { request: MetadataRequest, response: MetadataResponse };
 const TOPICS_PER_REQUEST = 200;
 const QUICK_MS = 1_000;
 

@@ -5,14 +5,8 @@ import { type CommittedOffset, committedOffsets } from '../../../common/client/c
 import { byTopic } from '../../../common/client/cluster/topic-partition.ts';
 import { addressKey, type HostAndPort } from '../../../common/client/connection/network-client.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../common/protocol/messages/09-offset-fetch.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../common/protocol/messages/10-find-coordinator.ts';
+import { OFFSET_FETCH } from '../../../common/protocol/messages/09-offset-fetch.ts';
+import { FIND_COORDINATOR } from '../../../common/protocol/messages/10-find-coordinator.ts';
 import {
   type MirrorNote,
   type MirrorSelection,
@@ -23,8 +17,6 @@ import { note } from '../shared/notes.ts';
 import { literalNames, selectsGroup } from '../shared/selection.ts';
 import type { SourceCluster, SourceTopic } from './source-cluster.ts';
 
-const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
-const FIND_COORDINATOR = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };
 /** This version of OffsetFetch, of Apache Kafka 2.5, is the first that tells of offsets in open transactions. */
 const STABLE_VERSION = 7;
 /** So many requests are pipelined, because a source in another region answers each one late. */

@@ -2,10 +2,7 @@ import { chunksOf, groupBy } from '../../../common/base/collections/lists.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { DESCRIBE_MIRRORS } from '../../../common/protocol/messages/30008-describe-mirrors.ts';
-import {
-  CommitMirrorOffsetsRequest,
-  CommitMirrorOffsetsResponse,
-} from '../../../common/protocol/messages/30011-commit-mirror-offsets.ts';
+import { COMMIT_MIRROR_OFFSETS } from '../../../common/protocol/messages/30011-commit-mirror-offsets.ts';
 import type { CopyProgress } from '../../../common/protocol/mirror-structs.ts';
 import type { LeaderChannel } from '../../channels/leader/leader-channel.ts';
 import type { TopicPartition } from '../../log/format/topic-partition.ts';
@@ -14,7 +11,6 @@ import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { MirrorBroker } from '../shared/mirror-broker.ts';
 import { type CopiedGroup, commitCopiedOffsets, type GroupResult } from './copied-offsets.ts';
 
-const COMMIT_OFFSETS = { request: CommitMirrorOffsetsRequest, response: CommitMirrorOffsetsResponse };
 const TIMEOUT_MS = 10_000;
 const GROUPS_PER_REQUEST = 100;
 
@@ -79,7 +75,7 @@ export class MirrorPeers {
       const body = { name, groups: chunk };
       return channel.send(leader, {
         partitions: chunk.map(partitionOf),
-        api: COMMIT_OFFSETS,
+        api: COMMIT_MIRROR_OFFSETS,
         body,
         ifLate: { decidedIn },
         read: ({ errorCode, groups: answered }) => {

@@ -1,14 +1,16 @@
 import type { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import type { HostAndPort, NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import { FETCH, type FetchRequest, type FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
+  LIST_OFFSETS,
+  type ListOffsetsRequest,
+  type ListOffsetsResponse,
 } from '../../../common/protocol/messages/02-list-offsets.ts';
 import {
-  OffsetForLeaderEpochRequest,
-  OffsetForLeaderEpochResponse,
+  OFFSET_FOR_LEADER_EPOCH,
+  type OffsetForLeaderEpochRequest,
+  type OffsetForLeaderEpochResponse,
 } from '../../../common/protocol/messages/23-offset-for-leader-epoch.ts';
 import type { Infer, Input } from '../../../common/protocol/schema.ts';
 
@@ -30,10 +32,6 @@ export interface LeaderEndPoint {
   /** Rejects the requests in flight. */
   close(): void;
 }
-
-const FETCH = { request: FetchRequest, response: FetchResponse };
-const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
-export const EPOCH_ENDS = { request: OffsetForLeaderEpochRequest, response: OffsetForLeaderEpochResponse };
 
 /** A leader in another process. */
 export class RemoteLeaderEndPoint implements LeaderEndPoint {
@@ -72,7 +70,9 @@ export class RemoteLeaderEndPoint implements LeaderEndPoint {
   async offsetForLeaderEpoch(
     body: Input<typeof OffsetForLeaderEpochRequest>,
   ): Promise<Infer<typeof OffsetForLeaderEpochResponse>> {
-    return this.client.send(this.addressOrThrow(), EPOCH_ENDS, body, { timeoutMs: this.timeoutMs() });
+    return this.client.send(this.addressOrThrow(), OFFSET_FOR_LEADER_EPOCH, body, {
+      timeoutMs: this.timeoutMs(),
+    });
   }
 
   close(): void {

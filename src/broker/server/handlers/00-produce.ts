@@ -2,7 +2,11 @@ import { checkProducedRecords, PRODUCE_V2_RECORDS_VERSION } from '../../log/appe
 import { isInternalTopic } from '../../metadata/topic-name.ts';
 import type { ProducerId } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../common/protocol/messages/00-produce.ts';
+import {
+  PRODUCE,
+  type ProduceRequest,
+  type ProduceResponse,
+} from '../../../common/protocol/messages/00-produce.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 import { transactionOperationOf } from '../../../common/protocol/transaction-operation.ts';
 import { RECORD_BATCH_OVERHEAD, RecordBatch } from '../../../common/record/record-batch.ts';
@@ -37,8 +41,7 @@ const FIRST_VERSION_OF_STORAGE_ERROR = 4;
  * - v13: topics by id.
  */
 export const produceHandler = defineHandler({
-  request: ProduceRequest,
-  response: ProduceResponse,
+  ...PRODUCE,
   authorize: ['Write Topic', 'Write TransactionalId'],
   overlap: {
     reason: 'records get their offsets in the order of the requests, and only the wait for replicas overlaps',

@@ -1,4 +1,4 @@
-import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import { FETCH } from '../../../common/protocol/messages/01-fetch.ts';
 import { defineControllerHandler } from './handler.ts';
 import { FETCH_MIN_VERSION } from '../../quorum/raft-network-messages.ts';
 
@@ -8,8 +8,7 @@ import { FETCH_MIN_VERSION } from '../../quorum/raft-network-messages.ts';
  * is; v17 the directory id of the replica; v18 its high watermark (KIP-1166).
  */
 export const fetchMetadataLog = defineControllerHandler({
-  request: FetchRequest,
-  response: FetchResponse,
+  ...FETCH,
   minVersion: FETCH_MIN_VERSION,
   authorize: ['ClusterAction Cluster'],
   handle: (context, request, { raft }) => raft.handleFetch(request, context),

@@ -4,7 +4,8 @@ import { codecOf } from '../../../common/protocol/codec.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import {
   DEBUGGING_CONSUMER,
-  FetchRequest,
+  FETCH,
+  type FetchRequest,
   FetchResponse,
 } from '../../../common/protocol/messages/01-fetch.ts';
 import { type Input, inVersions } from '../../../common/protocol/schema.ts';
@@ -71,8 +72,7 @@ interface PartitionAnswer {
  * - v18: the high watermark that a follower knows.
  */
 export const fetchHandler = defineHandler({
-  request: FetchRequest,
-  response: FetchResponse,
+  ...FETCH,
   authorize: ['Read Topic', 'ClusterAction Cluster'],
   isExempt: isFromBroker,
   // Wide fetches queue with the long answers, so that a burst of them does not delay the start of other requests.

@@ -4,10 +4,7 @@ import { type FetchIsolation, consumerIsolation, isLimited } from '../../log/sta
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 import { DEBUGGING_CONSUMER } from '../../../common/protocol/messages/01-fetch.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../common/protocol/messages/02-list-offsets.ts';
+import { LIST_OFFSETS, type ListOffsetsRequest } from '../../../common/protocol/messages/02-list-offsets.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import { CONSUMER } from '../../replication/fetch/fetch-params.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
@@ -56,8 +53,7 @@ const NONE: ListedOffset = { errorCode: 0, timestamp: -1, offset: -1, leaderEpoc
  * - v11: earliest not yet in tiered storage.
  */
 export const listOffsetsHandler = defineHandler({
-  request: ListOffsetsRequest,
-  response: ListOffsetsResponse,
+  ...LIST_OFFSETS,
   authorize: ['Describe Topic'],
   async handle(context, request, broker, rights) {
     const mayDescribe = rights.filter('Describe Topic');

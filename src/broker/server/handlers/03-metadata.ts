@@ -4,7 +4,11 @@ import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { isInternalTopic, topicNameProblem } from '../../metadata/topic-name.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
 import { Errors, invalidRequest } from '../../../common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
+import {
+  METADATA,
+  type MetadataRequest,
+  MetadataResponse,
+} from '../../../common/protocol/messages/03-metadata.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
@@ -26,8 +30,7 @@ const TOPIC_ENTRY = entryMessageOf(MetadataResponse, 'topics');
  * the request; v13 a top-level error.
  */
 export const metadata = defineHandler({
-  request: MetadataRequest,
-  response: MetadataResponse,
+  ...METADATA,
   authorize: ['Describe Topic', 'Create Topic', 'Create Cluster', 'Describe Cluster'],
   handle(context, request, broker, rights) {
     const { apiVersion } = context;

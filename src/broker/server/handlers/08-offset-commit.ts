@@ -1,8 +1,5 @@
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../common/protocol/messages/08-offset-commit.ts';
+import { OFFSET_COMMIT } from '../../../common/protocol/messages/08-offset-commit.ts';
 import { commitKnownTopics, failedTopics } from './committed-topics.ts';
 import { awaitCurrentMetadata } from './55-describe-quorum.ts';
 import { defineHandler } from './handler.ts';
@@ -20,8 +17,7 @@ const TOPIC_ID_MIN_VERSION = 10;
  * - v10: topics by id.
  */
 export const offsetCommit = defineHandler({
-  request: OffsetCommitRequest,
-  response: OffsetCommitResponse,
+  ...OFFSET_COMMIT,
   authorize: ['Read Group', 'Read Topic'],
   overlap: {
     reason: 'a shard checks and applies commits in their order, and only the wait for replicas overlaps',

@@ -5,8 +5,9 @@ import type {
 } from '../../coordinator/group/offsets/offset-manager.ts';
 import { errorCodeOf, Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
+  OFFSET_FETCH,
+  type OffsetFetchRequest,
+  type OffsetFetchResponse,
 } from '../../../common/protocol/messages/09-offset-fetch.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
@@ -32,8 +33,7 @@ const INVALID_OFFSET = -1;
  * - v10: topics by id.
  */
 export const offsetFetch = defineHandler({
-  request: OffsetFetchRequest,
-  response: OffsetFetchResponse,
+  ...OFFSET_FETCH,
   authorize: ['Describe Group', 'Describe Topic'],
   handle({ apiVersion }, request, broker, rights) {
     if (apiVersion === 0) {

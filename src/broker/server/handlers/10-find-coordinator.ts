@@ -2,10 +2,7 @@ import { isSharePartitionKey } from '../../coordinator/share-state/share-state-a
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorName, invalidRequest } from '../../../common/protocol/errors.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../common/protocol/messages/10-find-coordinator.ts';
+import { FIND_COORDINATOR } from '../../../common/protocol/messages/10-find-coordinator.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
@@ -29,8 +26,7 @@ const NO_NODE = { nodeId: -1, host: '', port: -1 };
  * must wait.
  */
 export const findCoordinator = defineHandler({
-  request: FindCoordinatorRequest,
-  response: FindCoordinatorResponse,
+  ...FIND_COORDINATOR,
   authorize: ['Describe Group', 'Describe TransactionalId', 'ClusterAction Cluster'],
   handle(context, request, broker, rights) {
     const { apiVersion } = context;

@@ -1,4 +1,4 @@
-import { JoinGroupRequest, JoinGroupResponse } from '../../../common/protocol/messages/11-join-group.ts';
+import { JOIN_GROUP } from '../../../common/protocol/messages/11-join-group.ts';
 import { memberClientOf } from './group-protocols.ts';
 import { defineHandler } from './handler.ts';
 
@@ -15,8 +15,7 @@ const NULL_PROTOCOL_NAME_MIN_VERSION = 7;
  * - v9: a static leader that comes back may be told to leave the assignment as it is.
  */
 export const joinGroup = defineHandler({
-  request: JoinGroupRequest,
-  response: JoinGroupResponse,
+  ...JOIN_GROUP,
   authorize: ['Read Group'],
   handle(context, request, broker, rights) {
     rights.require('Read Group', request.groupId);

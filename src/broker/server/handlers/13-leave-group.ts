@@ -1,5 +1,5 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import { LeaveGroupRequest, LeaveGroupResponse } from '../../../common/protocol/messages/13-leave-group.ts';
+import { LEAVE_GROUP } from '../../../common/protocol/messages/13-leave-group.ts';
 import { defineHandler } from './handler.ts';
 
 /** The first version in which several members can leave at once. */
@@ -9,8 +9,7 @@ const MEMBERS_MIN_VERSION = 3;
  * LeaveGroup, v0 to v5. v1 adds the throttle time, v3 several members and static ones, v4 is flexible, v5 has reasons.
  */
 export const leaveGroup = defineHandler({
-  request: LeaveGroupRequest,
-  response: LeaveGroupResponse,
+  ...LEAVE_GROUP,
   authorize: ['Read Group'],
   handle({ apiVersion }, request, broker, rights) {
     rights.require('Read Group', request.groupId);

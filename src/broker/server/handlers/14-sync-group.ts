@@ -1,5 +1,5 @@
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../../common/protocol/messages/14-sync-group.ts';
+import { SYNC_GROUP } from '../../../common/protocol/messages/14-sync-group.ts';
 import { defineHandler } from './handler.ts';
 
 /** The first version in which members send the protocol that they expect. */
@@ -7,8 +7,7 @@ const PROTOCOL_MIN_VERSION = 5;
 
 /** SyncGroup, v0 to v5. v1 adds the throttle time, v3 static members, v4 is flexible, v5 has protocol type and name. */
 export const syncGroup = defineHandler({
-  request: SyncGroupRequest,
-  response: SyncGroupResponse,
+  ...SYNC_GROUP,
   authorize: ['Read Group'],
   handle({ apiVersion }, request, broker, rights) {
     if (

@@ -1,8 +1,5 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  DescribeGroupsRequest,
-  DescribeGroupsResponse,
-} from '../../../common/protocol/messages/15-describe-groups.ts';
+import { DESCRIBE_GROUPS } from '../../../common/protocol/messages/15-describe-groups.ts';
 import { defineHandler } from './handler.ts';
 
 /**
@@ -10,8 +7,7 @@ import { defineHandler } from './handler.ts';
  * returns GROUP_ID_NOT_FOUND for a missing group.
  */
 export const describeGroups = defineHandler({
-  request: DescribeGroupsRequest,
-  response: DescribeGroupsResponse,
+  ...DESCRIBE_GROUPS,
   authorize: ['Describe Group'],
   async handle({ apiVersion }, request, broker, rights) {
     const mayDescribe = rights.filter('Describe Group');

@@ -1,10 +1,9 @@
-import { ListGroupsRequest, ListGroupsResponse } from '../../../common/protocol/messages/16-list-groups.ts';
+import { LIST_GROUPS } from '../../../common/protocol/messages/16-list-groups.ts';
 import { defineHandler } from './handler.ts';
 
 /** ListGroups, v0 to v5. v1 adds the throttle time, v3 is flexible, v4 has states and a filter by them, v5 types. */
 export const listGroups = defineHandler({
-  request: ListGroupsRequest,
-  response: ListGroupsResponse,
+  ...LIST_GROUPS,
   authorize: ['Describe Cluster', 'Describe Group'],
   async handle(_context, request, broker, rights) {
     await broker.groupCoordinator.confirmAll();

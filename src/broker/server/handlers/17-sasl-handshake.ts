@@ -1,8 +1,5 @@
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  SaslHandshakeRequest,
-  SaslHandshakeResponse,
-} from '../../../common/protocol/messages/17-sasl-handshake.ts';
+import { SASL_HANDSHAKE } from '../../../common/protocol/messages/17-sasl-handshake.ts';
 import { defineNodeHandler } from './handler.ts';
 
 /**
@@ -11,8 +8,7 @@ import { defineNodeHandler } from './handler.ts';
  * handler is out of sequence.
  */
 export const saslHandshake = defineNodeHandler({
-  request: SaslHandshakeRequest,
-  response: SaslHandshakeResponse,
+  ...SASL_HANDSHAKE,
   authorize: [],
   handle() {
     throw new KafkaError(Errors.ILLEGAL_SASL_STATE, 'no login is due on this connection');

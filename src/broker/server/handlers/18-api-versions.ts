@@ -1,10 +1,7 @@
 import { SOFTWARE_NAME } from '../../../common/client/connection/client-connection.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
 import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../common/protocol/messages/18-api-versions.ts';
+import { API_VERSIONS, type ApiVersionsResponse } from '../../../common/protocol/messages/18-api-versions.ts';
 import { STAMPS_LEVEL } from '../../../common/protocol/request-stamp.ts';
 import { FeatureName, OWN_NODE_FEATURE, SUPPORTED_FEATURES } from '../../metadata/features.ts';
 import { defineNodeHandler } from './handler.ts';
@@ -23,8 +20,7 @@ const NEWEST_API = ApiKeys.UNREGISTER_CONTROLLER;
  * both or neither. A newer version is answered by the router before any handler.
  */
 export const apiVersions = defineNodeHandler({
-  request: ApiVersionsRequest,
-  response: ApiVersionsResponse,
+  ...API_VERSIONS,
   authorize: [],
   handle(context, request, node) {
     const { apiVersion, listenerKind } = context;

@@ -1,10 +1,7 @@
 import type { CreatableTopicResult } from '../../controller/topics/topic-control-manager.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../common/protocol/messages/19-create-topics.ts';
+import { CREATE_TOPICS } from '../../../common/protocol/messages/19-create-topics.ts';
 import { allowedTopics } from './allowed-topics.ts';
 import { defineControllerHandler } from './handler.ts';
 import { authorizationError } from './rights.ts';
@@ -16,8 +13,7 @@ const FIRST_STRICT_VERSION = 6;
  * defaults; v5 the configuration of the new topic in the answer; v6 THROTTLING_QUOTA_EXCEEDED (KIP-599); v7 its id.
  */
 export const createTopics = defineControllerHandler({
-  request: CreateTopicsRequest,
-  response: CreateTopicsResponse,
+  ...CREATE_TOPICS,
   authorize: ['Create Cluster', 'Create Topic', 'DescribeConfigs Topic'],
   async handle(context, request, { controller, quotas }, rights) {
     const quota = quotas.mutationQuota(context, FIRST_STRICT_VERSION);

@@ -3,8 +3,8 @@ import type { DeletableTopicResult } from '../../controller/topics/topic-control
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { errorName, Errors } from '../../../common/protocol/errors.ts';
 import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
+  DELETE_TOPICS,
+  type DeleteTopicsRequest,
 } from '../../../common/protocol/messages/20-delete-topics.ts';
 import { repeatedIn } from './allowed-topics.ts';
 import { defineControllerHandler } from './handler.ts';
@@ -17,8 +17,7 @@ const FIRST_STRICT_VERSION = 5;
  * error message, and THROTTLING_QUOTA_EXCEEDED (KIP-599); v6 topics by id.
  */
 export const deleteTopics = defineControllerHandler({
-  request: DeleteTopicsRequest,
-  response: DeleteTopicsResponse,
+  ...DELETE_TOPICS,
   authorize: ['Delete Cluster', 'Delete Topic', 'Describe Topic'],
   async handle(context, request, { controller, quotas }, rights) {
     const { apiVersion } = context;

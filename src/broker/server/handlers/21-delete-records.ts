@@ -1,8 +1,8 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import {
-  DeleteRecordsRequest,
-  DeleteRecordsResponse,
+  DELETE_RECORDS,
+  type DeleteRecordsRequest,
 } from '../../../common/protocol/messages/21-delete-records.ts';
 import { defineHandler } from './handler.ts';
 
@@ -10,8 +10,7 @@ const FORBIDDEN = { lowWatermark: -1, errorCode: Errors.TOPIC_AUTHORIZATION_FAIL
 
 /** DeleteRecords, v0 to v2 (KIP-107). v1 is as v0; v2 is flexible. */
 export const deleteRecords = defineHandler({
-  request: DeleteRecordsRequest,
-  response: DeleteRecordsResponse,
+  ...DELETE_RECORDS,
   authorize: ['Delete Topic'],
   handle(_context, { topics, timeoutMs }, broker, rights) {
     const offsets = offsetsOf(topics);

@@ -1,8 +1,5 @@
 import { invalidRequest } from '../../../common/protocol/errors.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../common/protocol/messages/22-init-producer-id.ts';
+import { INIT_PRODUCER_ID } from '../../../common/protocol/messages/22-init-producer-id.ts';
 import { defineHandler } from './handler.ts';
 import { producerErrorCode } from './producer-error-code.ts';
 
@@ -17,8 +14,7 @@ const FENCED_MIN_VERSION = 4;
  *   v5: the client knows TRANSACTION_ABORTABLE (KIP-890). v6, which is not served, is for two-phase commits.
  */
 export const initProducerIdHandler = defineHandler({
-  request: InitProducerIdRequest,
-  response: InitProducerIdResponse,
+  ...INIT_PRODUCER_ID,
   authorize: ['Write TransactionalId', 'IdempotentWrite Cluster', 'Write Topic'],
   async handle({ apiVersion }, request, broker, rights) {
     const { transactionalId } = request;

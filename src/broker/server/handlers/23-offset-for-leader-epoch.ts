@@ -1,9 +1,6 @@
 import type { LeaderEpoch } from '../../../common/base/int64.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
-import {
-  OffsetForLeaderEpochRequest,
-  OffsetForLeaderEpochResponse,
-} from '../../../common/protocol/messages/23-offset-for-leader-epoch.ts';
+import { OFFSET_FOR_LEADER_EPOCH } from '../../../common/protocol/messages/23-offset-for-leader-epoch.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
 
@@ -14,8 +11,7 @@ import { defineHandler } from './handler.ts';
  * v1: the epoch found. v2: the client's own leader epoch. v3: the replica's id. v4: flexible.
  */
 export const offsetForLeaderEpochHandler = defineHandler({
-  request: OffsetForLeaderEpochRequest,
-  response: OffsetForLeaderEpochResponse,
+  ...OFFSET_FOR_LEADER_EPOCH,
   authorize: ['Describe Topic', 'ClusterAction Cluster'],
   handle(_context, request, broker, rights) {
     // Followers need no rights on single topics.

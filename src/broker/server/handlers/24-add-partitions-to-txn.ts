@@ -2,8 +2,9 @@ import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-p
 import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import {
-  AddPartitionsToTxnRequest,
-  AddPartitionsToTxnResponse,
+  ADD_PARTITIONS_TO_TXN,
+  type AddPartitionsToTxnRequest,
+  type AddPartitionsToTxnResponse,
 } from '../../../common/protocol/messages/24-add-partitions-to-txn.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
@@ -31,8 +32,7 @@ const EPOCH_BUMP_MIN_VERSION = 5;
  * If one partition of a transaction does not exist, none is added: OPERATION_NOT_ATTEMPTED.
  */
 export const addPartitionsToTxn = defineHandler({
-  request: AddPartitionsToTxnRequest,
-  response: AddPartitionsToTxnResponse,
+  ...ADD_PARTITIONS_TO_TXN,
   authorize: ['Write TransactionalId', 'Write Topic', 'ClusterAction Cluster'],
   isExempt: ({ apiVersion }) => apiVersion >= BROKER_MIN_VERSION,
   async handle({ apiVersion }, request, broker, rights) {

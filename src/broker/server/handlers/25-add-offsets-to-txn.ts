@@ -1,8 +1,5 @@
 import { InternalTopic } from '../../metadata/topic-name.ts';
-import {
-  AddOffsetsToTxnRequest,
-  AddOffsetsToTxnResponse,
-} from '../../../common/protocol/messages/25-add-offsets-to-txn.ts';
+import { ADD_OFFSETS_TO_TXN } from '../../../common/protocol/messages/25-add-offsets-to-txn.ts';
 import { defineHandler } from './handler.ts';
 import { producerErrorCode } from './producer-error-code.ts';
 
@@ -16,8 +13,7 @@ const FENCED_MIN_VERSION = 2;
  * v2: PRODUCER_FENCED. v3: flexible. v4: TRANSACTION_ABORTABLE. Clients of transaction version 2 do not send it.
  */
 export const addOffsetsToTxn = defineHandler({
-  request: AddOffsetsToTxnRequest,
-  response: AddOffsetsToTxnResponse,
+  ...ADD_OFFSETS_TO_TXN,
   authorize: ['Write TransactionalId', 'Read Group'],
   async handle({ apiVersion }, { groupId, ...producer }, broker, rights) {
     rights.require('Write TransactionalId', producer.transactionalId);

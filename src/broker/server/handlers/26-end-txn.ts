@@ -1,4 +1,4 @@
-import { EndTxnRequest, EndTxnResponse } from '../../../common/protocol/messages/26-end-txn.ts';
+import { END_TXN } from '../../../common/protocol/messages/26-end-txn.ts';
 import { defineHandler } from './handler.ts';
 import { producerErrorCode } from './producer-error-code.ts';
 
@@ -15,8 +15,7 @@ const EPOCH_BUMP_MIN_VERSION = 5;
  * (KIP-890); an empty transaction may be aborted.
  */
 export const endTxn = defineHandler({
-  request: EndTxnRequest,
-  response: EndTxnResponse,
+  ...END_TXN,
   authorize: ['Write TransactionalId'],
   async handle({ apiVersion }, { committed, ...producer }, broker, rights) {
     rights.require('Write TransactionalId', producer.transactionalId);

@@ -4,8 +4,9 @@ import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  WriteTxnMarkersRequest,
-  WriteTxnMarkersResponse,
+  WRITE_TXN_MARKERS,
+  type WriteTxnMarkersRequest,
+  type WriteTxnMarkersResponse,
 } from '../../../common/protocol/messages/27-write-txn-markers.ts';
 import { type TransactionMarker, transactionMarkerBatch } from '../../../common/record/transaction-marker.ts';
 import { nextTurn } from '../../../common/runtime/waits.ts';
@@ -34,8 +35,7 @@ const NOT_READY: ReadonlySet<number> = new Set([
  * `__consumer_offsets` go through the group coordinator, because they change its state.
  */
 export const writeTxnMarkers = defineHandler({
-  request: WriteTxnMarkersRequest,
-  response: WriteTxnMarkersResponse,
+  ...WRITE_TXN_MARKERS,
   authorize: ['Alter Cluster', 'ClusterAction Cluster'],
   isExempt: () => true,
   overlap: {

@@ -1,8 +1,5 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  TxnOffsetCommitRequest,
-  TxnOffsetCommitResponse,
-} from '../../../common/protocol/messages/28-txn-offset-commit.ts';
+import { TXN_OFFSET_COMMIT } from '../../../common/protocol/messages/28-txn-offset-commit.ts';
 import { commitKnownTopics, failedTopics } from './committed-topics.ts';
 import { defineHandler } from './handler.ts';
 
@@ -22,8 +19,7 @@ const TOPIC_ID_MIN_VERSION = 6;
  * - v6: topics by id; GROUP_ID_NOT_FOUND for a member of a group that is not there.
  */
 export const txnOffsetCommit = defineHandler({
-  request: TxnOffsetCommitRequest,
-  response: TxnOffsetCommitResponse,
+  ...TXN_OFFSET_COMMIT,
   authorize: ['Write TransactionalId', 'Read Group', 'Read Topic'],
   handle({ apiVersion }, request, broker, rights) {
     rights.require('Write TransactionalId', request.transactionalId);

@@ -1,10 +1,7 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { filterProblem } from '../../controller/access/acl-control-manager.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  DescribeAclsRequest,
-  DescribeAclsResponse,
-} from '../../../common/protocol/messages/29-describe-acls.ts';
+import { DESCRIBE_ACLS } from '../../../common/protocol/messages/29-describe-acls.ts';
 import { matchesAcl } from '../../../common/security/acl/acl-filter.ts';
 import { checkAuthorizer } from './check-authorizer.ts';
 import { defineNodeHandler } from './handler.ts';
@@ -14,8 +11,7 @@ import { defineNodeHandler } from './handler.ts';
  * flexible; v3 has resources of type USER.
  */
 export const describeAcls = defineNodeHandler({
-  request: DescribeAclsRequest,
-  response: DescribeAclsResponse,
+  ...DESCRIBE_ACLS,
   authorize: ['Describe Cluster'],
   handle(_context, filter, node) {
     checkAuthorizer(node);

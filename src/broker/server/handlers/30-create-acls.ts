@@ -1,12 +1,11 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import { CreateAclsRequest, CreateAclsResponse } from '../../../common/protocol/messages/30-create-acls.ts';
+import { CREATE_ACLS } from '../../../common/protocol/messages/30-create-acls.ts';
 import { checkAuthorizer } from './check-authorizer.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /** CreateAcls, 0 to 3. v1 adds prefixed ACLs; v2 is flexible; v3 has resources of type USER. */
 export const createAcls = defineControllerHandler({
-  request: CreateAclsRequest,
-  response: CreateAclsResponse,
+  ...CREATE_ACLS,
   authorize: ['Alter Cluster'],
   async handle(context, { creations }, services) {
     const authorizer = checkAuthorizer(services);

@@ -3,10 +3,7 @@ import type { SubjectType } from '../../../common/base/logger.ts';
 import { VERSION } from '../../../common/base/version.ts';
 import { portableCodecs } from '../../../common/compression/codecs.ts';
 import { Errors, invalidRequest } from '../../../common/protocol/errors.ts';
-import {
-  DescribeCausesRequest,
-  DescribeCausesResponse,
-} from '../../../common/protocol/messages/30000-describe-causes.ts';
+import { DESCRIBE_CAUSES } from '../../../common/protocol/messages/30000-describe-causes.ts';
 import { withoutAdministration } from '../../access/administrative-causes.ts';
 import type { Access } from '../../access/access.ts';
 import { defineHandler } from './handler.ts';
@@ -28,8 +25,7 @@ const TYPES: ReadonlyMap<string, SubjectType> = new Map(
 
 /** DescribeCauses, 0: this broker's recent decisions about a topic, a group, a quota or a broker, with their causes. */
 export const describeCauses = defineHandler({
-  request: DescribeCausesRequest,
-  response: DescribeCausesResponse,
+  ...DESCRIBE_CAUSES,
   authorize: [
     'Describe Topic',
     'Describe Group',

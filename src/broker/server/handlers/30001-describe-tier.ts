@@ -1,8 +1,8 @@
 import { RESTORE_MARK_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { whyNoTier } from '../../../common/config/tier/tier-config.ts';
 import {
-  DescribeTierRequest,
-  DescribeTierResponse,
+  DESCRIBE_TIER,
+  type DescribeTierResponse,
   NO_BACKUP_AGE_MS,
 } from '../../../common/protocol/messages/30001-describe-tier.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
@@ -19,8 +19,7 @@ type TierPartition = NonNullable<Input<typeof DescribeTierResponse>['partitions'
  * DescribeTier, 0: the state of this broker's tiered storage and backup, and of the tiered partitions that it leads.
  */
 export const describeTier = defineHandler({
-  request: DescribeTierRequest,
-  response: DescribeTierResponse,
+  ...DESCRIBE_TIER,
   authorize: ['Describe Topic', 'Describe Cluster'],
   async handle(_context, { topic: wanted }, { tier, config, metadata, replicaManager, runtime }, rights) {
     if (wanted === null) rights.require('Describe Cluster');

@@ -2,22 +2,20 @@ import { type CauseJournal, detailsOf } from '../../../common/base/cause-journal
 import type { Subject } from '../../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  DescribeHealingRequest,
-  DescribeHealingResponse,
+  DESCRIBE_HEALING,
   type NodeHealing,
 } from '../../../common/protocol/messages/30002-describe-healing.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import type { NodeServices } from '../services/node-services.ts';
 import { defineControllerHandler, defineHandler } from './handler.ts';
 
-const API = { request: DescribeHealingRequest, response: DescribeHealingResponse };
 /** The open entries of one node in an answer. Blocked healing comes first. */
 const OPEN_MAX = 500;
 const CONTROLLER_TIMEOUT_MS = 2_000;
 
 /** DescribeHealing, 0: the recent and the open healing of this broker and, on request, of the controllers. */
 export const describeHealing = defineHandler({
-  ...API,
+  ...DESCRIBE_HEALING,
   authorize: ['Describe Topic', 'Describe Cluster'],
   async handle(_context, { topic, withControllers }, broker, rights) {
     if (topic === null) rights.require('Describe Cluster');
@@ -36,7 +34,7 @@ export const describeHealing = defineHandler({
 
 /** DescribeHealing on a controller listener. The broker that asks filters the answer by the rights of its client. */
 export const describeHealingOfController = defineControllerHandler({
-  ...API,
+  ...DESCRIBE_HEALING,
   authorize: ['ClusterAction Cluster'],
   handle: (_context, { topic }, controller) => ({ nodes: [ownHealing(controller, topic)] }),
 });
@@ -90,7 +88,7 @@ async function askControllers(broker: BrokerServices, topic: string | null): Pro
     try {
       const { errorCode, nodes } = await broker.controllerQueries.sendTo(
         address,
-        API,
+        DESCRIBE_HEALING,
         { topic },
         CONTROLLER_TIMEOUT_MS,
       );

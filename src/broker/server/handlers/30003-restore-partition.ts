@@ -1,8 +1,8 @@
 import { min64, readInt64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  RestorePartitionRequest,
-  RestorePartitionResponse,
+  RESTORE_PARTITION,
+  type RestorePartitionRequest,
 } from '../../../common/protocol/messages/30003-restore-partition.ts';
 import { requireRestoreMark } from '../../coordinator/group/common/restore-fence.ts';
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
@@ -16,8 +16,7 @@ import { defineHandler } from './handler.ts';
 
 /** RestorePartition, 0-1: installs batches, the log start and the state of a share group in an incomplete topic. */
 export const restorePartition = defineHandler({
-  request: RestorePartitionRequest,
-  response: RestorePartitionResponse,
+  ...RESTORE_PARTITION,
   authorize: ['Alter Cluster', 'Write Topic', 'Read Group'],
   async handle(context, request, broker, rights) {
     const { runtime, replicaManager, quotas, shareStatePersister } = broker;

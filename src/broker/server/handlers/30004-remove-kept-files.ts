@@ -1,14 +1,10 @@
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  RemoveKeptFilesRequest,
-  RemoveKeptFilesResponse,
-} from '../../../common/protocol/messages/30004-remove-kept-files.ts';
+import { REMOVE_KEPT_FILES } from '../../../common/protocol/messages/30004-remove-kept-files.ts';
 import { defineHandler } from './handler.ts';
 
 /** RemoveKeptFiles, 0: removes stray replicas and set-aside files. No other path can be removed with it. */
 export const removeKeptFiles = defineHandler({
-  request: RemoveKeptFilesRequest,
-  response: RemoveKeptFilesResponse,
+  ...REMOVE_KEPT_FILES,
   authorize: ['Alter Cluster'],
   async handle(_context, { paths }, { logManager }) {
     for (const path of paths) {

@@ -1,21 +1,17 @@
 import { ConnectionError } from '../../../common/client/connection/connection-error.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  DescribeHealthRequest,
-  DescribeHealthResponse,
-} from '../../../common/protocol/messages/30005-describe-health.ts';
+import { DESCRIBE_HEALTH } from '../../../common/protocol/messages/30005-describe-health.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import type { NodeServices } from '../services/node-services.ts';
 import type { ControllerEndpoint } from '../../quorum/quorum-access.ts';
 import { defineControllerHandler, defineHandler } from './handler.ts';
 import { drainedNodes } from '../../metadata/drain-marks.ts';
 
-const API = { request: DescribeHealthRequest, response: DescribeHealthResponse };
 const VOTER_TIMEOUT_MS = 2_000;
 
 /** DescribeHealth, 0: the health of this broker and, on request, of the voters. */
 export const describeHealth = defineHandler({
-  ...API,
+  ...DESCRIBE_HEALTH,
   authorize: ['Describe Cluster', 'Describe Topic'],
   async handle(_context, { withControllers }, broker, rights) {
     rights.require('Describe Cluster');
@@ -41,7 +37,7 @@ export const describeHealth = defineHandler({
 
 /** DescribeHealth on a controller listener, for brokers. */
 export const describeHealthOfController = defineControllerHandler({
-  ...API,
+  ...DESCRIBE_HEALTH,
   authorize: ['ClusterAction Cluster'],
   handle: (_context, _request, node) => ({
     certificates: certificatesOf(node),
@@ -66,7 +62,7 @@ async function askVoter({ controllerQueries }: BrokerServices, { id, host, port 
   const voter = { nodeId: id, host, port };
   try {
     const { errorCode, errorMessage, certificates, uncleanElectionAgeMs, rack } =
-      await controllerQueries.sendTo({ host, port }, API, {}, VOTER_TIMEOUT_MS);
+      await controllerQueries.sendTo({ host, port }, DESCRIBE_HEALTH, {}, VOTER_TIMEOUT_MS);
     return errorCode === Errors.NONE
       ? { ...voter, certificates, uncleanElectionAgeMs, rack }
       : { ...voter, errorCode, errorMessage };

@@ -1,7 +1,7 @@
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  ReadReplicaRequest,
-  ReadReplicaResponse,
+  READ_REPLICA,
+  type ReadReplicaRequest,
 } from '../../../common/protocol/messages/30006-read-replica.ts';
 import { type ReplicaAnswer, readForRepair } from '../../healing/repair/replica-reader.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
@@ -11,8 +11,7 @@ import { defineHandler } from './handler.ts';
 
 /** ReadReplica, 0: gives records of this broker's replica to a broker that repairs its own. No quota applies. */
 export const readReplica = defineHandler({
-  request: ReadReplicaRequest,
-  response: ReadReplicaResponse,
+  ...READ_REPLICA,
   authorize: ['ClusterAction Cluster'],
   handle: serveReadReplica,
 });

@@ -1,12 +1,11 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import { DeleteAclsRequest, DeleteAclsResponse } from '../../../common/protocol/messages/31-delete-acls.ts';
+import { DELETE_ACLS } from '../../../common/protocol/messages/31-delete-acls.ts';
 import { checkAuthorizer } from './check-authorizer.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /** DeleteAcls, 0 to 3: deletes all ACLs that match one of the filters. The versions are the same as for CreateAcls. */
 export const deleteAcls = defineControllerHandler({
-  request: DeleteAclsRequest,
-  response: DeleteAclsResponse,
+  ...DELETE_ACLS,
   authorize: ['Alter Cluster'],
   async handle(context, { filters }, services) {
     const authorizer = checkAuthorizer(services);

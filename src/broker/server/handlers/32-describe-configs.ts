@@ -10,10 +10,7 @@ import {
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import { topicNameProblem } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../common/protocol/messages/32-describe-configs.ts';
+import { DESCRIBE_CONFIGS } from '../../../common/protocol/messages/32-describe-configs.ts';
 import { failedResources } from './failed-resources.ts';
 import { aclResourceTypeOf } from './config-resource-rights.ts';
 import { defineNodeHandler } from './handler.ts';
@@ -24,8 +21,7 @@ import type { NodeServices } from '../services/node-services.ts';
  * type and documentation. Every resource succeeds or fails by itself.
  */
 export const describeConfigs = defineNodeHandler({
-  request: DescribeConfigsRequest,
-  response: DescribeConfigsResponse,
+  ...DESCRIBE_CONFIGS,
   authorize: ['DescribeConfigs Cluster', 'DescribeConfigs Topic', 'DescribeConfigs Group'],
   handle({ apiVersion }, request, node, rights) {
     const results = request.resources.map(({ resourceType, resourceName, configurationKeys }) => {

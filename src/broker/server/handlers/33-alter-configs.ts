@@ -1,7 +1,4 @@
-import {
-  AlterConfigsRequest,
-  AlterConfigsResponse,
-} from '../../../common/protocol/messages/33-alter-configs.ts';
+import { ALTER_CONFIGS } from '../../../common/protocol/messages/33-alter-configs.ts';
 import { isForwarded } from '../network/request-context.ts';
 import { failedResources } from './failed-resources.ts';
 import { alterableResources } from './config-resource-rights.ts';
@@ -11,8 +8,7 @@ import { defineControllerHandler } from './handler.ts';
  * AlterConfigs, 0 to 2: replaces the whole configuration of a resource. Current clients use IncrementalAlterConfigs.
  */
 export const alterConfigs = defineControllerHandler({
-  request: AlterConfigsRequest,
-  response: AlterConfigsResponse,
+  ...ALTER_CONFIGS,
   authorize: ['AlterConfigs Cluster', 'AlterConfigs Topic', 'AlterConfigs Group'],
   async handle(context, request, { controller }, rights) {
     const { allowed, refusals } = alterableResources(request.resources, rights);

@@ -1,7 +1,7 @@
 import { errorCodeOf, Errors } from '../../../common/protocol/errors.ts';
 import {
-  AlterReplicaLogDirsRequest,
-  AlterReplicaLogDirsResponse,
+  ALTER_REPLICA_LOG_DIRS,
+  type AlterReplicaLogDirsRequest,
 } from '../../../common/protocol/messages/34-alter-replica-log-dirs.ts';
 import { defineHandler } from './handler.ts';
 
@@ -10,8 +10,7 @@ import { defineHandler } from './handler.ts';
  * is done already; DescribeLogDirs shows how far it is.
  */
 export const alterReplicaLogDirs = defineHandler({
-  request: AlterReplicaLogDirsRequest,
-  response: AlterReplicaLogDirsResponse,
+  ...ALTER_REPLICA_LOG_DIRS,
   authorize: ['Alter Cluster'],
   handle(_context, request, broker) {
     return answer(request, (topic, partition, logDir) => {

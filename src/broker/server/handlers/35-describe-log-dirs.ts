@@ -2,8 +2,8 @@ import type { LogDirDescription, LogManager } from '../../log/directories/log-ma
 import { remainingDirectories, unusedDirectories } from '../../log/directories/retired-directory.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  DescribeLogDirsRequest,
-  DescribeLogDirsResponse,
+  DESCRIBE_LOG_DIRS,
+  type DescribeLogDirsRequest,
 } from '../../../common/protocol/messages/35-describe-log-dirs.ts';
 import { defineHandler } from './handler.ts';
 import { groupBy } from '../../../common/base/collections/lists.ts';
@@ -13,8 +13,7 @@ import { groupBy } from '../../../common/base/collections/lists.ts';
  * no new replicas (KIP-1066).
  */
 export const describeLogDirs = defineHandler({
-  request: DescribeLogDirsRequest,
-  response: DescribeLogDirsResponse,
+  ...DESCRIBE_LOG_DIRS,
   authorize: ['Describe Cluster'],
   async handle(
     _context,

@@ -1,8 +1,5 @@
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  SaslAuthenticateRequest,
-  SaslAuthenticateResponse,
-} from '../../../common/protocol/messages/36-sasl-authenticate.ts';
+import { SASL_AUTHENTICATE } from '../../../common/protocol/messages/36-sasl-authenticate.ts';
 import { defineNodeHandler } from './handler.ts';
 
 /**
@@ -10,8 +7,7 @@ import { defineNodeHandler } from './handler.ts';
  * authenticator answers valid requests; a request that reaches this handler is out of sequence.
  */
 export const saslAuthenticate = defineNodeHandler({
-  request: SaslAuthenticateRequest,
-  response: SaslAuthenticateResponse,
+  ...SASL_AUTHENTICATE,
   authorize: [],
   handle({ principal }) {
     throw new KafkaError(

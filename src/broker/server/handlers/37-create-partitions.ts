@@ -1,8 +1,5 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  CreatePartitionsRequest,
-  CreatePartitionsResponse,
-} from '../../../common/protocol/messages/37-create-partitions.ts';
+import { CREATE_PARTITIONS } from '../../../common/protocol/messages/37-create-partitions.ts';
 import { allowedTopics } from './allowed-topics.ts';
 import { defineControllerHandler } from './handler.ts';
 
@@ -10,8 +7,7 @@ const FIRST_STRICT_VERSION = 3;
 
 /** CreatePartitions, 0 to 3. v2 flexible; v3 THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 export const createPartitions = defineControllerHandler({
-  request: CreatePartitionsRequest,
-  response: CreatePartitionsResponse,
+  ...CREATE_PARTITIONS,
   authorize: ['Alter Topic'],
   async handle(context, request, { controller, quotas }, rights) {
     const quota = quotas.mutationQuota(context, FIRST_STRICT_VERSION);

@@ -1,7 +1,7 @@
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  CreateDelegationTokenRequest,
-  CreateDelegationTokenResponse,
+  CREATE_DELEGATION_TOKEN,
+  type CreateDelegationTokenRequest,
 } from '../../../common/protocol/messages/38-create-delegation-token.ts';
 import { principalParts } from '../../access/kafka-principal.ts';
 import type { RequestContext } from '../network/request-context.ts';
@@ -13,8 +13,7 @@ import { defineControllerHandler } from './handler.ts';
  * user if the client has the right CreateTokens on that user. Owner and renewers are users.
  */
 export const createDelegationToken = defineControllerHandler({
-  request: CreateDelegationTokenRequest,
-  response: CreateDelegationTokenResponse,
+  ...CREATE_DELEGATION_TOKEN,
   authorize: ['CreateTokens User'],
   async handle(context, request, { controller, authorizer }, rights) {
     refuseTokenLogin(context);

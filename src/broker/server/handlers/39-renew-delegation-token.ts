@@ -1,15 +1,11 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  RenewDelegationTokenRequest,
-  RenewDelegationTokenResponse,
-} from '../../../common/protocol/messages/39-renew-delegation-token.ts';
+import { RENEW_DELEGATION_TOKEN } from '../../../common/protocol/messages/39-renew-delegation-token.ts';
 import { failureTimestamp, refuseTokenLogin } from './delegation-token-logins.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /** RenewDelegationToken, 0 to 2 (KIP-48). Needs no right: the controller checks that the client may renew the token. */
 export const renewDelegationToken = defineControllerHandler({
-  request: RenewDelegationTokenRequest,
-  response: RenewDelegationTokenResponse,
+  ...RENEW_DELEGATION_TOKEN,
   authorize: [],
   async handle(context, { hmac, renewPeriodMs }, { controller, authorizer }) {
     refuseTokenLogin(context);

@@ -1,8 +1,5 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  ExpireDelegationTokenRequest,
-  ExpireDelegationTokenResponse,
-} from '../../../common/protocol/messages/40-expire-delegation-token.ts';
+import { EXPIRE_DELEGATION_TOKEN } from '../../../common/protocol/messages/40-expire-delegation-token.ts';
 import { failureTimestamp, refuseTokenLogin } from './delegation-token-logins.ts';
 import { defineControllerHandler } from './handler.ts';
 
@@ -11,8 +8,7 @@ import { defineControllerHandler } from './handler.ts';
  * controller checks that the client is the owner or a renewer.
  */
 export const expireDelegationToken = defineControllerHandler({
-  request: ExpireDelegationTokenRequest,
-  response: ExpireDelegationTokenResponse,
+  ...EXPIRE_DELEGATION_TOKEN,
   authorize: [],
   async handle(context, { hmac, expiryTimePeriodMs }, { controller, authorizer }) {
     refuseTokenLogin(context);

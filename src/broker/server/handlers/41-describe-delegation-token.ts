@@ -1,9 +1,6 @@
 import type { DelegationToken } from '../../metadata/image/delegation-token-image.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  DescribeDelegationTokenRequest,
-  DescribeDelegationTokenResponse,
-} from '../../../common/protocol/messages/41-describe-delegation-token.ts';
+import { DESCRIBE_DELEGATION_TOKEN } from '../../../common/protocol/messages/41-describe-delegation-token.ts';
 import { tokenHmac, tokenSecretOf } from '../../../common/security/delegation-token.ts';
 import { principalParts } from '../../access/kafka-principal.ts';
 import { forKnownClients } from './delegation-token-logins.ts';
@@ -16,8 +13,7 @@ import { defineNodeHandler } from './handler.ts';
  */
 export const describeDelegationToken = forKnownClients(
   defineNodeHandler({
-    request: DescribeDelegationTokenRequest,
-    response: DescribeDelegationTokenResponse,
+    ...DESCRIBE_DELEGATION_TOKEN,
     authorize: ['Describe DelegationToken', 'DescribeTokens User'],
     handle({ principal, apiVersion }, { owners }, node, rights) {
       const secret = tokenSecretOf(node.config);

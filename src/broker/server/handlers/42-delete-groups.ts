@@ -1,14 +1,10 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  DeleteGroupsRequest,
-  DeleteGroupsResponse,
-} from '../../../common/protocol/messages/42-delete-groups.ts';
+import { DELETE_GROUPS } from '../../../common/protocol/messages/42-delete-groups.ts';
 import { defineHandler } from './handler.ts';
 
 /** DeleteGroups, v0 to v3. v2 is flexible, v3 adds messages. */
 export const deleteGroups = defineHandler({
-  request: DeleteGroupsRequest,
-  response: DeleteGroupsResponse,
+  ...DELETE_GROUPS,
   authorize: ['Delete Group'],
   async handle(_context, request, broker, rights) {
     const mayDelete = rights.filter('Delete Group');

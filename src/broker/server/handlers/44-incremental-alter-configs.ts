@@ -2,8 +2,9 @@ import type { ResourceResult } from '../../controller/configs/configuration-cont
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
+  INCREMENTAL_ALTER_CONFIGS,
+  type IncrementalAlterConfigsRequest,
+  type IncrementalAlterConfigsResponse,
 } from '../../../common/protocol/messages/44-incremental-alter-configs.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { repeatedIn } from './allowed-topics.ts';
@@ -22,8 +23,7 @@ import type { NodeServices } from '../services/node-services.ts';
  * changes.
  */
 export const incrementalAlterConfigs = defineControllerHandler({
-  request: IncrementalAlterConfigsRequest,
-  response: IncrementalAlterConfigsResponse,
+  ...INCREMENTAL_ALTER_CONFIGS,
   authorize: ['AlterConfigs Cluster', 'AlterConfigs Topic', 'AlterConfigs Group', 'ClusterAction Cluster'],
   async handle(context, request, services, rights) {
     const { controller } = services;

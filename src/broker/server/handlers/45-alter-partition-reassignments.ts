@@ -1,13 +1,9 @@
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../../common/protocol/messages/45-alter-partition-reassignments.ts';
+import { ALTER_PARTITION_REASSIGNMENTS } from '../../../common/protocol/messages/45-alter-partition-reassignments.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /** AlterPartitionReassignments, 0 and 1. v1 lets the client forbid a change of the replication factor. */
 export const alterPartitionReassignments = defineControllerHandler({
-  request: AlterPartitionReassignmentsRequest,
-  response: AlterPartitionReassignmentsResponse,
+  ...ALTER_PARTITION_REASSIGNMENTS,
   authorize: ['Alter Cluster'],
   handle: (_context, request, { controller }) => controller.alterPartitionReassignments(request),
   failure: ({ topics }, errorCode, errorMessage) => ({

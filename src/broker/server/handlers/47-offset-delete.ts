@@ -1,14 +1,10 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  OffsetDeleteRequest,
-  OffsetDeleteResponse,
-} from '../../../common/protocol/messages/47-offset-delete.ts';
+import { OFFSET_DELETE } from '../../../common/protocol/messages/47-offset-delete.ts';
 import { defineHandler } from './handler.ts';
 
 /** OffsetDelete, v0. */
 export const offsetDelete = defineHandler({
-  request: OffsetDeleteRequest,
-  response: OffsetDeleteResponse,
+  ...OFFSET_DELETE,
   authorize: ['Delete Group', 'Read Topic'],
   handle(_context, request, broker, rights) {
     rights.require('Delete Group', request.groupId);

@@ -1,8 +1,5 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  DescribeUserScramCredentialsRequest,
-  DescribeUserScramCredentialsResponse,
-} from '../../../common/protocol/messages/50-describe-user-scram-credentials.ts';
+import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../../common/protocol/messages/50-describe-user-scram-credentials.ts';
 import { defineHandler } from './handler.ts';
 
 /**
@@ -10,8 +7,7 @@ import { defineHandler } from './handler.ts';
  * every user when it shows user quotas.
  */
 export const describeUserScramCredentials = defineHandler({
-  request: DescribeUserScramCredentialsRequest,
-  response: DescribeUserScramCredentialsResponse,
+  ...DESCRIBE_USER_SCRAM_CREDENTIALS,
   authorize: ['Describe Cluster'],
   handle(_context, { users }, broker) {
     const known = broker.metadata().scram.byUser();

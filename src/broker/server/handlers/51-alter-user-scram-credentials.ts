@@ -1,13 +1,9 @@
-import {
-  AlterUserScramCredentialsRequest,
-  AlterUserScramCredentialsResponse,
-} from '../../../common/protocol/messages/51-alter-user-scram-credentials.ts';
+import { ALTER_USER_SCRAM_CREDENTIALS } from '../../../common/protocol/messages/51-alter-user-scram-credentials.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /** AlterUserScramCredentials, 0 (KIP-554): sets and deletes the SCRAM credentials of users. */
 export const alterUserScramCredentials = defineControllerHandler({
-  request: AlterUserScramCredentialsRequest,
-  response: AlterUserScramCredentialsResponse,
+  ...ALTER_USER_SCRAM_CREDENTIALS,
   authorize: ['Alter Cluster'],
   async handle(_context, request, { controller }) {
     return { results: await controller.alterUserScramCredentials(request) };

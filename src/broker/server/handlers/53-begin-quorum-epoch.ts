@@ -1,7 +1,4 @@
-import {
-  BeginQuorumEpochRequest,
-  BeginQuorumEpochResponse,
-} from '../../../common/protocol/messages/53-begin-quorum-epoch.ts';
+import { BEGIN_QUORUM_EPOCH } from '../../../common/protocol/messages/53-begin-quorum-epoch.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /**
@@ -9,8 +6,7 @@ import { defineControllerHandler } from './handler.ts';
  * (KIP-853).
  */
 export const beginQuorumEpoch = defineControllerHandler({
-  request: BeginQuorumEpochRequest,
-  response: BeginQuorumEpochResponse,
+  ...BEGIN_QUORUM_EPOCH,
   authorize: ['ClusterAction Cluster'],
   handle: (context, request, { raft }) => raft.handleBeginQuorumEpoch(request, context),
 });

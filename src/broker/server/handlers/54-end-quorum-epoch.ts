@@ -1,7 +1,4 @@
-import {
-  EndQuorumEpochRequest,
-  EndQuorumEpochResponse,
-} from '../../../common/protocol/messages/54-end-quorum-epoch.ts';
+import { END_QUORUM_EPOCH } from '../../../common/protocol/messages/54-end-quorum-epoch.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /**
@@ -9,8 +6,7 @@ import { defineControllerHandler } from './handler.ts';
  * leader's endpoints (KIP-853).
  */
 export const endQuorumEpoch = defineControllerHandler({
-  request: EndQuorumEpochRequest,
-  response: EndQuorumEpochResponse,
+  ...END_QUORUM_EPOCH,
   authorize: ['ClusterAction Cluster'],
   handle: (context, request, { raft }) => raft.handleEndQuorumEpoch(request, context),
 });

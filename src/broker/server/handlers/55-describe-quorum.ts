@@ -1,8 +1,8 @@
 import { add64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  DescribeQuorumRequest,
-  DescribeQuorumResponse,
+  DESCRIBE_QUORUM,
+  type DescribeQuorumResponse,
 } from '../../../common/protocol/messages/55-describe-quorum.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
@@ -16,8 +16,7 @@ const LOOKS_MAX = 500;
  * DescribeQuorum, 0 to 2. v1 when replicas last fetched and were caught up (KIP-836); v2 directory ids and addresses.
  */
 export const describeQuorum = defineControllerHandler({
-  request: DescribeQuorumRequest,
-  response: DescribeQuorumResponse,
+  ...DESCRIBE_QUORUM,
   authorize: ['Describe Cluster'],
   handle: ({ apiVersion }, request, { membership }) => membership.describeQuorum(request, apiVersion),
 });

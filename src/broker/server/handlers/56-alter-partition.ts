@@ -1,8 +1,4 @@
-import {
-  AlterPartitionRequest,
-  AlterPartitionResponse,
-  NO_PARTITION_EPOCH,
-} from '../../../common/protocol/messages/56-alter-partition.ts';
+import { ALTER_PARTITION, NO_PARTITION_EPOCH } from '../../../common/protocol/messages/56-alter-partition.ts';
 import { notController } from '../../controller/writer/controller-log-writer.ts';
 import { isUnchallenged } from '../../raft/core/quorum-status.ts';
 import { defineControllerHandler } from './handler.ts';
@@ -12,8 +8,7 @@ import { defineControllerHandler } from './handler.ts';
  * by id, and INELIGIBLE_REPLICA, NEW_LEADER_ELECTED and UNKNOWN_TOPIC_ID; v3 the epoch of each broker in the ISR.
  */
 export const alterPartition = defineControllerHandler({
-  request: AlterPartitionRequest,
-  response: AlterPartitionResponse,
+  ...ALTER_PARTITION,
   authorize: ['ClusterAction Cluster'],
   handle({ apiVersion }, request, { controller, quorum, config }) {
     // A leader asks whether it still leads. No commit follows that would show whether this controller was replaced.

@@ -1,7 +1,4 @@
-import {
-  UpdateFeaturesRequest,
-  UpdateFeaturesResponse,
-} from '../../../common/protocol/messages/57-update-features.ts';
+import { UPDATE_FEATURES } from '../../../common/protocol/messages/57-update-features.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /**
@@ -9,8 +6,7 @@ import { defineControllerHandler } from './handler.ts';
  * top-level error in place of a result per feature, and no feature changes after an error.
  */
 export const updateFeatures = defineControllerHandler({
-  request: UpdateFeaturesRequest,
-  response: UpdateFeaturesResponse,
+  ...UPDATE_FEATURES,
   authorize: ['Alter Cluster'],
   handle: ({ apiVersion }, request, { controller }) => controller.updateFeatures(request, apiVersion),
 });

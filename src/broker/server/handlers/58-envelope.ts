@@ -2,7 +2,7 @@ import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { addressText } from '../../../common/base/text/ip-address.ts';
 import { notController } from '../../controller/writer/controller-log-writer.ts';
 import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
-import { EnvelopeRequest, EnvelopeResponse } from '../../../common/protocol/messages/58-envelope.ts';
+import { ENVELOPE } from '../../../common/protocol/messages/58-envelope.ts';
 import type { ControllerServices } from '../services/controller-services.ts';
 import { defineControllerHandler } from './handler.ts';
 import type { Handler } from '../network/served-api.ts';
@@ -29,8 +29,7 @@ import {
  */
 export function envelopeHandler(forwardable: HandlerTable<ControllerServices>): Handler<ControllerServices> {
   return defineControllerHandler({
-    request: EnvelopeRequest,
-    response: EnvelopeResponse,
+    ...ENVELOPE,
     authorize: ['ClusterAction Cluster'],
     overlap: {
       reason: 'a broker passes on one request of a client at a time, so these are of different clients',

@@ -2,10 +2,7 @@ import { FeatureName } from '../../metadata/features.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { metadataVersionSupports } from '../../metadata/metadata-version.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  DescribeClusterRequest,
-  DescribeClusterResponse,
-} from '../../../common/protocol/messages/60-describe-cluster.ts';
+import { DESCRIBE_CLUSTER } from '../../../common/protocol/messages/60-describe-cluster.ts';
 import { defineNodeHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { NodeServices } from '../services/node-services.ts';
@@ -19,8 +16,7 @@ const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
  * Kafka, brokers answer every client, and controllers only clients with Alter on the cluster.
  */
 export const describeCluster = defineNodeHandler({
-  request: DescribeClusterRequest,
-  response: DescribeClusterResponse,
+  ...DESCRIBE_CLUSTER,
   authorize: ['Describe Cluster', 'Alter Cluster'],
   handle(context, request, node, rights) {
     const { apiVersion, listenerKind, listenerName } = context;

@@ -1,7 +1,8 @@
 import { topicNameProblem } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  DescribeProducersRequest,
+  DESCRIBE_PRODUCERS,
+  type DescribeProducersRequest,
   DescribeProducersResponse,
 } from '../../../common/protocol/messages/61-describe-producers.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
@@ -22,8 +23,7 @@ const PRODUCER = entryMessageOf(DescribeProducersResponse, 'topics', 'partitions
  * so that an operator can find hanging transactions. Every replica answers, not only the leader.
  */
 export const describeProducers = defineHandler({
-  request: DescribeProducersRequest,
-  response: DescribeProducersResponse,
+  ...DESCRIBE_PRODUCERS,
   authorize: ['Read Topic'],
   async handle({ principal, apiVersion }, { topics }, broker, rights) {
     const mayRead = rights.filter('Read Topic');

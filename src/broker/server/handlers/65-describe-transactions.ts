@@ -1,8 +1,5 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  DescribeTransactionsRequest,
-  DescribeTransactionsResponse,
-} from '../../../common/protocol/messages/65-describe-transactions.ts';
+import { DESCRIBE_TRANSACTIONS } from '../../../common/protocol/messages/65-describe-transactions.ts';
 import { defineHandler } from './handler.ts';
 
 /**
@@ -10,8 +7,7 @@ import { defineHandler } from './handler.ts';
  * own error.
  */
 export const describeTransactions = defineHandler({
-  request: DescribeTransactionsRequest,
-  response: DescribeTransactionsResponse,
+  ...DESCRIBE_TRANSACTIONS,
   authorize: ['Describe TransactionalId', 'Describe Topic'],
   async handle(_context, { transactionalIds }, broker, rights) {
     const mayDescribe = rights.filter('Describe TransactionalId');

@@ -1,7 +1,4 @@
-import {
-  ListTransactionsRequest,
-  ListTransactionsResponse,
-} from '../../../common/protocol/messages/66-list-transactions.ts';
+import { LIST_TRANSACTIONS } from '../../../common/protocol/messages/66-list-transactions.ts';
 import { defineHandler } from './handler.ts';
 
 /**
@@ -9,8 +6,7 @@ import { defineHandler } from './handler.ts';
  * adds a filter by the time that a transaction is open (KIP-994), v2 one by a pattern of ids (KIP-1152).
  */
 export const listTransactions = defineHandler({
-  request: ListTransactionsRequest,
-  response: ListTransactionsResponse,
+  ...LIST_TRANSACTIONS,
   authorize: ['Describe TransactionalId'],
   async handle(_context, request, broker, rights) {
     await broker.transactionCoordinator.confirmAll();

@@ -1,7 +1,4 @@
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
-} from '../../../common/protocol/messages/68-consumer-group-heartbeat.ts';
+import { CONSUMER_GROUP_HEARTBEAT } from '../../../common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { requireGroupProtocol, memberClientOf, requireDescribable } from './group-protocols.ts';
 import { defineHandler } from './handler.ts';
 
@@ -10,8 +7,7 @@ import { defineHandler } from './handler.ts';
  * adds subscriptions by pattern, and member ids that the client generates.
  */
 export const consumerGroupHeartbeat = defineHandler({
-  request: ConsumerGroupHeartbeatRequest,
-  response: ConsumerGroupHeartbeatResponse,
+  ...CONSUMER_GROUP_HEARTBEAT,
   authorize: ['Read Group', 'Describe Topic'],
   handle(context, request, broker, rights) {
     requireGroupProtocol('consumer', broker);

@@ -1,6 +1,6 @@
 import type { DescribedConsumerGroup } from '../../coordinator/group/consumer/describe-consumer-group.ts';
 import {
-  ConsumerGroupDescribeRequest,
+  CONSUMER_GROUP_DESCRIBE,
   ConsumerGroupDescribeResponse,
 } from '../../../common/protocol/messages/69-consumer-group-describe.ts';
 import { describeAuthorizedGroups, memberMessageOf, topicsRefused } from './group-descriptions.ts';
@@ -14,8 +14,7 @@ const MEMBER = memberMessageOf(ConsumerGroupDescribeResponse);
  * member.
  */
 export const consumerGroupDescribe = defineHandler({
-  request: ConsumerGroupDescribeRequest,
-  response: ConsumerGroupDescribeResponse,
+  ...CONSUMER_GROUP_DESCRIBE,
   authorize: ['Describe Group', 'Describe Topic'],
   handle({ apiVersion }, request, broker, rights) {
     requireGroupProtocol('consumer', broker);

@@ -1,10 +1,7 @@
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  ListConfigResourcesRequest,
-  ListConfigResourcesResponse,
-} from '../../../common/protocol/messages/74-list-config-resources.ts';
+import { LIST_CONFIG_RESOURCES } from '../../../common/protocol/messages/74-list-config-resources.ts';
 import { defineHandler } from './handler.ts';
 
 /** The resource types that are listed if a request names none. */
@@ -21,8 +18,7 @@ const ALL_TYPES: readonly number[] = [
  * are listed whether or not anything was set for them.
  */
 export const listConfigResources = defineHandler({
-  request: ListConfigResourcesRequest,
-  response: ListConfigResourcesResponse,
+  ...LIST_CONFIG_RESOURCES,
   authorize: ['DescribeConfigs Cluster'],
   handle({ apiVersion }, request, broker) {
     const asked = apiVersion === 0 ? [ConfigResourceType.CLIENT_METRICS] : request.resourceTypes;

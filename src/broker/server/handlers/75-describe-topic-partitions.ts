@@ -4,8 +4,9 @@ import { isInternalTopic, topicNameProblem } from '../../metadata/topic-name.ts'
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
 import { Errors, invalidRequest } from '../../../common/protocol/errors.ts';
 import {
-  DescribeTopicPartitionsRequest,
-  DescribeTopicPartitionsResponse,
+  DESCRIBE_TOPIC_PARTITIONS,
+  type DescribeTopicPartitionsRequest,
+  type DescribeTopicPartitionsResponse,
 } from '../../../common/protocol/messages/75-describe-topic-partitions.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 import { defineHandler } from './handler.ts';
@@ -19,8 +20,7 @@ type TopicResponse = NonNullable<Input<typeof DescribeTopicPartitionsResponse>['
  * `max.request.partition.size.limit` partitions; its cursor names the first partition of the next one.
  */
 export const describeTopicPartitions = defineHandler({
-  request: DescribeTopicPartitionsRequest,
-  response: DescribeTopicPartitionsResponse,
+  ...DESCRIBE_TOPIC_PARTITIONS,
   authorize: ['Describe Topic'],
   handle({ listenerName }, request, broker, rights) {
     const { cursor } = request;

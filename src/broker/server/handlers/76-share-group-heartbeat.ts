@@ -1,7 +1,4 @@
-import {
-  ShareGroupHeartbeatRequest,
-  ShareGroupHeartbeatResponse,
-} from '../../../common/protocol/messages/76-share-group-heartbeat.ts';
+import { SHARE_GROUP_HEARTBEAT } from '../../../common/protocol/messages/76-share-group-heartbeat.ts';
 import { defineHandler } from './handler.ts';
 import {
   requireGroupProtocol,
@@ -12,8 +9,7 @@ import {
 
 /** ShareGroupHeartbeat, v0 and v1 (KIP-932): members of share groups join, leave and get their assignments. */
 export const shareGroupHeartbeat = defineHandler({
-  request: ShareGroupHeartbeatRequest,
-  response: ShareGroupHeartbeatResponse,
+  ...SHARE_GROUP_HEARTBEAT,
   authorize: ['Read Group', 'Describe Topic'],
   handle(context, request, broker, rights) {
     requireGroupProtocol('share', broker);

@@ -1,6 +1,6 @@
 import type { DescribedShareGroup } from '../../coordinator/group/share/describe-share-group.ts';
 import {
-  ShareGroupDescribeRequest,
+  SHARE_GROUP_DESCRIBE,
   ShareGroupDescribeResponse,
 } from '../../../common/protocol/messages/77-share-group-describe.ts';
 import { describeAuthorizedGroups, memberMessageOf, topicsRefused } from './group-descriptions.ts';
@@ -11,8 +11,7 @@ const MEMBER = memberMessageOf(ShareGroupDescribeResponse);
 
 /** ShareGroupDescribe, v0 and v1: share groups with their members (KIP-932). */
 export const shareGroupDescribe = defineHandler({
-  request: ShareGroupDescribeRequest,
-  response: ShareGroupDescribeResponse,
+  ...SHARE_GROUP_DESCRIBE,
   authorize: ['Describe Group', 'Describe Topic'],
   handle({ apiVersion }, request, broker, rights) {
     requireGroupProtocol('share', broker);

@@ -1,5 +1,5 @@
 import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
-import { ShareFetchRequest, ShareFetchResponse } from '../../../common/protocol/messages/78-share-fetch.ts';
+import { SHARE_FETCH, type ShareFetchRequest } from '../../../common/protocol/messages/78-share-fetch.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import { bytesOf, type ShareFetchParams, type ShareFetchResult } from '../../share-delivery/share-fetch.ts';
 import type { ShareTopicPartition } from '../../share-delivery/share-log.ts';
@@ -25,8 +25,7 @@ const RECORD_LIMIT = 1;
  * Version 0 was for early access in Kafka 4.0 only.
  */
 export const shareFetch = defineHandler({
-  request: ShareFetchRequest,
-  response: ShareFetchResponse,
+  ...SHARE_FETCH,
   minVersion: 1,
   authorize: ['Read Group', 'Read Topic'],
   async handle(context, request, broker, rights) {

@@ -1,7 +1,4 @@
-import {
-  ShareAcknowledgeRequest,
-  ShareAcknowledgeResponse,
-} from '../../../common/protocol/messages/79-share-acknowledge.ts';
+import { SHARE_ACKNOWLEDGE } from '../../../common/protocol/messages/79-share-acknowledge.ts';
 import { FINAL_EPOCH } from '../../share-delivery/share-session.ts';
 import { defineHandler } from './handler.ts';
 import { acknowledgeAll, byTopic, LeaderHints, shareMember } from './share-acknowledgements.ts';
@@ -11,8 +8,7 @@ import { acknowledgeAll, byTopic, LeaderHints, shareMember } from './share-ackno
  * renewals of acquisition locks (KIP-1222). Version 0 was for early access in Kafka 4.0 only.
  */
 export const shareAcknowledge = defineHandler({
-  request: ShareAcknowledgeRequest,
-  response: ShareAcknowledgeResponse,
+  ...SHARE_ACKNOWLEDGE,
   minVersion: 1,
   authorize: ['Read Group', 'Read Topic'],
   async handle(context, request, broker, rights) {

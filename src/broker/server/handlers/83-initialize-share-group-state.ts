@@ -1,9 +1,6 @@
 import { SOFTWARE_NAME } from '../../../common/client/connection/client-connection.ts';
 import { failedAnswer } from '../../coordinator/share-state/share-state-apis.ts';
-import {
-  InitializeShareGroupStateRequest,
-  InitializeShareGroupStateResponse,
-} from '../../../common/protocol/messages/83-initialize-share-group-state.ts';
+import { INITIALIZE_SHARE_GROUP_STATE } from '../../../common/protocol/messages/83-initialize-share-group-state.ts';
 import { defineHandler } from './handler.ts';
 
 /**
@@ -12,8 +9,7 @@ import { defineHandler } from './handler.ts';
  * See {@link ShareCoordinator.initialize}.
  */
 export const initializeShareGroupState = defineHandler({
-  request: InitializeShareGroupStateRequest,
-  response: InitializeShareGroupStateResponse,
+  ...INITIALIZE_SHARE_GROUP_STATE,
   authorize: ['ClusterAction Cluster'],
   handle: ({ software }, request, broker) =>
     broker.shareCoordinator.initialize(request, software?.name === SOFTWARE_NAME),

@@ -1,8 +1,5 @@
 import { failedAnswer } from '../../coordinator/share-state/share-state-apis.ts';
-import {
-  ReadShareGroupStateRequest,
-  ReadShareGroupStateResponse,
-} from '../../../common/protocol/messages/84-read-share-group-state.ts';
+import { READ_SHARE_GROUP_STATE } from '../../../common/protocol/messages/84-read-share-group-state.ts';
 import { defineHandler } from './handler.ts';
 
 /**
@@ -11,8 +8,7 @@ import { defineHandler } from './handler.ts';
  * See {@link ShareCoordinator.read}.
  */
 export const readShareGroupState = defineHandler({
-  request: ReadShareGroupStateRequest,
-  response: ReadShareGroupStateResponse,
+  ...READ_SHARE_GROUP_STATE,
   authorize: ['ClusterAction Cluster'],
   handle: (_context, request, broker) => broker.shareCoordinator.read(request),
   failure: (request, errorCode, message) => failedAnswer('read', request, errorCode, message),

@@ -1,10 +1,7 @@
 import { SOFTWARE_NAME } from '../../../common/client/connection/client-connection.ts';
 import { ORDERED_PARTITIONS_MAX } from '../../coordinator/share-coordinator.ts';
 import { failedAnswer } from '../../coordinator/share-state/share-state-apis.ts';
-import {
-  WriteShareGroupStateRequest,
-  WriteShareGroupStateResponse,
-} from '../../../common/protocol/messages/85-write-share-group-state.ts';
+import { WRITE_SHARE_GROUP_STATE } from '../../../common/protocol/messages/85-write-share-group-state.ts';
 import { defineHandler } from './handler.ts';
 
 /**
@@ -14,8 +11,7 @@ import { defineHandler } from './handler.ts';
  * See {@link ShareCoordinator.write}.
  */
 export const writeShareGroupState = defineHandler({
-  request: WriteShareGroupStateRequest,
-  response: WriteShareGroupStateResponse,
+  ...WRITE_SHARE_GROUP_STATE,
   authorize: ['ClusterAction Cluster'],
   overlap: {
     reason: 'a shard applies the writes of one turn in their order, and only the wait for replicas overlaps',

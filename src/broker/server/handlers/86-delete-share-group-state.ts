@@ -1,8 +1,5 @@
 import { failedAnswer } from '../../coordinator/share-state/share-state-apis.ts';
-import {
-  DeleteShareGroupStateRequest,
-  DeleteShareGroupStateResponse,
-} from '../../../common/protocol/messages/86-delete-share-group-state.ts';
+import { DELETE_SHARE_GROUP_STATE } from '../../../common/protocol/messages/86-delete-share-group-state.ts';
 import { defineHandler } from './handler.ts';
 
 /**
@@ -11,8 +8,7 @@ import { defineHandler } from './handler.ts';
  * See {@link ShareCoordinator.delete}.
  */
 export const deleteShareGroupState = defineHandler({
-  request: DeleteShareGroupStateRequest,
-  response: DeleteShareGroupStateResponse,
+  ...DELETE_SHARE_GROUP_STATE,
   authorize: ['ClusterAction Cluster'],
   handle: (_context, request, broker) => broker.shareCoordinator.delete(request),
   failure: (request, errorCode, message) => failedAnswer('delete', request, errorCode, message),

@@ -1,8 +1,5 @@
 import { failedAnswer } from '../../coordinator/share-state/share-state-apis.ts';
-import {
-  ReadShareGroupStateSummaryRequest,
-  ReadShareGroupStateSummaryResponse,
-} from '../../../common/protocol/messages/87-read-share-group-state-summary.ts';
+import { READ_SHARE_GROUP_STATE_SUMMARY } from '../../../common/protocol/messages/87-read-share-group-state-summary.ts';
 import { defineHandler } from './handler.ts';
 
 /**
@@ -12,8 +9,7 @@ import { defineHandler } from './handler.ts';
  * See {@link ShareCoordinator.readSummary}.
  */
 export const readShareGroupStateSummary = defineHandler({
-  request: ReadShareGroupStateSummaryRequest,
-  response: ReadShareGroupStateSummaryResponse,
+  ...READ_SHARE_GROUP_STATE_SUMMARY,
   authorize: ['ClusterAction Cluster'],
   handle: (_context, request, broker) => broker.shareCoordinator.readSummary(request),
   failure: (request, errorCode, message) => failedAnswer('readSummary', request, errorCode, message),

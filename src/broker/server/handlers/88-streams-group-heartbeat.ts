@@ -5,8 +5,8 @@ import { isInternalTopic, topicNameProblem } from '../../metadata/topic-name.ts'
 import { errorName, Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { CreateTopicsResponse } from '../../../common/protocol/messages/19-create-topics.ts';
 import {
-  StreamsGroupHeartbeatRequest,
-  StreamsGroupHeartbeatResponse,
+  STREAMS_GROUP_HEARTBEAT,
+  type StreamsGroupHeartbeatRequest,
 } from '../../../common/protocol/messages/88-streams-group-heartbeat.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { ownRequestContext, type RequestContext } from '../network/request-context.ts';
@@ -25,8 +25,7 @@ const CREATE_TOPICS_VERSION = 7;
  * rights of its client.
  */
 export const streamsGroupHeartbeat = defineHandler({
-  request: StreamsGroupHeartbeatRequest,
-  response: StreamsGroupHeartbeatResponse,
+  ...STREAMS_GROUP_HEARTBEAT,
   authorize: ['Read Group', 'Describe Topic', 'Create Topic', 'Create Cluster'],
   async handle(context, request, broker, rights) {
     requireGroupProtocol('streams', broker);

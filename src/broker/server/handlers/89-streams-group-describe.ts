@@ -1,7 +1,7 @@
 import type { DescribedStreamsGroup } from '../../coordinator/group/streams/describe-streams-group.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import {
-  StreamsGroupDescribeRequest,
+  STREAMS_GROUP_DESCRIBE,
   StreamsGroupDescribeResponse,
 } from '../../../common/protocol/messages/89-streams-group-describe.ts';
 import { describeAuthorizedGroups, memberMessageOf } from './group-descriptions.ts';
@@ -15,8 +15,7 @@ const MEMBER = memberMessageOf(StreamsGroupDescribeResponse);
  * description of the topology, if asked for, and the assignor.
  */
 export const streamsGroupDescribe = defineHandler({
-  request: StreamsGroupDescribeRequest,
-  response: StreamsGroupDescribeResponse,
+  ...STREAMS_GROUP_DESCRIBE,
   authorize: ['Describe Group', 'Describe Topic'],
   handle({ apiVersion }, request, broker, rights) {
     requireGroupProtocol('streams', broker);

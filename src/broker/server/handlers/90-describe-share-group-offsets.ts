@@ -1,8 +1,8 @@
 import type { DescribedOffsetsGroup } from '../../coordinator/group/share/share-group-service.ts';
 import { errorCodeOf, Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  DescribeShareGroupOffsetsRequest,
-  DescribeShareGroupOffsetsResponse,
+  DESCRIBE_SHARE_GROUP_OFFSETS,
+  type DescribeShareGroupOffsetsRequest,
 } from '../../../common/protocol/messages/90-describe-share-group-offsets.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { defineHandler } from './handler.ts';
@@ -11,8 +11,7 @@ import { requireGroupProtocol } from './group-protocols.ts';
 
 /** DescribeShareGroupOffsets, v0 and v1: the start offsets of share groups (KIP-932). v1 adds the lag. */
 export const describeShareGroupOffsets = defineHandler({
-  request: DescribeShareGroupOffsetsRequest,
-  response: DescribeShareGroupOffsetsResponse,
+  ...DESCRIBE_SHARE_GROUP_OFFSETS,
   authorize: ['Describe Group', 'Describe Topic'],
   async handle(_context, request, broker, rights) {
     requireGroupProtocol('share', broker);

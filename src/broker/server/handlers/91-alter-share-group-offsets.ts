@@ -1,16 +1,12 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  AlterShareGroupOffsetsRequest,
-  AlterShareGroupOffsetsResponse,
-} from '../../../common/protocol/messages/91-alter-share-group-offsets.ts';
+import { ALTER_SHARE_GROUP_OFFSETS } from '../../../common/protocol/messages/91-alter-share-group-offsets.ts';
 import { awaitCurrentMetadata } from './55-describe-quorum.ts';
 import { defineHandler } from './handler.ts';
 import { requireGroupProtocol } from './group-protocols.ts';
 
 /** AlterShareGroupOffsets, v0: sets the start offsets of an empty share group (KIP-932). */
 export const alterShareGroupOffsets = defineHandler({
-  request: AlterShareGroupOffsetsRequest,
-  response: AlterShareGroupOffsetsResponse,
+  ...ALTER_SHARE_GROUP_OFFSETS,
   authorize: ['Read Group', 'Read Topic'],
   async handle(context, request, broker, rights) {
     requireGroupProtocol('share', broker);

@@ -1,15 +1,11 @@
 import { Errors } from '../../../common/protocol/errors.ts';
-import {
-  DeleteShareGroupOffsetsRequest,
-  DeleteShareGroupOffsetsResponse,
-} from '../../../common/protocol/messages/92-delete-share-group-offsets.ts';
+import { DELETE_SHARE_GROUP_OFFSETS } from '../../../common/protocol/messages/92-delete-share-group-offsets.ts';
 import { defineHandler } from './handler.ts';
 import { requireGroupProtocol } from './group-protocols.ts';
 
 /** DeleteShareGroupOffsets, v0: deletes an empty share group's offsets for topics (KIP-932). */
 export const deleteShareGroupOffsets = defineHandler({
-  request: DeleteShareGroupOffsetsRequest,
-  response: DeleteShareGroupOffsetsResponse,
+  ...DELETE_SHARE_GROUP_OFFSETS,
   authorize: ['Delete Group', 'Read Topic'],
   async handle(_context, request, broker, rights) {
     requireGroupProtocol('share', broker);

@@ -1,7 +1,4 @@
-import {
-  StreamsGroupTopologyDescriptionUpdateRequest,
-  StreamsGroupTopologyDescriptionUpdateResponse,
-} from '../../../common/protocol/messages/93-streams-group-topology-description-update.ts';
+import { STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE } from '../../../common/protocol/messages/93-streams-group-topology-description-update.ts';
 import { requireGroupProtocol } from './group-protocols.ts';
 import { defineHandler } from './handler.ts';
 
@@ -10,8 +7,7 @@ import { defineHandler } from './handler.ts';
  * for it (KIP-1331).
  */
 export const streamsGroupTopologyDescriptionUpdate = defineHandler({
-  request: StreamsGroupTopologyDescriptionUpdateRequest,
-  response: StreamsGroupTopologyDescriptionUpdateResponse,
+  ...STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE,
   authorize: ['Read Group'],
   async handle(_context, request, broker, rights) {
     requireGroupProtocol('streams', broker);

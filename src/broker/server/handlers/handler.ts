@@ -1,3 +1,4 @@
+import { type Api, apiKeyOf, apiNameOf } from '../../../common/protocol/api.ts';
 import {
   type Infer,
   type Input,
@@ -25,9 +26,7 @@ export interface HandlerDefinition<
   Response extends Message,
   Services,
   Declared extends Access,
-> {
-  readonly request: Request;
-  readonly response: Response;
+> extends Api<Request, Response> {
   /** The first version served; the first one defined if left out. */
   readonly minVersion?: number;
   /** The last version served; the last stable one defined if left out. */
@@ -137,16 +136,16 @@ function makeHandler<
   Declared extends Access,
 >(definition: HandlerDefinition<Request, Response, Services, Declared>): Handler<Services> {
   const { request, response } = definition;
-  if (request.apiKey === undefined) throw new Error(`${request.name} has no API key`);
+  const apiKey = apiKeyOf(definition);
   const { authorize } = definition;
   const isClusterAction =
     authorize.length > 0 && authorize.every(access => access === 'ClusterAction Cluster');
   const required = authorize.length === 1 && authorize[0]!.endsWith(' Cluster') ? authorize[0] : undefined;
-  const isAudited = isAdministrative(request.apiKey);
+  const isAudited = isAdministrative(apiKey);
   const failure = definition.failure ?? topLevelFailure<Response>(response);
   return {
-    apiKey: request.apiKey,
-    name: request.name.replace(/Request$/, ''),
+    apiKey,
+    name: apiNameOf(definition),
     minVersion: definition.minVersion ?? request.minVersion,
     maxVersion: definition.maxVersion ?? lastStableVersion(request),
     overlap: definition.overlap,
@@ -176,7 +175,7 @@ function makeHandler<
       const { authorizer } = services;
       if (!isAudited || authorizer === undefined) return answer;
       const audited = (result: unknown): unknown => {
-        for (const change of changesOf(request.apiKey!, body, result)) authorizer.logChange(context, change);
+        for (const change of changesOf(apiKey, body, result)) authorizer.logChange(context, change);
         return result;
       };
       return answer instanceof Promise ? answer.then(audited) : audited(answer);

@@ -1,7 +1,8 @@
-import { MESSAGES } from '../../../common/protocol/messages/index.ts';
 import { lastStableVersion } from './handler.ts';
 import type { ServedApi } from '../network/served-api.ts';
 import { brokerHandlers, controllerHandlers } from './index.ts';
+import { apiKeyOf, apiNameOf } from '../../../common/protocol/api.ts';
+import { KAFKA_APIS } from '../../../common/protocol/kafka-apis.ts';
 
 /**
  * `docs/reference/PROTOCOL.md`: every API of the protocol with its versions and whether this broker serves it, from the message
@@ -15,12 +16,14 @@ export function protocolDocument(
   const onBrokers = byKey(brokerApis);
   const onControllers = byKey(controllerApis);
   const known = new Map([...onControllers, ...onBrokers]);
-  const served = MESSAGES.filter(({ apiKey }) => isServed(known.get(apiKey)));
-  const rows = MESSAGES.map(({ apiKey, name, request }) => {
+  const served = KAFKA_APIS.filter(api => isServed(known.get(apiKeyOf(api))));
+  const rows = KAFKA_APIS.map(api => {
+    const { request } = api;
+    const apiKey = apiKeyOf(api);
     const handler = known.get(apiKey);
     return [
       String(apiKey),
-      name,
+      apiNameOf(api),
       versions(request.minVersion, lastStableVersion(request)),
       isServed(handler) ? versions(handler.minVersion, handler.maxVersion) : 'not yet',
       request.listeners.join(', '),
@@ -32,7 +35,7 @@ export function protocolDocument(
     '# The protocol',
     '',
     'Printed from the code by `npm run docs`; a test holds this page against it.',
-    `${served.length} of ${MESSAGES.length} APIs are served.`,
+    `${served.length} of ${KAFKA_APIS.length} APIs are served.`,
     '',
     'ApiVersions advertises an API in the versions that are served. An API that is *not yet* served is not advertised, and',
     'answers UNSUPPORTED_VERSION at every version. *Defined* are the versions of Kafka 4.4 and those',

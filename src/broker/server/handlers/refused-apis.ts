@@ -1,5 +1,6 @@
+import { apiKeyOf } from '../../../common/protocol/api.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { MESSAGES } from '../../../common/protocol/messages/index.ts';
+import { KAFKA_APIS } from '../../../common/protocol/kafka-apis.ts';
 import { defineNodeHandler } from './handler.ts';
 import type { Handler, Refusal } from '../network/served-api.ts';
 import type { ListenerKind } from '../network/request-context.ts';
@@ -20,12 +21,12 @@ export function refusedApis(
   served: readonly { readonly apiKey: number }[],
 ): Handler<NodeServices>[] {
   const servedKeys = new Set(served.map(({ apiKey }) => apiKey));
-  return MESSAGES.filter(
-    ({ apiKey, request }) => request.listeners.includes(kind) && !servedKeys.has(apiKey),
-  ).map(({ request, response }) => {
+  const unserved = KAFKA_APIS.filter(
+    api => api.request.listeners.includes(kind) && !servedKeys.has(apiKeyOf(api)),
+  );
+  return unserved.map(api => {
     const handler = defineNodeHandler({
-      request,
-      response,
+      ...api,
       authorize: [],
       handle() {
         throw new KafkaError(NOT_IMPLEMENTED.errorCode, NOT_IMPLEMENTED.message);

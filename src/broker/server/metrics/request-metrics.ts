@@ -1,8 +1,9 @@
 import { LatencyHistogram } from '../../../common/base/metrics/latency-histogram.ts';
 import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
+import { apiKeyOf, apiNameOf } from '../../../common/protocol/api.ts';
 import { errorName } from '../../../common/protocol/errors.ts';
-import { MESSAGES } from '../../../common/protocol/messages/index.ts';
+import { KAFKA_APIS } from '../../../common/protocol/kafka-apis.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import { writeQuantiles } from './quantiles.ts';
 import type { RequestRecorder, RequestTimes } from '../network/request-recorder.ts';
@@ -96,8 +97,8 @@ export class RequestMetrics implements RequestRecorder {
   private apiOf(apiKey: number): ApiMetrics {
     const known = this.apis[apiKey];
     if (known !== undefined) return known;
-    const request = MESSAGES.find(message => message.apiKey === apiKey)?.request.name ?? String(apiKey);
-    const api = new ApiMetrics(request.replace(/Request$/, ''));
+    const defined = KAFKA_APIS.find(each => apiKeyOf(each) === apiKey);
+    const api = new ApiMetrics(defined === undefined ? String(apiKey) : apiNameOf(defined));
     this.apis[apiKey] = api;
     return api;
   }

@@ -1,4 +1,4 @@
-import type { Message } from '../../../common/protocol/schema.ts';
+import type { Api } from '../../../common/protocol/api.ts';
 import type { Authorizer } from '../../access/authorizer.ts';
 import type { RequestContext } from './request-context.ts';
 import type { Access } from '../../access/access.ts';
@@ -45,7 +45,7 @@ export interface AuthorizingNode {
  * A registered API. ApiVersions lists it, unless it has a {@link Refusal}. `Services` are the services of the
  * broker, of the controller, or the services that every node has.
  */
-export interface Handler<Services> extends ServedApi {
+export interface Handler<Services> extends ServedApi, Api {
   /** Undefined if a request waits until all earlier requests of its connection have ended. */
   readonly overlap: Overlap<unknown> | undefined;
   /**
@@ -53,8 +53,6 @@ export interface Handler<Services> extends ServedApi {
    * counts it.
    */
   isExempt(context: RequestContext, request: unknown, node: AuthorizingNode): boolean;
-  readonly request: Message;
-  readonly response: Message;
   prepare?(request: unknown, services: Services, context: RequestContext): Promise<void> | undefined;
   handle(context: RequestContext, request: unknown, services: Services): unknown;
   failure(request: unknown, errorCode: number, message: string | null, context: RequestContext): unknown;

@@ -8,7 +8,7 @@ import type {
   CreateTopicsResponse,
 } from '../../../common/protocol/messages/19-create-topics.ts';
 import type { AlterConfigsRequest } from '../../../common/protocol/messages/33-alter-configs.ts';
-import { EnvelopeRequest, EnvelopeResponse } from '../../../common/protocol/messages/58-envelope.ts';
+import { ENVELOPE } from '../../../common/protocol/messages/58-envelope.ts';
 import type { Authorizer } from '../../access/authorizer.ts';
 import type { BrokerToControllerChannel } from '../../channels/controller/broker-to-controller-channel.ts';
 import type { ControllerServices } from './controller-services.ts';
@@ -17,8 +17,6 @@ import type { RequestContext } from '../network/request-context.ts';
 import { serializePrincipal } from '../../access/kafka-principal.ts';
 import { decodeResponse, encodeRequest } from '../network/request-codec.ts';
 import { isForAnotherController } from './not-controller.ts';
-
-const ENVELOPE = { request: EnvelopeRequest, response: EnvelopeResponse };
 
 /** Checks one resource of a request that changes configurations. Rejects with `KafkaError` to refuse it. */
 export type ResourceCheck = (resource: Resource) => Promise<void>;

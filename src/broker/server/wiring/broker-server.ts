@@ -10,10 +10,7 @@ import { readCleanStop, writeCleanStop } from '../../log/directories/clean-stop-
 import { BatchOffloader } from '../../log/append/batch-offloader.ts';
 import { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
-import {
-  AlterPartitionRequest,
-  AlterPartitionResponse,
-} from '../../../common/protocol/messages/56-alter-partition.ts';
+import { ALTER_PARTITION } from '../../../common/protocol/messages/56-alter-partition.ts';
 import { retentionPauseHold } from '../../metadata/retention-pause.ts';
 import { RemoteLeaderEndPoint } from '../../replication/follower/leader-end-point.ts';
 import { mirrorsOf } from '../../metadata/mirrors.ts';
@@ -91,7 +88,6 @@ const TELEMETRY_APIS: ReadonlySet<number> = new Set([
   ApiKeys.GET_TELEMETRY_SUBSCRIPTIONS,
   ApiKeys.PUSH_TELEMETRY,
 ]);
-const ALTER_PARTITION = { request: AlterPartitionRequest, response: AlterPartitionResponse };
 
 export interface BrokerServerOptions extends RoleOptions {
   readonly tls: TlsStores;

@@ -6,10 +6,7 @@ import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  DescribeClusterRequest,
-  DescribeClusterResponse,
-} from '../../../common/protocol/messages/60-describe-cluster.ts';
+import { DESCRIBE_CLUSTER } from '../../../common/protocol/messages/60-describe-cluster.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { Scheduler } from '../../../common/runtime/scheduler.ts';
 import type { SharedServer } from './shared-server.ts';
@@ -42,8 +39,6 @@ const STARTED_PERIOD_MS = 2_000;
 const PROBE_TIMEOUT_MS = 1_500;
 const CONTROLLER_ENDPOINTS = 2;
 const ENDPOINT_TYPE_MAX_VERSION = 1;
-
-const DESCRIBE_CLUSTER = { request: DescribeClusterRequest, response: DescribeClusterResponse };
 
 /**
  * Logs every few seconds what the start of a node is waiting for. If that is the quorum, it connects to each controller

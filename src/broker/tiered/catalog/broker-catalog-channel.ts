@@ -1,14 +1,11 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import { FETCH, fetchRequestOf, partitionAnswersOf } from '../../../common/client/cluster/fetch.ts';
+import { fetchRequestOf, partitionAnswersOf } from '../../../common/client/cluster/fetch.ts';
 import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
-import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../common/protocol/messages/02-list-offsets.ts';
+import { FETCH, type FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import { LIST_OFFSETS } from '../../../common/protocol/messages/02-list-offsets.ts';
 import type { Leadership } from '../../../common/protocol/request-stamp.ts';
 import { CONSUMER, type FetchParams } from '../../replication/fetch/fetch-params.ts';
 import { FINAL_EPOCH, NO_SESSION } from '../../replication/fetch/fetch-session.ts';
@@ -30,7 +27,6 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { createTopicsOnDemand } from '../../channels/controller/controller-requests.ts';
 
 const TOPIC = InternalTopic.REMOTE_LOG_METADATA;
-const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
 const TIMESTAMPS = { latest: -1, earliest: -2 } as const;
 /** The first version of ListOffsets in which a new leader answers OFFSET_NOT_AVAILABLE instead of too low an offset. */
 const LIST_OFFSETS_MIN_VERSION = 5;

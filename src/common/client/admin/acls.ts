@@ -1,6 +1,6 @@
-import { DescribeAclsRequest, DescribeAclsResponse } from '../../protocol/messages/29-describe-acls.ts';
-import { CreateAclsRequest, CreateAclsResponse } from '../../protocol/messages/30-create-acls.ts';
-import { DeleteAclsRequest, DeleteAclsResponse } from '../../protocol/messages/31-delete-acls.ts';
+import { DESCRIBE_ACLS } from '../../protocol/messages/29-describe-acls.ts';
+import { CREATE_ACLS } from '../../protocol/messages/30-create-acls.ts';
+import { DELETE_ACLS } from '../../protocol/messages/31-delete-acls.ts';
 import {
   type Acl,
   AclOperationCode,
@@ -33,12 +33,7 @@ export const ANY_ACL: AclFilter = {
 
 /** Rejects with SECURITY_DISABLED if the cluster has no authorizer. */
 export async function listAcls(client: ClusterClient, filter: AclFilter = ANY_ACL): Promise<Acl[]> {
-  const { resources } = await client.ask(
-    'list the ACLs',
-    { request: DescribeAclsRequest, response: DescribeAclsResponse },
-    requestOf(filter),
-    topLevel,
-  );
+  const { resources } = await client.ask('list the ACLs', DESCRIBE_ACLS, requestOf(filter), topLevel);
   return resources.flatMap(({ resourceType, resourceName, patternType, acls }) =>
     acls.map(acl => ({ resourceType, resourceName, patternType, ...acl })),
   );
@@ -47,7 +42,7 @@ export async function listAcls(client: ClusterClient, filter: AclFilter = ANY_AC
 export async function createAcls(client: ClusterClient, acls: readonly Acl[]): Promise<void> {
   const { results } = await client.ask(
     'create ACLs',
-    { request: CreateAclsRequest, response: CreateAclsResponse },
+    CREATE_ACLS,
     { creations: acls.map(({ patternType, ...acl }) => ({ ...acl, resourcePatternType: patternType })) },
     () => undefined,
   );
@@ -58,7 +53,7 @@ export async function createAcls(client: ClusterClient, acls: readonly Acl[]): P
 export async function deleteAcls(client: ClusterClient, filters: readonly AclFilter[]): Promise<Acl[]> {
   const { filterResults } = await client.ask(
     'delete ACLs',
-    { request: DeleteAclsRequest, response: DeleteAclsResponse },
+    DELETE_ACLS,
     { filters: filters.map(requestOf) },
     () => undefined,
   );

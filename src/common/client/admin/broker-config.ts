@@ -1,7 +1,4 @@
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../protocol/messages/32-describe-configs.ts';
+import { DESCRIBE_CONFIGS } from '../../protocol/messages/32-describe-configs.ts';
 import { type ClusterClient, failOn } from '../cluster/cluster-client.ts';
 import type { BrokerDescription } from '../cluster/cluster-nodes.ts';
 import { ConfigType } from './configs.ts';
@@ -37,16 +34,11 @@ export async function describeBrokerConfig(
   { id, host, port }: BrokerDescription,
 ): Promise<BrokerConfigEntry[]> {
   const what = `ask broker ${id} for its configuration`;
-  const { results } = await client.send(
-    what,
-    { host, port },
-    { request: DescribeConfigsRequest, response: DescribeConfigsResponse },
-    {
-      resources: [{ resourceType: ConfigType.broker, resourceName: String(id), configurationKeys: null }],
-      includeSynonyms: true,
-      includeDocumentation: false,
-    },
-  );
+  const { results } = await client.send(what, { host, port }, DESCRIBE_CONFIGS, {
+    resources: [{ resourceType: ConfigType.broker, resourceName: String(id), configurationKeys: null }],
+    includeSynonyms: true,
+    includeDocumentation: false,
+  });
   for (const result of results) failOn(what, result);
   return results.flatMap(({ configs }) =>
     configs.map(({ name, isSensitive, readOnly, synonyms }) => ({

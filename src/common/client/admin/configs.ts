@@ -8,17 +8,14 @@ import {
 import type { HostAndPort } from '../connection/network-client.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
+  DESCRIBE_CONFIGS,
+  type DescribeConfigsResponse,
 } from '../../protocol/messages/32-describe-configs.ts';
 import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
+  INCREMENTAL_ALTER_CONFIGS,
+  type IncrementalAlterConfigsRequest,
 } from '../../protocol/messages/44-incremental-alter-configs.ts';
-import {
-  ListConfigResourcesRequest,
-  ListConfigResourcesResponse,
-} from '../../protocol/messages/74-list-config-resources.ts';
+import { LIST_CONFIG_RESOURCES } from '../../protocol/messages/74-list-config-resources.ts';
 import type { Infer } from '../../protocol/schema.ts';
 import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
 
@@ -72,7 +69,7 @@ export function isOwn(type: ConfigType, name: string, { configSource }: ConfigEn
 export async function listConfigResources(client: ClusterClient, type: ConfigType): Promise<string[]> {
   const { configResources } = await client.ask(
     'list configurations',
-    { request: ListConfigResourcesRequest, response: ListConfigResourcesResponse },
+    LIST_CONFIG_RESOURCES,
     version => {
       if (version >= 1) return { resourceTypes: [type] };
       // Version 0 lists only client metrics, and has no field for the type.
@@ -108,7 +105,7 @@ export async function describeConfigs(
   const { results } = await client.askAt(
     from,
     'describe configurations',
-    { request: DescribeConfigsRequest, response: DescribeConfigsResponse },
+    DESCRIBE_CONFIGS,
     {
       resources: names.map(resourceName => ({
         resourceType: type,
@@ -137,7 +134,7 @@ export async function ownSettings(
   const { results } = await client.askAt(
     from,
     `describe configurations of ${from === undefined ? 'topics' : `${from.host}:${from.port}`}`,
-    { request: DescribeConfigsRequest, response: DescribeConfigsResponse },
+    DESCRIBE_CONFIGS,
     {
       resources: resources.map(({ type, name }) => ({
         resourceType: type,
@@ -255,7 +252,7 @@ async function alterOne(
 ): Promise<void> {
   await client.ask(
     what,
-    { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse },
+    INCREMENTAL_ALTER_CONFIGS,
     { resources: [resource], validateOnly },
     ({ responses }) => responses[0],
   );
@@ -270,7 +267,7 @@ async function alterResources(
   const { responses } = await client.askAt(
     from,
     'change configurations',
-    { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse },
+    INCREMENTAL_ALTER_CONFIGS,
     {
       resources: resources.map(({ type, name, changes }) => ({
         resourceType: type,

@@ -1,19 +1,7 @@
-import {
-  CreateDelegationTokenRequest,
-  CreateDelegationTokenResponse,
-} from '../../protocol/messages/38-create-delegation-token.ts';
-import {
-  RenewDelegationTokenRequest,
-  RenewDelegationTokenResponse,
-} from '../../protocol/messages/39-renew-delegation-token.ts';
-import {
-  ExpireDelegationTokenRequest,
-  ExpireDelegationTokenResponse,
-} from '../../protocol/messages/40-expire-delegation-token.ts';
-import {
-  DescribeDelegationTokenRequest,
-  DescribeDelegationTokenResponse,
-} from '../../protocol/messages/41-describe-delegation-token.ts';
+import { CREATE_DELEGATION_TOKEN } from '../../protocol/messages/38-create-delegation-token.ts';
+import { RENEW_DELEGATION_TOKEN } from '../../protocol/messages/39-renew-delegation-token.ts';
+import { EXPIRE_DELEGATION_TOKEN } from '../../protocol/messages/40-expire-delegation-token.ts';
+import { DESCRIBE_DELEGATION_TOKEN } from '../../protocol/messages/41-describe-delegation-token.ts';
 import type { Int64 } from '../../base/int64.ts';
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
 
@@ -49,7 +37,7 @@ export async function createToken(
 ): Promise<DelegationToken> {
   const answer = await client.ask(
     'create a delegation token',
-    { request: CreateDelegationTokenRequest, response: CreateDelegationTokenResponse },
+    CREATE_DELEGATION_TOKEN,
     version => ({
       renewers: [...renewers],
       maxLifetimeMs,
@@ -78,7 +66,7 @@ export async function createToken(
 export async function renewToken(client: ClusterClient, hmac: Buffer, renewPeriodMs: number): Promise<Int64> {
   const { expiryTimestampMs } = await client.ask(
     'renew the delegation token',
-    { request: RenewDelegationTokenRequest, response: RenewDelegationTokenResponse },
+    RENEW_DELEGATION_TOKEN,
     { hmac, renewPeriodMs },
     topLevel,
   );
@@ -93,7 +81,7 @@ export async function expireToken(
 ): Promise<Int64> {
   const { expiryTimestampMs } = await client.ask(
     'expire the delegation token',
-    { request: ExpireDelegationTokenRequest, response: ExpireDelegationTokenResponse },
+    EXPIRE_DELEGATION_TOKEN,
     { hmac, expiryTimePeriodMs },
     topLevel,
   );
@@ -107,7 +95,7 @@ export async function describeTokens(
 ): Promise<DelegationToken[]> {
   const { tokens } = await client.ask(
     'describe delegation tokens',
-    { request: DescribeDelegationTokenRequest, response: DescribeDelegationTokenResponse },
+    DESCRIBE_DELEGATION_TOKEN,
     { owners: owners.length === 0 ? null : [...owners] },
     topLevel,
   );

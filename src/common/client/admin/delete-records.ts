@@ -1,6 +1,6 @@
 import type { Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { DeleteRecordsRequest, DeleteRecordsResponse } from '../../protocol/messages/21-delete-records.ts';
+import { DELETE_RECORDS } from '../../protocol/messages/21-delete-records.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
 import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS } from '../cluster/cluster-client.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
@@ -30,18 +30,13 @@ export async function deleteRecords(
     results.set(partitionKey(point.topic, point.partition), leaders.noLeaderError(point));
   await Promise.all(
     groups.map(async ({ leader, items }) => {
-      const { topics } = await client.send(
-        'delete records',
-        leader,
-        { request: DeleteRecordsRequest, response: DeleteRecordsResponse },
-        {
-          topics: Array.from(byTopic(items), ([name, each]) => ({
-            name,
-            partitions: each.map(({ partition, offset }) => ({ partitionIndex: partition, offset })),
-          })),
-          timeoutMs: REQUEST_TIMEOUT_MS,
-        },
-      );
+      const { topics } = await client.send('delete records', leader, DELETE_RECORDS, {
+        topics: Array.from(byTopic(items), ([name, each]) => ({
+          name,
+          partitions: each.map(({ partition, offset }) => ({ partitionIndex: partition, offset })),
+        })),
+        timeoutMs: REQUEST_TIMEOUT_MS,
+      });
       for (const { name, partitions } of topics) {
         for (const { partitionIndex, lowWatermark, errorCode } of partitions) {
           const key = partitionKey(name, partitionIndex);

@@ -1,8 +1,8 @@
 import type { HostAndPort } from '../connection/network-client.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import {
-  DescribeCausesRequest,
-  DescribeCausesResponse,
+  DESCRIBE_CAUSES,
+  type DescribeCausesResponse,
 } from '../../protocol/messages/30000-describe-causes.ts';
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
 
@@ -24,12 +24,17 @@ export async function describeBroker(
   id: number,
   { host, port }: HostAndPort,
 ): Promise<(DescribeCausesResponse & { readonly clock: ClockOffset }) | undefined> {
-  const api = { request: DescribeCausesRequest, response: DescribeCausesResponse };
   const body = { subjectType: 'broker', subjectName: String(id) };
   const { clock } = client.runtime;
   const askedMs = clock.wallMs();
   try {
-    const answer = await client.askAt({ host, port }, `describe broker ${id}`, api, body, topLevel);
+    const answer = await client.askAt(
+      { host, port },
+      `describe broker ${id}`,
+      DESCRIBE_CAUSES,
+      body,
+      topLevel,
+    );
     const toldMs = Number(answer.brokerTimestamp);
     return { ...answer, clock: { minMs: toldMs - clock.wallMs(), maxMs: toldMs - askedMs } };
   } catch (error) {

@@ -1,5 +1,5 @@
 import { Errors, type KafkaError } from '../../protocol/errors.ts';
-import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messages/43-elect-leaders.ts';
+import { ELECT_LEADERS } from '../../protocol/messages/43-elect-leaders.ts';
 import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 
@@ -29,7 +29,7 @@ export async function electLeaders(
     }));
   const { replicaElectionResults } = await client.ask(
     'elect leaders',
-    { request: ElectLeadersRequest, response: ElectLeadersResponse },
+    ELECT_LEADERS,
     { electionType: type, topicPartitions: topicPartitions ?? null, timeoutMs: REQUEST_TIMEOUT_MS },
     topLevel,
   );

@@ -1,6 +1,6 @@
 import { Errors, type KafkaError } from '../../protocol/errors.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
-import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/messages/57-update-features.ts';
+import { API_VERSIONS, type ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
+import { UPDATE_FEATURES } from '../../protocol/messages/57-update-features.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 import {
   CLIENT_ID,
@@ -31,7 +31,7 @@ export function askApiVersions(client: ClusterClient, from?: HostAndPort): Promi
   return client.askAt(
     from,
     'ask for the versions of APIs and features',
-    { request: ApiVersionsRequest, response: ApiVersionsResponse },
+    API_VERSIONS,
     { clientSoftwareName: CLIENT_ID, clientSoftwareVersion: '1' },
     topLevel,
   );
@@ -67,7 +67,7 @@ export async function updateFeatures(
   try {
     const { results } = await client.ask(
       'change features',
-      { request: UpdateFeaturesRequest, response: UpdateFeaturesResponse },
+      UPDATE_FEATURES,
       {
         timeoutMs: REQUEST_TIMEOUT_MS,
         featureUpdates: Array.from(levels, ([feature, maxVersionLevel]) => ({

@@ -1,12 +1,12 @@
 import { type Int64, type Offset, sub64 } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { DescribeGroupsRequest, DescribeGroupsResponse } from '../../protocol/messages/15-describe-groups.ts';
-import { ListGroupsRequest, ListGroupsResponse } from '../../protocol/messages/16-list-groups.ts';
-import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../protocol/messages/42-delete-groups.ts';
-import { OffsetDeleteRequest, OffsetDeleteResponse } from '../../protocol/messages/47-offset-delete.ts';
+import { DESCRIBE_GROUPS } from '../../protocol/messages/15-describe-groups.ts';
+import { LIST_GROUPS } from '../../protocol/messages/16-list-groups.ts';
+import { DELETE_GROUPS } from '../../protocol/messages/42-delete-groups.ts';
+import { OFFSET_DELETE } from '../../protocol/messages/47-offset-delete.ts';
 import {
-  ConsumerGroupDescribeRequest,
-  ConsumerGroupDescribeResponse,
+  CONSUMER_GROUP_DESCRIBE,
+  type ConsumerGroupDescribeResponse,
 } from '../../protocol/messages/69-consumer-group-describe.ts';
 import { type ClusterClient, hasCode, topLevel } from '../cluster/cluster-client.ts';
 import { LATEST, listOffsets, REPORT_WAIT_MS } from '../cluster/list-offsets.ts';
@@ -79,13 +79,7 @@ export async function listGroups(client: ClusterClient): Promise<ListedGroup[]> 
 
 /** Lists the groups that one broker coordinates. */
 export async function listGroupsAt(client: ClusterClient, broker: HostAndPort): Promise<ListedGroup[]> {
-  const { groups } = await client.askAt(
-    broker,
-    'list the groups',
-    { request: ListGroupsRequest, response: ListGroupsResponse },
-    {},
-    topLevel,
-  );
+  const { groups } = await client.askAt(broker, 'list the groups', LIST_GROUPS, {}, topLevel);
   return groups.map(({ groupId, protocolType, groupState, groupType }) => ({
     id: groupId,
     protocolType,
@@ -133,7 +127,7 @@ export async function describeClassicGroup(client: ClusterClient, id: string): P
     client,
     id,
     `describe group ${id}`,
-    { request: DescribeGroupsRequest, response: DescribeGroupsResponse },
+    DESCRIBE_GROUPS,
     { groups: [id] },
     ({ groups: [group] }) => {
       // Before version 6, a missing group is reported with the state Dead.
@@ -161,7 +155,7 @@ export async function describeConsumerGroup(client: ClusterClient, id: string): 
     client,
     id,
     `describe group ${id}`,
-    { request: ConsumerGroupDescribeRequest, response: ConsumerGroupDescribeResponse },
+    CONSUMER_GROUP_DESCRIBE,
     { groupIds: [id], includeAuthorizedOperations: false },
     response => response.groups[0],
   );
@@ -238,7 +232,7 @@ export async function deleteGroup(client: ClusterClient, id: string): Promise<vo
     client,
     id,
     `delete group ${id}`,
-    { request: DeleteGroupsRequest, response: DeleteGroupsResponse },
+    DELETE_GROUPS,
     { groupsNames: [id] },
     response => response.results[0],
   );
@@ -254,7 +248,7 @@ export async function deleteOffsets(
     client,
     id,
     `delete offsets of group ${id}`,
-    { request: OffsetDeleteRequest, response: OffsetDeleteResponse },
+    OFFSET_DELETE,
     {
       groupId: id,
       topics: Array.from(byTopic(partitions), ([name, own]) => ({

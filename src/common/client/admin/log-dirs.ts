@@ -1,16 +1,11 @@
 import { Errors } from '../../protocol/errors.ts';
+import { ALTER_REPLICA_LOG_DIRS } from '../../protocol/messages/34-alter-replica-log-dirs.ts';
 import {
-  AlterReplicaLogDirsRequest,
-  AlterReplicaLogDirsResponse,
-} from '../../protocol/messages/34-alter-replica-log-dirs.ts';
-import {
-  DescribeLogDirsRequest,
-  DescribeLogDirsResponse,
+  DESCRIBE_LOG_DIRS,
+  type DescribeLogDirsRequest,
+  type DescribeLogDirsResponse,
 } from '../../protocol/messages/35-describe-log-dirs.ts';
-import {
-  RemoveKeptFilesRequest,
-  RemoveKeptFilesResponse,
-} from '../../protocol/messages/30004-remove-kept-files.ts';
+import { REMOVE_KEPT_FILES } from '../../protocol/messages/30004-remove-kept-files.ts';
 import { type ClusterClient, failOn } from '../cluster/cluster-client.ts';
 import type { BrokerDescription } from '../cluster/cluster-nodes.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
@@ -59,12 +54,7 @@ export async function askForLogDirs(
   extras: Partial<DescribeLogDirsRequest> = {},
 ): Promise<DescribeLogDirsResponse> {
   const what = `ask broker ${id} for its log directories`;
-  const answer = await client.send(
-    what,
-    { host, port },
-    { request: DescribeLogDirsRequest, response: DescribeLogDirsResponse },
-    { topics: null, ...extras },
-  );
+  const answer = await client.send(what, { host, port }, DESCRIBE_LOG_DIRS, { topics: null, ...extras });
   failOn(what, answer);
   return answer;
 }
@@ -88,9 +78,9 @@ export async function removeKeptFiles(
   { id, host, port }: Broker,
   files: readonly KeptFile[],
 ): Promise<void> {
-  const api = { request: RemoveKeptFilesRequest, response: RemoveKeptFilesResponse };
   const what = `remove kept files of broker ${id}`;
-  for (const { path } of files) failOn(what, await client.send(what, { host, port }, api, { paths: [path] }));
+  for (const { path } of files)
+    failOn(what, await client.send(what, { host, port }, REMOVE_KEPT_FILES, { paths: [path] }));
 }
 
 /** The log directories of one broker, with all replicas or with those of `partitions`. */
@@ -154,7 +144,7 @@ export async function moveReplicas<T extends ReplicaPlace>(
   const { results } = await client.send(
     `move replicas of broker ${id}`,
     { host, port },
-    { request: AlterReplicaLogDirsRequest, response: AlterReplicaLogDirsResponse },
+    ALTER_REPLICA_LOG_DIRS,
     {
       dirs: Array.from(directories, ([path, each]) => ({
         path,

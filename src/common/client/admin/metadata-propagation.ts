@@ -2,10 +2,7 @@ import { type Int64, sub64 } from '../../base/int64.ts';
 import { within } from '../../runtime/waits.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 import { KafkaError } from '../../protocol/errors.ts';
-import {
-  DescribeClusterRequest,
-  DescribeClusterResponse,
-} from '../../protocol/messages/60-describe-cluster.ts';
+import { DESCRIBE_CLUSTER } from '../../protocol/messages/60-describe-cluster.ts';
 import { AclOperationCode } from '../../security/acl/acl.ts';
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
 import { askApiVersions } from './features.ts';
@@ -38,7 +35,7 @@ export async function awaitPropagation(client: ClusterClient): Promise<void> {
 async function awaitBrokers(client: ClusterClient, wait: { readonly isOver: boolean }): Promise<void> {
   const { brokers, clusterAuthorizedOperations } = await client.ask(
     'describe the cluster',
-    { request: DescribeClusterRequest, response: DescribeClusterResponse },
+    DESCRIBE_CLUSTER,
     { includeClusterAuthorizedOperations: true },
     topLevel,
   );

@@ -1,12 +1,16 @@
 import { compareText } from '../../base/collections/lists.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../protocol/errors.ts';
 import {
-  AlterMirrorRequest,
-  AlterMirrorResponse,
+  ALTER_MIRROR,
+  type AlterMirrorRequest,
   type MirrorAction,
 } from '../../protocol/messages/30007-alter-mirror.ts';
 import { DESCRIBE_MIRRORS, type DescribedMirror } from '../../protocol/messages/30008-describe-mirrors.ts';
-import { CheckMirrorRequest, CheckMirrorResponse } from '../../protocol/messages/30009-check-mirror.ts';
+import {
+  CHECK_MIRROR,
+  type CheckMirrorRequest,
+  type CheckMirrorResponse,
+} from '../../protocol/messages/30009-check-mirror.ts';
 import type { CopyProgress, MirrorNote, MirrorSelection } from '../../protocol/mirror-structs.ts';
 import { randomUuid } from '../../base/uuid.ts';
 import type { Input } from '../../protocol/schema.ts';
@@ -15,8 +19,6 @@ import { RetryTimer } from '../cluster/retry-timer.ts';
 import { comparePartitions, partitionKey } from '../cluster/topic-partition.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 
-const ALTER_MIRROR = { request: AlterMirrorRequest, response: AlterMirrorResponse };
-const CHECK_MIRROR = { request: CheckMirrorRequest, response: CheckMirrorResponse };
 /** A broker may need several attempts of its own to find out that the source does not answer. */
 const CHECK_TIMEOUT_MS = 120_000;
 /** A coordinator that loses power never answers, and the promotion must have time left to ask its successor. */

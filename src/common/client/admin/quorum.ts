@@ -1,11 +1,8 @@
 import { parseQuorumVoter } from '../../config/listeners.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { DescribeQuorumRequest, DescribeQuorumResponse } from '../../protocol/messages/55-describe-quorum.ts';
-import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../protocol/messages/80-add-raft-voter.ts';
-import {
-  RemoveRaftVoterRequest,
-  RemoveRaftVoterResponse,
-} from '../../protocol/messages/81-remove-raft-voter.ts';
+import { DESCRIBE_QUORUM, type DescribeQuorumResponse } from '../../protocol/messages/55-describe-quorum.ts';
+import { ADD_RAFT_VOTER, type AddRaftVoterRequest } from '../../protocol/messages/80-add-raft-voter.ts';
+import { REMOVE_RAFT_VOTER } from '../../protocol/messages/81-remove-raft-voter.ts';
 import type { Infer } from '../../protocol/schema.ts';
 import { type ClusterClient, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
@@ -35,7 +32,7 @@ export async function describeQuorum(client: ClusterClient, from?: HostAndPort):
   const answer = await client.askAt(
     from,
     what,
-    { request: DescribeQuorumRequest, response: DescribeQuorumResponse },
+    DESCRIBE_QUORUM,
     { topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] },
     response => (response.errorCode === Errors.NONE ? response.topics[0]?.partitions[0] : response),
   );
@@ -69,7 +66,7 @@ export async function configuredVoters(
 export async function addVoter(client: ClusterClient, voter: NewVoter): Promise<void> {
   await client.ask(
     `add voter ${voter.voterId} to the metadata quorum`,
-    { request: AddRaftVoterRequest, response: AddRaftVoterResponse },
+    ADD_RAFT_VOTER,
     { ...voter, clusterId: null, timeoutMs: REQUEST_TIMEOUT_MS },
     topLevel,
   );
@@ -84,7 +81,7 @@ export async function removeVoter(
 ): Promise<void> {
   await client.ask(
     `remove voter ${id} from the metadata quorum`,
-    { request: RemoveRaftVoterRequest, response: RemoveRaftVoterResponse },
+    REMOVE_RAFT_VOTER,
     { clusterId, voterId: id, voterDirectoryId: directoryId },
     topLevel,
   );

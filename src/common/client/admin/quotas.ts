@@ -1,11 +1,5 @@
-import {
-  DescribeClientQuotasRequest,
-  DescribeClientQuotasResponse,
-} from '../../protocol/messages/48-describe-client-quotas.ts';
-import {
-  AlterClientQuotasRequest,
-  AlterClientQuotasResponse,
-} from '../../protocol/messages/49-alter-client-quotas.ts';
+import { DESCRIBE_CLIENT_QUOTAS } from '../../protocol/messages/48-describe-client-quotas.ts';
+import { ALTER_CLIENT_QUOTAS } from '../../protocol/messages/49-alter-client-quotas.ts';
 import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
 
 /** Entity names by entity type: `user`, `client-id` or `ip`. `null` names the default entity of a type. */
@@ -38,7 +32,7 @@ export async function describeQuotas(
 ): Promise<EntityQuotas[]> {
   const { entries } = await client.ask(
     'describe quotas',
-    { request: DescribeClientQuotasRequest, response: DescribeClientQuotasResponse },
+    DESCRIBE_CLIENT_QUOTAS,
     {
       components: matches.map(({ type, name }) => ({
         entityType: type,
@@ -63,7 +57,7 @@ export async function alterQuotas(
 ): Promise<void> {
   const { entries } = await client.ask(
     'change quotas',
-    { request: AlterClientQuotasRequest, response: AlterClientQuotasResponse },
+    ALTER_CLIENT_QUOTAS,
     {
       entries: [
         {

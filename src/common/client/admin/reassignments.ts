@@ -1,12 +1,6 @@
 import { Errors, type KafkaError } from '../../protocol/errors.ts';
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../protocol/messages/45-alter-partition-reassignments.ts';
-import {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from '../../protocol/messages/46-list-partition-reassignments.ts';
+import { ALTER_PARTITION_REASSIGNMENTS } from '../../protocol/messages/45-alter-partition-reassignments.ts';
+import { LIST_PARTITION_REASSIGNMENTS } from '../../protocol/messages/46-list-partition-reassignments.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 import { type ClusterClient, RefusedError, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
@@ -23,7 +17,7 @@ export async function listReassignments(client: ClusterClient, from?: HostAndPor
   const answer = await client.askAt(
     from,
     'list the reassignments',
-    { request: ListPartitionReassignmentsRequest, response: ListPartitionReassignmentsResponse },
+    LIST_PARTITION_REASSIGNMENTS,
     { topics: null, timeoutMs: REQUEST_TIMEOUT_MS },
     topLevel,
   );
@@ -60,7 +54,7 @@ export async function alterReassignments(
   }));
   const answer = await client.ask(
     'reassign partitions',
-    { request: AlterPartitionReassignmentsRequest, response: AlterPartitionReassignmentsResponse },
+    ALTER_PARTITION_REASSIGNMENTS,
     {
       topics,
       timeoutMs: REQUEST_TIMEOUT_MS,

@@ -1,11 +1,8 @@
 import { Errors } from '../../protocol/errors.ts';
+import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../protocol/messages/50-describe-user-scram-credentials.ts';
 import {
-  DescribeUserScramCredentialsRequest,
-  DescribeUserScramCredentialsResponse,
-} from '../../protocol/messages/50-describe-user-scram-credentials.ts';
-import {
-  AlterUserScramCredentialsRequest,
-  AlterUserScramCredentialsResponse,
+  ALTER_USER_SCRAM_CREDENTIALS,
+  type AlterUserScramCredentialsRequest,
 } from '../../protocol/messages/51-alter-user-scram-credentials.ts';
 import {
   SCRAM_ITERATIONS_MIN,
@@ -27,7 +24,7 @@ export async function describeScramUsers(
 ): Promise<ScramUserDescription[]> {
   const { results } = await client.ask(
     'describe the SCRAM credentials of users',
-    { request: DescribeUserScramCredentialsRequest, response: DescribeUserScramCredentialsResponse },
+    DESCRIBE_USER_SCRAM_CREDENTIALS,
     // An empty list and null both mean all users. Apache Kafka sends no answer when it denies a request with null.
     { users: (names ?? []).map(name => ({ name })) },
     topLevel,
@@ -61,7 +58,7 @@ export async function alterScramCredentials(
 ): Promise<void> {
   const { results } = await client.ask(
     'change the SCRAM credentials of users',
-    { request: AlterUserScramCredentialsRequest, response: AlterUserScramCredentialsResponse },
+    ALTER_USER_SCRAM_CREDENTIALS,
     { deletions, upsertions },
     () => undefined,
   );

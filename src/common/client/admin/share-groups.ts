@@ -1,21 +1,12 @@
 import type { Int64, Offset } from '../../base/int64.ts';
 import { Errors } from '../../protocol/errors.ts';
+import { SHARE_GROUP_DESCRIBE } from '../../protocol/messages/77-share-group-describe.ts';
+import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../protocol/messages/90-describe-share-group-offsets.ts';
 import {
-  ShareGroupDescribeRequest,
-  ShareGroupDescribeResponse,
-} from '../../protocol/messages/77-share-group-describe.ts';
-import {
-  DescribeShareGroupOffsetsRequest,
-  DescribeShareGroupOffsetsResponse,
-} from '../../protocol/messages/90-describe-share-group-offsets.ts';
-import {
-  AlterShareGroupOffsetsRequest,
-  AlterShareGroupOffsetsResponse,
+  ALTER_SHARE_GROUP_OFFSETS,
+  type AlterShareGroupOffsetsResponse,
 } from '../../protocol/messages/91-alter-share-group-offsets.ts';
-import {
-  DeleteShareGroupOffsetsRequest,
-  DeleteShareGroupOffsetsResponse,
-} from '../../protocol/messages/92-delete-share-group-offsets.ts';
+import { DELETE_SHARE_GROUP_OFFSETS } from '../../protocol/messages/92-delete-share-group-offsets.ts';
 import { type ClusterClient, failOn, type Failure, topLevel } from '../cluster/cluster-client.ts';
 import type { Position } from '../cluster/list-offsets.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
@@ -57,7 +48,7 @@ export async function describeShareGroup(client: ClusterClient, id: string): Pro
     client,
     id,
     `describe group ${id}`,
-    { request: ShareGroupDescribeRequest, response: ShareGroupDescribeResponse },
+    SHARE_GROUP_DESCRIBE,
     { groupIds: [id], includeAuthorizedOperations: false },
     response => response.groups[0],
   );
@@ -84,7 +75,7 @@ export async function shareOffsets(client: ClusterClient, id: string): Promise<S
     client,
     id,
     what,
-    { request: DescribeShareGroupOffsetsRequest, response: DescribeShareGroupOffsetsResponse },
+    DESCRIBE_SHARE_GROUP_OFFSETS,
     { groups: [{ groupId: id, topics: null }] },
     response => response.groups[0],
   );
@@ -147,7 +138,7 @@ export async function setShareOffsets(
     client,
     id,
     `set offsets of group ${id}`,
-    { request: AlterShareGroupOffsetsRequest, response: AlterShareGroupOffsetsResponse },
+    ALTER_SHARE_GROUP_OFFSETS,
     {
       groupId: id,
       restoreMark,
@@ -173,7 +164,7 @@ export async function deleteShareOffsets(
     client,
     id,
     `delete offsets of group ${id}`,
-    { request: DeleteShareGroupOffsetsRequest, response: DeleteShareGroupOffsetsResponse },
+    DELETE_SHARE_GROUP_OFFSETS,
     { groupId: id, topics: topics.map(topicName => ({ topicName })) },
     topLevel,
   );

@@ -1,8 +1,5 @@
-import { LeaveGroupRequest, LeaveGroupResponse } from '../../protocol/messages/13-leave-group.ts';
-import {
-  StreamsGroupHeartbeatRequest,
-  StreamsGroupHeartbeatResponse,
-} from '../../protocol/messages/88-streams-group-heartbeat.ts';
+import { LEAVE_GROUP } from '../../protocol/messages/13-leave-group.ts';
+import { STREAMS_GROUP_HEARTBEAT } from '../../protocol/messages/88-streams-group-heartbeat.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { type ClusterClient, type Failure, topLevel } from '../cluster/cluster-client.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
@@ -137,13 +134,11 @@ export async function removeMembers(
   const what = `remove members of group ${id}`;
   if ((await findStreamsGroup(client, id)) === undefined) {
     const leaving = members.map(({ memberId, instanceId }) => ({ memberId, groupInstanceId: instanceId }));
-    const api = { request: LeaveGroupRequest, response: LeaveGroupResponse };
-    await askCoordinator(client, id, what, api, { groupId: id, members: leaving }, topLevel, {
+    await askCoordinator(client, id, what, LEAVE_GROUP, { groupId: id, members: leaving }, topLevel, {
       minVersion: 3,
     });
     return;
   }
-  const api = { request: StreamsGroupHeartbeatRequest, response: StreamsGroupHeartbeatResponse };
   const unlessGone = (answer: Failure) =>
     answer.errorCode === Errors.UNKNOWN_MEMBER_ID ? { errorCode: Errors.NONE } : answer;
   for (const { memberId, instanceId } of members)
@@ -151,7 +146,7 @@ export async function removeMembers(
       client,
       id,
       what,
-      api,
+      STREAMS_GROUP_HEARTBEAT,
       { groupId: id, memberId, instanceId, memberEpoch: LEAVE },
       unlessGone,
     );

@@ -1,6 +1,6 @@
 import {
-  StreamsGroupDescribeRequest,
-  StreamsGroupDescribeResponse,
+  STREAMS_GROUP_DESCRIBE,
+  type StreamsGroupDescribeResponse,
 } from '../../protocol/messages/89-streams-group-describe.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
@@ -51,7 +51,7 @@ export async function describeStreamsGroup(
     client,
     id,
     `describe group ${id}`,
-    { request: StreamsGroupDescribeRequest, response: StreamsGroupDescribeResponse },
+    STREAMS_GROUP_DESCRIBE,
     version => ({
       groupIds: [id],
       includeAuthorizedOperations: false,

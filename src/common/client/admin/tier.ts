@@ -1,12 +1,11 @@
 import type { Offset } from '../../base/int64.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { DescribeTierRequest, DescribeTierResponse } from '../../protocol/messages/30001-describe-tier.ts';
+import { DESCRIBE_TIER, type DescribeTierResponse } from '../../protocol/messages/30001-describe-tier.ts';
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
 import { EARLIEST, listOffsets, REPORT_WAIT_MS } from '../cluster/list-offsets.ts';
 import { partitionKey } from '../cluster/topic-partition.ts';
 import type { TopicState } from './topics.ts';
 
-const DESCRIBE_TIER = { request: DescribeTierRequest, response: DescribeTierResponse };
 /** Special timestamps of ListOffsets (KIP-405, KIP-1005). */
 const EARLIEST_LOCAL = -4;
 const LATEST_TIERED = -5;

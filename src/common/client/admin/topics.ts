@@ -1,15 +1,13 @@
 import type { Uuid } from '../../base/uuid.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/messages/19-create-topics.ts';
-import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../protocol/messages/20-delete-topics.ts';
+import { METADATA, type MetadataResponse } from '../../protocol/messages/03-metadata.ts';
+import { CREATE_TOPICS } from '../../protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../protocol/messages/20-delete-topics.ts';
+import { CREATE_PARTITIONS } from '../../protocol/messages/37-create-partitions.ts';
 import {
-  CreatePartitionsRequest,
-  CreatePartitionsResponse,
-} from '../../protocol/messages/37-create-partitions.ts';
-import {
-  DescribeTopicPartitionsRequest,
-  DescribeTopicPartitionsResponse,
+  DESCRIBE_TOPIC_PARTITIONS,
+  type DescribeTopicPartitionsRequest,
+  type DescribeTopicPartitionsResponse,
 } from '../../protocol/messages/75-describe-topic-partitions.ts';
 import type { Infer, Input } from '../../protocol/schema.ts';
 import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS, topLevel } from '../cluster/cluster-client.ts';
@@ -64,7 +62,7 @@ export async function listTopics(client: ClusterClient, from?: HostAndPort): Pro
   const answer = await client.askAt(
     from,
     'list the topics',
-    { request: MetadataRequest, response: MetadataResponse },
+    METADATA,
     { topics: null, allowAutoTopicCreation: false },
     topLevel,
   );
@@ -75,7 +73,7 @@ export async function listTopics(client: ClusterClient, from?: HostAndPort): Pro
 export async function topicsAllowing(client: ClusterClient, operation: number): Promise<Set<string>> {
   const { topics } = await client.ask(
     'ask for your permissions on topics',
-    { request: MetadataRequest, response: MetadataResponse },
+    METADATA,
     version => ({
       topics: null,
       allowAutoTopicCreation: false,
@@ -130,7 +128,7 @@ async function describeByPages(
   do {
     const answer: DescribeTopicPartitionsResponse = await client.ask(
       'describe topics',
-      { request: DescribeTopicPartitionsRequest, response: DescribeTopicPartitionsResponse },
+      DESCRIBE_TOPIC_PARTITIONS,
       { topics: [...names].sort().map(name => ({ name })), responsePartitionLimit: page, cursor },
       () => undefined,
     );
@@ -180,7 +178,7 @@ export async function createTopics(
 ): Promise<void> {
   const answer = await client.ask(
     'create topics',
-    { request: CreateTopicsRequest, response: CreateTopicsResponse },
+    CREATE_TOPICS,
     {
       topics: topics.map(({ name, partitions, replicationFactor, assignment, configs }) => ({
         name,
@@ -214,7 +212,7 @@ export async function createPartitions(
 ): Promise<void> {
   const answer = await client.ask(
     'create partitions',
-    { request: CreatePartitionsRequest, response: CreatePartitionsResponse },
+    CREATE_PARTITIONS,
     {
       topics: topics.map(({ name, count, assignment }) => ({
         name,
@@ -234,7 +232,7 @@ export async function createPartitions(
 export async function deleteTopics(client: ClusterClient, names: readonly string[]): Promise<void> {
   const answer = await client.ask(
     'delete topics',
-    { request: DeleteTopicsRequest, response: DeleteTopicsResponse },
+    DELETE_TOPICS,
     version =>
       version >= 6
         ? { topics: names.map(name => ({ name })), timeoutMs: REQUEST_TIMEOUT_MS }
@@ -254,7 +252,7 @@ export async function deleteTopicById(
   const what = `delete topic ${name}`;
   const { responses } = await client.ask(
     what,
-    { request: DeleteTopicsRequest, response: DeleteTopicsResponse },
+    DELETE_TOPICS,
     version => {
       if (version < 6) throw new KafkaError(Errors.UNSUPPORTED_VERSION, 'the broker knows no topic ids');
       return { topics: [{ name: null, topicId: id }], timeoutMs: REQUEST_TIMEOUT_MS };

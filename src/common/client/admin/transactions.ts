@@ -1,20 +1,14 @@
 import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { WRITE_TXN_MARKERS } from '../../protocol/messages/27-write-txn-markers.ts';
 import {
-  WriteTxnMarkersRequest,
-  WriteTxnMarkersResponse,
-} from '../../protocol/messages/27-write-txn-markers.ts';
-import {
-  DescribeProducersRequest,
-  DescribeProducersResponse,
+  DESCRIBE_PRODUCERS,
+  type DescribeProducersResponse,
 } from '../../protocol/messages/61-describe-producers.ts';
 import {
-  DescribeTransactionsRequest,
-  DescribeTransactionsResponse,
+  DESCRIBE_TRANSACTIONS,
+  type DescribeTransactionsResponse,
 } from '../../protocol/messages/65-describe-transactions.ts';
-import {
-  ListTransactionsRequest,
-  ListTransactionsResponse,
-} from '../../protocol/messages/66-list-transactions.ts';
+import { LIST_TRANSACTIONS } from '../../protocol/messages/66-list-transactions.ts';
 import type { Infer } from '../../protocol/schema.ts';
 import {
   askCoordinator,
@@ -60,7 +54,7 @@ export async function listTransactions(
       const { transactionStates } = await client.askAt(
         broker,
         `list the transactions of broker ${broker.id}`,
-        { request: ListTransactionsRequest, response: ListTransactionsResponse },
+        LIST_TRANSACTIONS,
         {
           stateFilters: [],
           producerIdFilters: [...producerIds],
@@ -94,7 +88,7 @@ export async function describeTransaction(client: ClusterClient, id: string): Pr
     client,
     id,
     `describe the transaction of ${id}`,
-    { request: DescribeTransactionsRequest, response: DescribeTransactionsResponse },
+    DESCRIBE_TRANSACTIONS,
     { transactionalIds: [id] },
     response => response.transactionStates[0],
     { kind: CoordinatorKind.TRANSACTION },
@@ -122,17 +116,12 @@ export async function describeProducers(
   if (brokerId === undefined && leaderless.length > 0) throw leaders.noLeaderError(leaderless[0]!);
   const found = new Map<string, readonly ProducerState[]>();
   for (const { leader, items } of asked) {
-    const { topics } = await client.send(
-      'describe producers',
-      leader,
-      { request: DescribeProducersRequest, response: DescribeProducersResponse },
-      {
-        topics: Array.from(byTopic(items), ([name, each]) => ({
-          name,
-          partitionIndexes: each.map(({ partition }) => partition),
-        })),
-      },
-    );
+    const { topics } = await client.send('describe producers', leader, DESCRIBE_PRODUCERS, {
+      topics: Array.from(byTopic(items), ([name, each]) => ({
+        name,
+        partitionIndexes: each.map(({ partition }) => partition),
+      })),
+    });
     for (const { name, partitions: answers } of topics) {
       for (const { partitionIndex, errorCode, errorMessage, activeProducers } of answers) {
         const key = partitionKey(name, partitionIndex);
@@ -163,20 +152,15 @@ export async function abortInPartition(
   const leader = leaders.leaderOf({ topic, partition });
   if (leader === undefined) throw leaders.noLeaderError({ topic, partition });
   const what = `abort the transaction in ${partitionKey(topic, partition)}`;
-  const { markers } = await client.send(
-    what,
-    leader,
-    { request: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse },
-    {
-      markers: [
-        {
-          ...producer,
-          transactionResult: false,
-          topics: [{ name: topic, partitionIndexes: [partition] }],
-        },
-      ],
-    },
-  );
+  const { markers } = await client.send(what, leader, WRITE_TXN_MARKERS, {
+    markers: [
+      {
+        ...producer,
+        transactionResult: false,
+        topics: [{ name: topic, partitionIndexes: [partition] }],
+      },
+    ],
+  });
   for (const { errorCode } of markers.flatMap(each => each.topics.flatMap(({ partitions }) => partitions))) {
     failOn(what, { errorCode });
   }

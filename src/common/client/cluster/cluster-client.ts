@@ -1,12 +1,13 @@
 import type { Logger } from '../../base/logger.ts';
 import { sleep } from '../../runtime/waits.ts';
-import { type Api, type HostAndPort, NetworkClient, type SendOptions } from '../connection/network-client.ts';
+import { type HostAndPort, NetworkClient, type SendOptions } from '../connection/network-client.ts';
 import { ConnectionError } from '../connection/connection-error.ts';
 import type { ConnectionSecurity } from '../connection/connection-security.ts';
 import { RetryTimer } from './retry-timer.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
+import type { Api } from '../../protocol/api.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
+import { METADATA, type MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import { AlterMirrorRequest } from '../../protocol/messages/30007-alter-mirror.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -214,7 +215,7 @@ export class ClusterClient {
   metadata(what: string, names: readonly string[], withOperations = false): Promise<MetadataResponse> {
     const topics = names.map(name => ({ name }));
     const body = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations: withOperations };
-    return this.ask(what, { request: MetadataRequest, response: MetadataResponse }, body, topLevel);
+    return this.ask(what, METADATA, body, topLevel);
   }
 
   /** The addresses of the running brokers, by id. */

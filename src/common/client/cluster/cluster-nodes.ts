@@ -1,8 +1,5 @@
 import type { HostAndPort } from '../connection/network-client.ts';
-import {
-  DescribeClusterRequest,
-  DescribeClusterResponse,
-} from '../../protocol/messages/60-describe-cluster.ts';
+import { DESCRIBE_CLUSTER } from '../../protocol/messages/60-describe-cluster.ts';
 import { type ClusterClient, topLevel } from './cluster-client.ts';
 
 export interface BrokerDescription {
@@ -35,7 +32,7 @@ export async function describeCluster(
   const answer = await client.askAt(
     from,
     'describe the cluster',
-    { request: DescribeClusterRequest, response: DescribeClusterResponse },
+    DESCRIBE_CLUSTER,
     version => ({
       ...(version >= 1 ? { endpointType: client.asksControllers ? CONTROLLERS : BROKERS } : {}),
       ...(version >= 2 && withFenced && !client.asksControllers ? { includeFencedBrokers: true } : {}),

@@ -1,12 +1,10 @@
-import type { Api, HostAndPort, SendOptions } from '../connection/network-client.ts';
+import type { HostAndPort, SendOptions } from '../connection/network-client.ts';
+import type { Api } from '../../protocol/api.ts';
 import { Errors } from '../../protocol/errors.ts';
+import { FIND_COORDINATOR } from '../../protocol/messages/10-find-coordinator.ts';
 import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../protocol/messages/10-find-coordinator.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
+  INIT_PRODUCER_ID,
+  type InitProducerIdResponse,
 } from '../../protocol/messages/22-init-producer-id.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import { type ClusterClient, failOn, type Failure, hasCode, topLevel } from './cluster-client.ts';
@@ -35,7 +33,7 @@ export async function findCoordinator(
 ): Promise<HostAndPort & { readonly id: number }> {
   const answer = await client.ask(
     `find the coordinator of ${kind === CoordinatorKind.GROUP ? 'group' : 'transactional id'} ${key}`,
-    { request: FindCoordinatorRequest, response: FindCoordinatorResponse },
+    FIND_COORDINATOR,
     version => (version >= 4 ? { keyType: kind, coordinatorKeys: [key] } : { key, keyType: kind }),
     response => response.coordinators[0] ?? response,
   );
@@ -80,7 +78,7 @@ export function takeTransactionalId(
     client,
     id,
     what,
-    { request: InitProducerIdRequest, response: InitProducerIdResponse },
+    INIT_PRODUCER_ID,
     { transactionalId: id, transactionTimeoutMs },
     topLevel,
     { kind: CoordinatorKind.TRANSACTION },

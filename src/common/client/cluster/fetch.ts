@@ -1,13 +1,11 @@
 import type { LeaderEpoch, Offset } from '../../base/int64.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts';
+import { FETCH, type FetchRequest, type FetchResponse } from '../../protocol/messages/01-fetch.ts';
 import type { Input } from '../../protocol/schema.ts';
 import type { HostAndPort, SendOptions } from '../connection/network-client.ts';
 import { type ClusterClient, failOn } from './cluster-client.ts';
 import type { Position } from './list-offsets.ts';
 import { byTopic, type TopicPartition } from './topic-partition.ts';
-
-export const FETCH = { request: FetchRequest, response: FetchResponse };
 
 const FIRST_VERSION_WITH_BATCHES = 4;
 export const LAST_VERSION_WITH_NAMES = 12;

@@ -1,7 +1,7 @@
 import type { Offset } from '../../base/int64.ts';
 import { Errors } from '../../protocol/errors.ts';
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/messages/08-offset-commit.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
+import { OFFSET_COMMIT, type OffsetCommitResponse } from '../../protocol/messages/08-offset-commit.ts';
+import { OFFSET_FETCH, type OffsetFetchResponse } from '../../protocol/messages/09-offset-fetch.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 import { type ClusterClient, failOn, type Failure } from './cluster-client.ts';
 import { byTopic, partitionKey, type TopicPartition } from './topic-partition.ts';
@@ -24,7 +24,6 @@ export interface MemberIdentity {
 /** Version 10 identifies topics by id. */
 const LAST_VERSION_WITH_NAMES = 9;
 
-const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
 const FIRST_VERSION_WITH_STABLE = 7;
 
 /**
@@ -79,7 +78,7 @@ export async function commitOffsets(
     client,
     group,
     `commit offsets of group ${group}`,
-    { request: OffsetCommitRequest, response: OffsetCommitResponse },
+    OFFSET_COMMIT,
     {
       groupId: group,
       generationIdOrMemberEpoch: member.generation,

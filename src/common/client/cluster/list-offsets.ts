@@ -1,6 +1,6 @@
 import type { Offset, Timestamp } from '../../base/int64.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/messages/02-list-offsets.ts';
+import { LIST_OFFSETS } from '../../protocol/messages/02-list-offsets.ts';
 import { type ClusterClient, RefusedError } from './cluster-client.ts';
 import { TopicLeaders } from './topic-leaders.ts';
 import { byTopic, partitionKey, type TopicPartition } from './topic-partition.ts';
@@ -85,7 +85,7 @@ export async function offsetsAt(
   const { topics } = await client.send(
     'look up offsets',
     leader,
-    { request: ListOffsetsRequest, response: ListOffsetsResponse },
+    LIST_OFFSETS,
     {
       replicaId: -1,
       ignoresDelay,

@@ -1,6 +1,6 @@
 import { addressKey, type HostAndPort } from '../connection/network-client.ts';
 import { Errors, type KafkaError } from '../../protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
+import { METADATA, type MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import { type ClusterClient, failOn, RefusedError, topLevel } from './cluster-client.ts';
 import { comparePartitions, partitionKey, type TopicPartition } from './topic-partition.ts';
 import { RetryTimer } from './retry-timer.ts';
@@ -53,7 +53,7 @@ export class TopicLeaders {
     for (;;) {
       const answer = await this.client.ask(
         'find the leaders of partitions',
-        { request: MetadataRequest, response: MetadataResponse },
+        METADATA,
         { topics: this.topics.map(name => ({ name })), allowAutoTopicCreation: this.mayCreate },
         topLevel,
       );

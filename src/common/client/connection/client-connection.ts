@@ -5,12 +5,17 @@ import type { Logger } from '../../base/logger.ts';
 import { VERSION } from '../../base/version.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
+import type { Api } from '../../protocol/api.ts';
 import { codecOf } from '../../protocol/codec.ts';
 import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';
 import { FrameDecoder } from '../../protocol/frame-decoder.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/18-api-versions.ts';
+import {
+  API_VERSIONS,
+  ApiVersionsRequest,
+  type ApiVersionsResponse,
+} from '../../protocol/messages/18-api-versions.ts';
 import { STAMPS_LEVEL, StampedRequestHeader } from '../../protocol/request-stamp.ts';
-import { inVersions, type Message } from '../../protocol/schema.ts';
+import { inVersions } from '../../protocol/schema.ts';
 import type { Runtime, Socket, Timer, TlsSettings } from '../../runtime/runtime.ts';
 import { tlsFailureOf } from '../../runtime/tls-failure.ts';
 import { NoTicketError } from '../../security/sasl/sasl-mechanism.ts';
@@ -42,9 +47,7 @@ export class ClientTraffic {
 }
 
 /** A request that has no response yet. Its body is built once the version is known. */
-export interface PendingRequest {
-  readonly request: Message;
-  readonly response: Message;
+export interface PendingRequest extends Api {
   readonly minVersion: number;
   readonly maxVersion: number;
   body(version: number): unknown;
@@ -227,8 +230,7 @@ export class ClientConnection {
     const version = this.versionsAsked;
     this.writeRequest(
       {
-        request: ApiVersionsRequest,
-        response: ApiVersionsResponse,
+        ...API_VERSIONS,
         minVersion: version,
         maxVersion: version,
         body: () => SOFTWARE,
@@ -265,7 +267,7 @@ export class ClientConnection {
   /** Logs in, for the first time or again. Other requests wait meanwhile: the peer would refuse them. */
   private logIn(deadlineMs: number): void {
     const { refusalDelayMs = 0 } = this.options;
-    const ask: AskOnConnection = (request, response, body) =>
+    const ask: AskOnConnection = ({ request, response }, body) =>
       new Promise((resolve, reject) => {
         this.write({
           request,

@@ -2,6 +2,7 @@ import type { MemoryReference } from '../../base/bytes/counted-memory.ts';
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import { randomUuid, type Uuid } from '../../base/uuid.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
+import type { Api } from '../../protocol/api.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { encodeStamp, type Leadership } from '../../protocol/request-stamp.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
@@ -12,12 +13,6 @@ import { isOfCertificate } from './connection-error.ts';
 export type { HostAndPort } from '../../config/listeners.ts';
 export type { VersionRange } from './client-connection.ts';
 export { ConnectionRefusedError } from './connection-error.ts';
-
-/** The request and the response of one API, from `src/common/protocol/messages/`. */
-export interface Api<Req extends Message, Res extends Message> {
-  readonly request: Req;
-  readonly response: Res;
-}
 
 export interface SendOptions {
   /** The longest time from the call to the response, including the time to connect. */

@@ -2,11 +2,12 @@ import { LimitedLogger, type Logger } from '../../base/logger.ts';
 import type { KafkaConfig } from '../../config/kafka-config.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import { type SaslCredentials, saslCredentialsOf } from '../../config/login/sasl-config.ts';
+import type { Api } from '../../protocol/api.ts';
 import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';
-import { SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/messages/17-sasl-handshake.ts';
+import { SASL_HANDSHAKE } from '../../protocol/messages/17-sasl-handshake.ts';
 import {
-  SaslAuthenticateRequest,
-  SaslAuthenticateResponse,
+  SASL_AUTHENTICATE,
+  type SaslAuthenticateResponse,
 } from '../../protocol/messages/36-sasl-authenticate.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -26,8 +27,7 @@ import {
 
 /** Sends a request on the connection that is logging in, and resolves to the response. */
 export type AskOnConnection = <Req extends Message, Res extends Message>(
-  request: Req,
-  response: Res,
+  api: Api<Req, Res>,
   body: Input<Req>,
 ) => Promise<Infer<Res>>;
 
@@ -109,7 +109,7 @@ export class SaslLogin {
 
   private async exchange(ask: AskOnConnection, tickets: ServiceTickets | undefined): Promise<number> {
     const { mechanism } = this.credentials;
-    const { errorCode, mechanisms } = await ask(SaslHandshakeRequest, SaslHandshakeResponse, { mechanism });
+    const { errorCode, mechanisms } = await ask(SASL_HANDSHAKE, { mechanism });
     if (errorCode !== Errors.NONE) {
       const reason =
         errorCode === Errors.UNSUPPORTED_SASL_MECHANISM
@@ -120,7 +120,7 @@ export class SaslLogin {
     const client = await (tickets?.createClient() ?? this.createClient());
     let authBytes: Buffer | undefined = client.initialResponse();
     for (;;) {
-      const answer: SaslAuthenticateResponse = await ask(SaslAuthenticateRequest, SaslAuthenticateResponse, {
+      const answer: SaslAuthenticateResponse = await ask(SASL_AUTHENTICATE, {
         authBytes,
       });
       if (answer.errorCode !== Errors.NONE) {

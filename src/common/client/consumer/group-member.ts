@@ -1,8 +1,8 @@
 import { Errors, type KafkaError } from '../../protocol/errors.ts';
-import { JoinGroupRequest, JoinGroupResponse } from '../../protocol/messages/11-join-group.ts';
-import { HeartbeatRequest, HeartbeatResponse } from '../../protocol/messages/12-heartbeat.ts';
-import { LeaveGroupRequest, LeaveGroupResponse } from '../../protocol/messages/13-leave-group.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../protocol/messages/14-sync-group.ts';
+import { JOIN_GROUP, type JoinGroupResponse } from '../../protocol/messages/11-join-group.ts';
+import { HEARTBEAT } from '../../protocol/messages/12-heartbeat.ts';
+import { LEAVE_GROUP } from '../../protocol/messages/13-leave-group.ts';
+import { SYNC_GROUP, type SyncGroupRequest } from '../../protocol/messages/14-sync-group.ts';
 import type { Input } from '../../protocol/schema.ts';
 import { type ClusterClient, hasCode, topLevel } from '../cluster/cluster-client.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
@@ -94,7 +94,7 @@ export class GroupMember {
       this.client,
       this.group,
       `join group ${this.group}`,
-      { request: JoinGroupRequest, response: JoinGroupResponse },
+      JOIN_GROUP,
       {
         groupId: this.group,
         sessionTimeoutMs: this.sessionTimeoutMs,
@@ -117,7 +117,7 @@ export class GroupMember {
       this.client,
       this.group,
       `get partitions from group ${this.group}`,
-      { request: SyncGroupRequest, response: SyncGroupResponse },
+      SYNC_GROUP,
       {
         groupId: this.group,
         generationId: joined.generationId,
@@ -159,7 +159,7 @@ export class GroupMember {
       this.client,
       this.group,
       `stay in group ${this.group}`,
-      { request: HeartbeatRequest, response: HeartbeatResponse },
+      HEARTBEAT,
       { groupId: this.group, generationId: generation, memberId, groupInstanceId: this.groupInstanceId },
       topLevel,
     );
@@ -172,7 +172,7 @@ export class GroupMember {
       this.client,
       this.group,
       `leave group ${this.group}`,
-      { request: LeaveGroupRequest, response: LeaveGroupResponse },
+      LEAVE_GROUP,
       version =>
         version >= 3 ? { groupId: this.group, members: [{ memberId }] } : { groupId: this.group, memberId },
       topLevel,

@@ -4,14 +4,11 @@ import { addressKey, type HostAndPort } from '../connection/network-client.ts';
 import { prepareCodecs } from '../../compression/codecs.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import {
-  ShareGroupHeartbeatRequest,
-  ShareGroupHeartbeatResponse,
+  SHARE_GROUP_HEARTBEAT,
+  type ShareGroupHeartbeatResponse,
 } from '../../protocol/messages/76-share-group-heartbeat.ts';
-import { ShareFetchRequest, ShareFetchResponse } from '../../protocol/messages/78-share-fetch.ts';
-import {
-  ShareAcknowledgeRequest,
-  ShareAcknowledgeResponse,
-} from '../../protocol/messages/79-share-acknowledge.ts';
+import { SHARE_FETCH, type ShareFetchResponse } from '../../protocol/messages/78-share-fetch.ts';
+import { SHARE_ACKNOWLEDGE } from '../../protocol/messages/79-share-acknowledge.ts';
 import { type ClusterClient, failOn, hasCode, topLevel } from '../cluster/cluster-client.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
 import { type ReadRecord, readFetched } from './fetched-records.ts';
@@ -155,7 +152,7 @@ export class ShareConsumer {
       this.client,
       group,
       `be a member of group ${group}`,
-      { request: ShareGroupHeartbeatRequest, response: ShareGroupHeartbeatResponse },
+      SHARE_GROUP_HEARTBEAT,
       { groupId: group, memberId, memberEpoch, subscribedTopicNames: memberEpoch === 0 ? [topic] : null },
       topLevel,
       { minVersion: 1 },
@@ -179,7 +176,7 @@ export class ShareConsumer {
       answer = await this.client.send(
         'read records',
         leader,
-        { request: ShareFetchRequest, response: ShareFetchResponse },
+        SHARE_FETCH,
         {
           groupId: this.group,
           memberId: this.memberId,
@@ -262,7 +259,7 @@ export class ShareConsumer {
     const answer = await this.client.send(
       what,
       session.leader,
-      { request: ShareAcknowledgeRequest, response: ShareAcknowledgeResponse },
+      SHARE_ACKNOWLEDGE,
       {
         groupId: this.group,
         memberId: this.memberId,

@@ -1,10 +1,7 @@
 import type { Int64 } from '../../base/int64.ts';
 import { Errors } from '../../protocol/errors.ts';
-import {
-  AddPartitionsToTxnRequest,
-  AddPartitionsToTxnResponse,
-} from '../../protocol/messages/24-add-partitions-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../protocol/messages/26-end-txn.ts';
+import { ADD_PARTITIONS_TO_TXN } from '../../protocol/messages/24-add-partitions-to-txn.ts';
+import { END_TXN } from '../../protocol/messages/26-end-txn.ts';
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
 import { askCoordinator, CoordinatorKind, takeTransactionalId } from '../cluster/coordinator.ts';
 
@@ -57,7 +54,7 @@ export class ProducerTransaction {
       this.client,
       transactionalId,
       `add partitions of ${this.topic} to the transaction of ${transactionalId}`,
-      { request: AddPartitionsToTxnRequest, response: AddPartitionsToTxnResponse },
+      ADD_PARTITIONS_TO_TXN,
       {
         v3AndBelowTransactionalId: transactionalId,
         v3AndBelowProducerId: identity!.id,
@@ -81,7 +78,7 @@ export class ProducerTransaction {
       this.client,
       transactionalId,
       `commit the transaction of ${transactionalId}`,
-      { request: EndTxnRequest, response: EndTxnResponse },
+      END_TXN,
       { transactionalId, producerId: identity!.id, producerEpoch: identity!.epoch, committed: true },
       topLevel,
       { kind, maxVersion: END_TXN_MAX_VERSION },

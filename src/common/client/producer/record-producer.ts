@@ -2,11 +2,8 @@ import { groupBy } from '../../base/collections/lists.ts';
 import type { Offset } from '../../base/int64.ts';
 import type { CompressionType } from '../../compression/compression-type.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../protocol/messages/00-produce.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../protocol/messages/22-init-producer-id.ts';
+import { PRODUCE } from '../../protocol/messages/00-produce.ts';
+import { INIT_PRODUCER_ID } from '../../protocol/messages/22-init-producer-id.ts';
 import {
   incrementSequence,
   NO_PRODUCER_EPOCH,
@@ -127,7 +124,7 @@ export class RecordProducer {
     try {
       const { producerId, producerEpoch } = await this.client.ask(
         'get a producer id',
-        { request: InitProducerIdRequest, response: InitProducerIdResponse },
+        INIT_PRODUCER_ID,
         { transactionalId: null, transactionTimeoutMs: RETRY_TIMEOUT_MS },
         topLevel,
       );
@@ -219,7 +216,7 @@ export class RecordProducer {
       const { responses } = await this.client.send(
         what,
         leader,
-        { request: ProduceRequest, response: ProduceResponse },
+        PRODUCE,
         {
           transactionalId: transaction?.transactionalId ?? null,
           acks,

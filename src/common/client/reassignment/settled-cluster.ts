@@ -1,9 +1,6 @@
 import { groupBy } from '../../base/collections/lists.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import {
-  DescribeHealingRequest,
-  DescribeHealingResponse,
-} from '../../protocol/messages/30002-describe-healing.ts';
+import { DESCRIBE_HEALING } from '../../protocol/messages/30002-describe-healing.ts';
 import { ConfigType, describeConfigs } from '../admin/configs.ts';
 import { describeLogDirs, type LogDirDescription } from '../admin/log-dirs.ts';
 import { listPartitions, type PartitionDescription } from '../admin/topics.ts';
@@ -132,13 +129,18 @@ async function settledMetadata(client: ClusterClient) {
 
 /** The brokers whose disks or links the controller finds failing. Apache Kafka does not tell. */
 async function failingBrokers(client: ClusterClient): Promise<Set<number>> {
-  const api = { request: DescribeHealingRequest, response: DescribeHealingResponse };
   // Each broker answers for itself, and for the controllers that are no brokers.
   const { brokers } = await describeCluster(client, { withFenced: false });
   const answers = await Promise.all(
     brokers.map(({ host, port }, index) =>
       ifAnswered(
-        client.askAt({ host, port }, 'ask for the health', api, { withControllers: index === 0 }, topLevel),
+        client.askAt(
+          { host, port },
+          'ask for the health',
+          DESCRIBE_HEALING,
+          { withControllers: index === 0 },
+          topLevel,
+        ),
       ),
     ),
   );

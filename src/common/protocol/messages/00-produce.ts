@@ -89,3 +89,5 @@ export const ProduceResponse = message(
   },
 );
 export type ProduceResponse = Infer<typeof ProduceResponse>;
+
+export const PRODUCE = { request: ProduceRequest, response: ProduceResponse };

@@ -166,3 +166,5 @@ export const FetchResponse = message(
   },
 );
 export type FetchResponse = Infer<typeof FetchResponse>;
+
+export const FETCH = { request: FetchRequest, response: FetchResponse };

@@ -62,3 +62,5 @@ export const ListOffsetsResponse = message(
   },
 );
 export type ListOffsetsResponse = Infer<typeof ListOffsetsResponse>;
+
+export const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };

@@ -70,3 +70,5 @@ export const MetadataResponse = message(
   },
 );
 export type MetadataResponse = Infer<typeof MetadataResponse>;
+
+export const METADATA = { request: MetadataRequest, response: MetadataResponse };

@@ -64,3 +64,5 @@ export const OffsetCommitResponse = message(
   },
 );
 export type OffsetCommitResponse = Infer<typeof OffsetCommitResponse>;
+
+export const OFFSET_COMMIT = { request: OffsetCommitRequest, response: OffsetCommitResponse };

@@ -100,3 +100,5 @@ export const OffsetFetchResponse = message(
   },
 );
 export type OffsetFetchResponse = Infer<typeof OffsetFetchResponse>;
+
+export const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };

@@ -37,3 +37,5 @@ export const FindCoordinatorResponse = message(
   },
 );
 export type FindCoordinatorResponse = Infer<typeof FindCoordinatorResponse>;
+
+export const FIND_COORDINATOR = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };

@@ -49,3 +49,5 @@ export const JoinGroupResponse = message(
   },
 );
 export type JoinGroupResponse = Infer<typeof JoinGroupResponse>;
+
+export const JOIN_GROUP = { request: JoinGroupRequest, response: JoinGroupResponse };

@@ -21,3 +21,5 @@ export const HeartbeatResponse = message(
   },
 );
 export type HeartbeatResponse = Infer<typeof HeartbeatResponse>;
+
+export const HEARTBEAT = { request: HeartbeatRequest, response: HeartbeatResponse };

@@ -39,3 +39,5 @@ export const LeaveGroupResponse = message(
   },
 );
 export type LeaveGroupResponse = Infer<typeof LeaveGroupResponse>;
+
+export const LEAVE_GROUP = { request: LeaveGroupRequest, response: LeaveGroupResponse };

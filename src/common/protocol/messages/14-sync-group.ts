@@ -35,3 +35,5 @@ export const SyncGroupResponse = message(
   },
 );
 export type SyncGroupResponse = Infer<typeof SyncGroupResponse>;
+
+export const SYNC_GROUP = { request: SyncGroupRequest, response: SyncGroupResponse };

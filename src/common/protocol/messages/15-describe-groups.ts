@@ -45,3 +45,5 @@ export const DescribeGroupsResponse = message(
   },
 );
 export type DescribeGroupsResponse = Infer<typeof DescribeGroupsResponse>;
+
+export const DESCRIBE_GROUPS = { request: DescribeGroupsRequest, response: DescribeGroupsResponse };

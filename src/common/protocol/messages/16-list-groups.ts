@@ -30,3 +30,5 @@ export const ListGroupsResponse = message(
   },
 );
 export type ListGroupsResponse = Infer<typeof ListGroupsResponse>;
+
+export const LIST_GROUPS = { request: ListGroupsRequest, response: ListGroupsResponse };

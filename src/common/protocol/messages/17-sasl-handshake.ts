@@ -18,3 +18,5 @@ export const SaslHandshakeResponse = message(
   },
 );
 export type SaslHandshakeResponse = Infer<typeof SaslHandshakeResponse>;
+
+export const SASL_HANDSHAKE = { request: SaslHandshakeRequest, response: SaslHandshakeResponse };

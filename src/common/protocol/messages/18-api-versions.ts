@@ -55,3 +55,5 @@ export const ApiVersionsResponse = message(
   },
 );
 export type ApiVersionsResponse = Infer<typeof ApiVersionsResponse>;
+
+export const API_VERSIONS = { request: ApiVersionsRequest, response: ApiVersionsResponse };

@@ -73,3 +73,5 @@ export const CreateTopicsResponse = message(
   },
 );
 export type CreateTopicsResponse = Infer<typeof CreateTopicsResponse>;
+
+export const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };

@@ -38,3 +38,5 @@ export const DeleteTopicsResponse = message(
   },
 );
 export type DeleteTopicsResponse = Infer<typeof DeleteTopicsResponse>;
+
+export const DELETE_TOPICS = { request: DeleteTopicsRequest, response: DeleteTopicsResponse };

@@ -52,3 +52,5 @@ export const DeleteRecordsResponse = message(
   },
 );
 export type DeleteRecordsResponse = Infer<typeof DeleteRecordsResponse>;
+
+export const DELETE_RECORDS = { request: DeleteRecordsRequest, response: DeleteRecordsResponse };

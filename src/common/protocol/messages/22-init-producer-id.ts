@@ -34,3 +34,5 @@ export const InitProducerIdResponse = message(
   },
 );
 export type InitProducerIdResponse = Infer<typeof InitProducerIdResponse>;
+
+export const INIT_PRODUCER_ID = { request: InitProducerIdRequest, response: InitProducerIdResponse };

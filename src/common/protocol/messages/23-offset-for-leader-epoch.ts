@@ -54,3 +54,8 @@ export const OffsetForLeaderEpochResponse = message(
   },
 );
 export type OffsetForLeaderEpochResponse = Infer<typeof OffsetForLeaderEpochResponse>;
+
+export const OFFSET_FOR_LEADER_EPOCH = {
+  request: OffsetForLeaderEpochRequest,
+  response: OffsetForLeaderEpochResponse,
+};

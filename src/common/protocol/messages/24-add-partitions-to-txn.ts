@@ -61,3 +61,8 @@ export const AddPartitionsToTxnResponse = message(
   },
 );
 export type AddPartitionsToTxnResponse = Infer<typeof AddPartitionsToTxnResponse>;
+
+export const ADD_PARTITIONS_TO_TXN = {
+  request: AddPartitionsToTxnRequest,
+  response: AddPartitionsToTxnResponse,
+};

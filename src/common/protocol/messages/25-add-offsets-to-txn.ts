@@ -21,3 +21,5 @@ export const AddOffsetsToTxnResponse = message(
   },
 );
 export type AddOffsetsToTxnResponse = Infer<typeof AddOffsetsToTxnResponse>;
+
+export const ADD_OFFSETS_TO_TXN = { request: AddOffsetsToTxnRequest, response: AddOffsetsToTxnResponse };

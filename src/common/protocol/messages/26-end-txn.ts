@@ -23,3 +23,5 @@ export const EndTxnResponse = message(
   },
 );
 export type EndTxnResponse = Infer<typeof EndTxnResponse>;
+
+export const END_TXN = { request: EndTxnRequest, response: EndTxnResponse };

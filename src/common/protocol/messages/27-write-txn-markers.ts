@@ -61,3 +61,5 @@ export const WriteTxnMarkersResponse = message(
   },
 );
 export type WriteTxnMarkersResponse = Infer<typeof WriteTxnMarkersResponse>;
+
+export const WRITE_TXN_MARKERS = { request: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse };

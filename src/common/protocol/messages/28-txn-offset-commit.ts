@@ -61,3 +61,5 @@ export const TxnOffsetCommitResponse = message(
   },
 );
 export type TxnOffsetCommitResponse = Infer<typeof TxnOffsetCommitResponse>;
+
+export const TXN_OFFSET_COMMIT = { request: TxnOffsetCommitRequest, response: TxnOffsetCommitResponse };

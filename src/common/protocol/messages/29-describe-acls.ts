@@ -46,3 +46,5 @@ export const DescribeAclsResponse = message(
   },
 );
 export type DescribeAclsResponse = Infer<typeof DescribeAclsResponse>;
+
+export const DESCRIBE_ACLS = { request: DescribeAclsRequest, response: DescribeAclsResponse };

@@ -39,3 +39,5 @@ export const CreateAclsResponse = message(
   },
 );
 export type CreateAclsResponse = Infer<typeof CreateAclsResponse>;
+
+export const CREATE_ACLS = { request: CreateAclsRequest, response: CreateAclsResponse };

@@ -48,3 +48,5 @@ export const DescribeCausesResponse = message(
   },
 );
 export type DescribeCausesResponse = Infer<typeof DescribeCausesResponse>;
+
+export const DESCRIBE_CAUSES = { request: DescribeCausesRequest, response: DescribeCausesResponse };

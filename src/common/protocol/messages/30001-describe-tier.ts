@@ -95,3 +95,5 @@ export const DescribeTierResponse = message(
   },
 );
 export type DescribeTierResponse = Infer<typeof DescribeTierResponse>;
+
+export const DESCRIBE_TIER = { request: DescribeTierRequest, response: DescribeTierResponse };

@@ -55,3 +55,5 @@ export const DescribeHealingResponse = message(
   },
 );
 export type DescribeHealingResponse = Infer<typeof DescribeHealingResponse>;
+
+export const DESCRIBE_HEALING = { request: DescribeHealingRequest, response: DescribeHealingResponse };

@@ -61,3 +61,5 @@ export const RestorePartitionResponse = message(
   },
 );
 export type RestorePartitionResponse = Infer<typeof RestorePartitionResponse>;
+
+export const RESTORE_PARTITION = { request: RestorePartitionRequest, response: RestorePartitionResponse };

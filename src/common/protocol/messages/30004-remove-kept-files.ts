@@ -19,3 +19,5 @@ export const RemoveKeptFilesResponse = message(
     errorMessage: f('string', '0+', { nullable: '0+', default: null }),
   },
 );
+
+export const REMOVE_KEPT_FILES = { request: RemoveKeptFilesRequest, response: RemoveKeptFilesResponse };

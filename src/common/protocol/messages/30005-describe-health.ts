@@ -67,3 +67,5 @@ export const DescribeHealthResponse = message(
   },
 );
 export type DescribeHealthResponse = Infer<typeof DescribeHealthResponse>;
+
+export const DESCRIBE_HEALTH = { request: DescribeHealthRequest, response: DescribeHealthResponse };

@@ -44,3 +44,5 @@ export const ReadReplicaResponse = message(
   },
 );
 export type ReadReplicaResponse = Infer<typeof ReadReplicaResponse>;
+
+export const READ_REPLICA = { request: ReadReplicaRequest, response: ReadReplicaResponse };

@@ -41,3 +41,5 @@ export const AlterMirrorResponse = message(
   },
 );
 export type AlterMirrorResponse = Infer<typeof AlterMirrorResponse>;
+
+export const ALTER_MIRROR = { request: AlterMirrorRequest, response: AlterMirrorResponse };

@@ -44,3 +44,5 @@ export const CheckMirrorResponse = message(
   },
 );
 export type CheckMirrorResponse = Infer<typeof CheckMirrorResponse>;
+
+export const CHECK_MIRROR = { request: CheckMirrorRequest, response: CheckMirrorResponse };

@@ -103,3 +103,5 @@ export const UpdateMirrorResponse = message(
   },
 );
 export type UpdateMirrorResponse = Infer<typeof UpdateMirrorResponse>;
+
+export const UPDATE_MIRROR = { request: UpdateMirrorRequest, response: UpdateMirrorResponse };

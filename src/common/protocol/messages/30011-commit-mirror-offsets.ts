@@ -49,3 +49,8 @@ export const CommitMirrorOffsetsResponse = message(
   },
 );
 export type CommitMirrorOffsetsResponse = Infer<typeof CommitMirrorOffsetsResponse>;
+
+export const COMMIT_MIRROR_OFFSETS = {
+  request: CommitMirrorOffsetsRequest,
+  response: CommitMirrorOffsetsResponse,
+};

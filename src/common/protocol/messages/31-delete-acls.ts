@@ -55,3 +55,5 @@ export const DeleteAclsResponse = message(
   },
 );
 export type DeleteAclsResponse = Infer<typeof DeleteAclsResponse>;
+
+export const DELETE_ACLS = { request: DeleteAclsRequest, response: DeleteAclsResponse };

@@ -65,3 +65,5 @@ export const DescribeConfigsResponse = message(
   },
 );
 export type DescribeConfigsResponse = Infer<typeof DescribeConfigsResponse>;
+
+export const DESCRIBE_CONFIGS = { request: DescribeConfigsRequest, response: DescribeConfigsResponse };

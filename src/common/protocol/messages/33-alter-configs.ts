@@ -46,3 +46,5 @@ export const AlterConfigsResponse = message(
   },
 );
 export type AlterConfigsResponse = Infer<typeof AlterConfigsResponse>;
+
+export const ALTER_CONFIGS = { request: AlterConfigsRequest, response: AlterConfigsResponse };

@@ -50,3 +50,8 @@ export const AlterReplicaLogDirsResponse = message(
   },
 );
 export type AlterReplicaLogDirsResponse = Infer<typeof AlterReplicaLogDirsResponse>;
+
+export const ALTER_REPLICA_LOG_DIRS = {
+  request: AlterReplicaLogDirsRequest,
+  response: AlterReplicaLogDirsResponse,
+};

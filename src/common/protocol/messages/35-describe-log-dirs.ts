@@ -136,3 +136,5 @@ export const DescribeLogDirsResponse = message(
   },
 );
 export type DescribeLogDirsResponse = Infer<typeof DescribeLogDirsResponse>;
+
+export const DESCRIBE_LOG_DIRS = { request: DescribeLogDirsRequest, response: DescribeLogDirsResponse };

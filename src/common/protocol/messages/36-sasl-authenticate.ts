@@ -20,3 +20,5 @@ export const SaslAuthenticateResponse = message(
   },
 );
 export type SaslAuthenticateResponse = Infer<typeof SaslAuthenticateResponse>;
+
+export const SASL_AUTHENTICATE = { request: SaslAuthenticateRequest, response: SaslAuthenticateResponse };

@@ -46,3 +46,5 @@ export const CreatePartitionsResponse = message(
   },
 );
 export type CreatePartitionsResponse = Infer<typeof CreatePartitionsResponse>;
+
+export const CREATE_PARTITIONS = { request: CreatePartitionsRequest, response: CreatePartitionsResponse };

@@ -38,3 +38,8 @@ export const CreateDelegationTokenResponse = message(
   },
 );
 export type CreateDelegationTokenResponse = Infer<typeof CreateDelegationTokenResponse>;
+
+export const CREATE_DELEGATION_TOKEN = {
+  request: CreateDelegationTokenRequest,
+  response: CreateDelegationTokenResponse,
+};

@@ -20,3 +20,8 @@ export const RenewDelegationTokenResponse = message(
   },
 );
 export type RenewDelegationTokenResponse = Infer<typeof RenewDelegationTokenResponse>;
+
+export const RENEW_DELEGATION_TOKEN = {
+  request: RenewDelegationTokenRequest,
+  response: RenewDelegationTokenResponse,
+};

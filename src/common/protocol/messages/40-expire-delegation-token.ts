@@ -20,3 +20,8 @@ export const ExpireDelegationTokenResponse = message(
   },
 );
 export type ExpireDelegationTokenResponse = Infer<typeof ExpireDelegationTokenResponse>;
+
+export const EXPIRE_DELEGATION_TOKEN = {
+  request: ExpireDelegationTokenRequest,
+  response: ExpireDelegationTokenResponse,
+};

@@ -52,3 +52,8 @@ export const DescribeDelegationTokenResponse = message(
   },
 );
 export type DescribeDelegationTokenResponse = Infer<typeof DescribeDelegationTokenResponse>;
+
+export const DESCRIBE_DELEGATION_TOKEN = {
+  request: DescribeDelegationTokenRequest,
+  response: DescribeDelegationTokenResponse,
+};

@@ -27,3 +27,5 @@ export const DeleteGroupsResponse = message(
   },
 );
 export type DeleteGroupsResponse = Infer<typeof DeleteGroupsResponse>;
+
+export const DELETE_GROUPS = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };

@@ -47,3 +47,5 @@ export const ElectLeadersResponse = message(
   },
 );
 export type ElectLeadersResponse = Infer<typeof ElectLeadersResponse>;
+
+export const ELECT_LEADERS = { request: ElectLeadersRequest, response: ElectLeadersResponse };

@@ -47,3 +47,8 @@ export const IncrementalAlterConfigsResponse = message(
   },
 );
 export type IncrementalAlterConfigsResponse = Infer<typeof IncrementalAlterConfigsResponse>;
+
+export const INCREMENTAL_ALTER_CONFIGS = {
+  request: IncrementalAlterConfigsRequest,
+  response: IncrementalAlterConfigsResponse,
+};

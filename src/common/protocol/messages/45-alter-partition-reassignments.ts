@@ -56,3 +56,8 @@ export const AlterPartitionReassignmentsResponse = message(
   },
 );
 export type AlterPartitionReassignmentsResponse = Infer<typeof AlterPartitionReassignmentsResponse>;
+
+export const ALTER_PARTITION_REASSIGNMENTS = {
+  request: AlterPartitionReassignmentsRequest,
+  response: AlterPartitionReassignmentsResponse,
+};

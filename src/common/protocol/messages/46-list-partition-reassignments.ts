@@ -48,3 +48,8 @@ export const ListPartitionReassignmentsResponse = message(
   },
 );
 export type ListPartitionReassignmentsResponse = Infer<typeof ListPartitionReassignmentsResponse>;
+
+export const LIST_PARTITION_REASSIGNMENTS = {
+  request: ListPartitionReassignmentsRequest,
+  response: ListPartitionReassignmentsResponse,
+};

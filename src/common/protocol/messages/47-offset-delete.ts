@@ -51,3 +51,5 @@ export const OffsetDeleteResponse = message(
   },
 );
 export type OffsetDeleteResponse = Infer<typeof OffsetDeleteResponse>;
+
+export const OFFSET_DELETE = { request: OffsetDeleteRequest, response: OffsetDeleteResponse };

@@ -55,3 +55,8 @@ export const DescribeClientQuotasResponse = message(
   },
 );
 export type DescribeClientQuotasResponse = Infer<typeof DescribeClientQuotasResponse>;
+
+export const DESCRIBE_CLIENT_QUOTAS = {
+  request: DescribeClientQuotasRequest,
+  response: DescribeClientQuotasResponse,
+};

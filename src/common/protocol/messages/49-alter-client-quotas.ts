@@ -61,3 +61,5 @@ export const AlterClientQuotasResponse = message(
   },
 );
 export type AlterClientQuotasResponse = Infer<typeof AlterClientQuotasResponse>;
+
+export const ALTER_CLIENT_QUOTAS = { request: AlterClientQuotasRequest, response: AlterClientQuotasResponse };

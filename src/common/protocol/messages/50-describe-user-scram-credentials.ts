@@ -46,3 +46,8 @@ export const DescribeUserScramCredentialsResponse = message(
   },
 );
 export type DescribeUserScramCredentialsResponse = Infer<typeof DescribeUserScramCredentialsResponse>;
+
+export const DESCRIBE_USER_SCRAM_CREDENTIALS = {
+  request: DescribeUserScramCredentialsRequest,
+  response: DescribeUserScramCredentialsResponse,
+};

@@ -47,3 +47,8 @@ export const AlterUserScramCredentialsResponse = message(
   },
 );
 export type AlterUserScramCredentialsResponse = Infer<typeof AlterUserScramCredentialsResponse>;
+
+export const ALTER_USER_SCRAM_CREDENTIALS = {
+  request: AlterUserScramCredentialsRequest,
+  response: AlterUserScramCredentialsResponse,
+};

@@ -72,3 +72,5 @@ export const VoteResponse = message(
   },
 );
 export type VoteResponse = Infer<typeof VoteResponse>;
+
+export const VOTE = { request: VoteRequest, response: VoteResponse };

@@ -78,3 +78,5 @@ export const BeginQuorumEpochResponse = message(
   },
 );
 export type BeginQuorumEpochResponse = Infer<typeof BeginQuorumEpochResponse>;
+
+export const BEGIN_QUORUM_EPOCH = { request: BeginQuorumEpochRequest, response: BeginQuorumEpochResponse };

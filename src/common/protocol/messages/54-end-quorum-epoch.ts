@@ -87,3 +87,5 @@ export const EndQuorumEpochResponse = message(
   },
 );
 export type EndQuorumEpochResponse = Infer<typeof EndQuorumEpochResponse>;
+
+export const END_QUORUM_EPOCH = { request: EndQuorumEpochRequest, response: EndQuorumEpochResponse };

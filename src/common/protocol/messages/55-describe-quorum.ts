@@ -82,3 +82,5 @@ export const DescribeQuorumResponse = message(
   },
 );
 export type DescribeQuorumResponse = Infer<typeof DescribeQuorumResponse>;
+
+export const DESCRIBE_QUORUM = { request: DescribeQuorumRequest, response: DescribeQuorumResponse };

@@ -75,3 +75,5 @@ export type AlterPartitionResponse = Infer<typeof AlterPartitionResponse>;
 
 /** A partition epoch that is always too old. A leader sends it to learn whether its leader epoch is the latest. */
 export const NO_PARTITION_EPOCH = -1;
+
+export const ALTER_PARTITION = { request: AlterPartitionRequest, response: AlterPartitionResponse };

@@ -42,3 +42,5 @@ export const UpdateFeaturesResponse = message(
   },
 );
 export type UpdateFeaturesResponse = Infer<typeof UpdateFeaturesResponse>;
+
+export const UPDATE_FEATURES = { request: UpdateFeaturesRequest, response: UpdateFeaturesResponse };

@@ -20,3 +20,5 @@ export const EnvelopeResponse = message(
   },
 );
 export type EnvelopeResponse = Infer<typeof EnvelopeResponse>;
+
+export const ENVELOPE = { request: EnvelopeRequest, response: EnvelopeResponse };

@@ -92,3 +92,5 @@ export const FetchSnapshotResponse = message(
   },
 );
 export type FetchSnapshotResponse = Infer<typeof FetchSnapshotResponse>;
+
+export const FETCH_SNAPSHOT = { request: FetchSnapshotRequest, response: FetchSnapshotResponse };

@@ -37,3 +37,5 @@ export const DescribeClusterResponse = message(
   },
 );
 export type DescribeClusterResponse = Infer<typeof DescribeClusterResponse>;
+
+export const DESCRIBE_CLUSTER = { request: DescribeClusterRequest, response: DescribeClusterResponse };

@@ -56,3 +56,5 @@ export const DescribeProducersResponse = message(
   },
 );
 export type DescribeProducersResponse = Infer<typeof DescribeProducersResponse>;
+
+export const DESCRIBE_PRODUCERS = { request: DescribeProducersRequest, response: DescribeProducersResponse };

@@ -46,3 +46,8 @@ export const BrokerRegistrationResponse = message(
   },
 );
 export type BrokerRegistrationResponse = Infer<typeof BrokerRegistrationResponse>;
+
+export const BROKER_REGISTRATION = {
+  request: BrokerRegistrationRequest,
+  response: BrokerRegistrationResponse,
+};

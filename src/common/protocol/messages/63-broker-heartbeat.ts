@@ -27,3 +27,5 @@ export const BrokerHeartbeatResponse = message(
   },
 );
 export type BrokerHeartbeatResponse = Infer<typeof BrokerHeartbeatResponse>;
+
+export const BROKER_HEARTBEAT = { request: BrokerHeartbeatRequest, response: BrokerHeartbeatResponse };

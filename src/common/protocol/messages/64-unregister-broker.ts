@@ -19,3 +19,5 @@ export const UnregisterBrokerResponse = message(
   },
 );
 export type UnregisterBrokerResponse = Infer<typeof UnregisterBrokerResponse>;
+
+export const UNREGISTER_BROKER = { request: UnregisterBrokerRequest, response: UnregisterBrokerResponse };

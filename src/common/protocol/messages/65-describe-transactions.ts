@@ -40,3 +40,8 @@ export const DescribeTransactionsResponse = message(
   },
 );
 export type DescribeTransactionsResponse = Infer<typeof DescribeTransactionsResponse>;
+
+export const DESCRIBE_TRANSACTIONS = {
+  request: DescribeTransactionsRequest,
+  response: DescribeTransactionsResponse,
+};

@@ -32,3 +32,5 @@ export const ListTransactionsResponse = message(
   },
 );
 export type ListTransactionsResponse = Infer<typeof ListTransactionsResponse>;
+
+export const LIST_TRANSACTIONS = { request: ListTransactionsRequest, response: ListTransactionsResponse };

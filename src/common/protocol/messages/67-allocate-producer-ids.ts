@@ -21,3 +21,8 @@ export const AllocateProducerIdsResponse = message(
   },
 );
 export type AllocateProducerIdsResponse = Infer<typeof AllocateProducerIdsResponse>;
+
+export const ALLOCATE_PRODUCER_IDS = {
+  request: AllocateProducerIdsRequest,
+  response: AllocateProducerIdsResponse,
+};

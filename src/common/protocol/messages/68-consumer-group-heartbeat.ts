@@ -56,3 +56,8 @@ export const ConsumerGroupHeartbeatResponse = message(
   },
 );
 export type ConsumerGroupHeartbeatResponse = Infer<typeof ConsumerGroupHeartbeatResponse>;
+
+export const CONSUMER_GROUP_HEARTBEAT = {
+  request: ConsumerGroupHeartbeatRequest,
+  response: ConsumerGroupHeartbeatResponse,
+};

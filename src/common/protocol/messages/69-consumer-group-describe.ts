@@ -61,3 +61,8 @@ export const ConsumerGroupDescribeResponse = message(
   },
 );
 export type ConsumerGroupDescribeResponse = Infer<typeof ConsumerGroupDescribeResponse>;
+
+export const CONSUMER_GROUP_DESCRIBE = {
+  request: ConsumerGroupDescribeRequest,
+  response: ConsumerGroupDescribeResponse,
+};

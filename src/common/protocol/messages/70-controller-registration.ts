@@ -42,3 +42,8 @@ export const ControllerRegistrationResponse = message(
   },
 );
 export type ControllerRegistrationResponse = Infer<typeof ControllerRegistrationResponse>;
+
+export const CONTROLLER_REGISTRATION = {
+  request: ControllerRegistrationRequest,
+  response: ControllerRegistrationResponse,
+};

@@ -25,3 +25,8 @@ export const GetTelemetrySubscriptionsResponse = message(
   },
 );
 export type GetTelemetrySubscriptionsResponse = Infer<typeof GetTelemetrySubscriptionsResponse>;
+
+export const GET_TELEMETRY_SUBSCRIPTIONS = {
+  request: GetTelemetrySubscriptionsRequest,
+  response: GetTelemetrySubscriptionsResponse,
+};

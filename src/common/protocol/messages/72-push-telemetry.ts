@@ -22,3 +22,5 @@ export const PushTelemetryResponse = message(
   },
 );
 export type PushTelemetryResponse = Infer<typeof PushTelemetryResponse>;
+
+export const PUSH_TELEMETRY = { request: PushTelemetryRequest, response: PushTelemetryResponse };

@@ -68,3 +68,8 @@ export const AssignReplicasToDirsResponse = message(
   },
 );
 export type AssignReplicasToDirsResponse = Infer<typeof AssignReplicasToDirsResponse>;
+
+export const ASSIGN_REPLICAS_TO_DIRS = {
+  request: AssignReplicasToDirsRequest,
+  response: AssignReplicasToDirsResponse,
+};

@@ -27,3 +27,8 @@ export const ListConfigResourcesResponse = message(
   },
 );
 export type ListConfigResourcesResponse = Infer<typeof ListConfigResourcesResponse>;
+
+export const LIST_CONFIG_RESOURCES = {
+  request: ListConfigResourcesRequest,
+  response: ListConfigResourcesResponse,
+};

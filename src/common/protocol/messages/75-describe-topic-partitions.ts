@@ -77,3 +77,8 @@ export const DescribeTopicPartitionsResponse = message(
   },
 );
 export type DescribeTopicPartitionsResponse = Infer<typeof DescribeTopicPartitionsResponse>;
+
+export const DESCRIBE_TOPIC_PARTITIONS = {
+  request: DescribeTopicPartitionsRequest,
+  response: DescribeTopicPartitionsResponse,
+};

@@ -42,3 +42,8 @@ export const ShareGroupHeartbeatResponse = message(
   },
 );
 export type ShareGroupHeartbeatResponse = Infer<typeof ShareGroupHeartbeatResponse>;
+
+export const SHARE_GROUP_HEARTBEAT = {
+  request: ShareGroupHeartbeatRequest,
+  response: ShareGroupHeartbeatResponse,
+};

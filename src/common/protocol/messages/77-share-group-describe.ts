@@ -57,3 +57,8 @@ export const ShareGroupDescribeResponse = message(
   },
 );
 export type ShareGroupDescribeResponse = Infer<typeof ShareGroupDescribeResponse>;
+
+export const SHARE_GROUP_DESCRIBE = {
+  request: ShareGroupDescribeRequest,
+  response: ShareGroupDescribeResponse,
+};

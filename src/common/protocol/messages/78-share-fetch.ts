@@ -114,3 +114,5 @@ export const ShareFetchResponse = message(
   },
 );
 export type ShareFetchResponse = Infer<typeof ShareFetchResponse>;
+
+export const SHARE_FETCH = { request: ShareFetchRequest, response: ShareFetchResponse };

@@ -85,3 +85,5 @@ export const ShareAcknowledgeResponse = message(
   },
 );
 export type ShareAcknowledgeResponse = Infer<typeof ShareAcknowledgeResponse>;
+
+export const SHARE_ACKNOWLEDGE = { request: ShareAcknowledgeRequest, response: ShareAcknowledgeResponse };

@@ -33,3 +33,5 @@ export const AddRaftVoterResponse = message(
   },
 );
 export type AddRaftVoterResponse = Infer<typeof AddRaftVoterResponse>;
+
+export const ADD_RAFT_VOTER = { request: AddRaftVoterRequest, response: AddRaftVoterResponse };

@@ -21,3 +21,5 @@ export const RemoveRaftVoterResponse = message(
   },
 );
 export type RemoveRaftVoterResponse = Infer<typeof RemoveRaftVoterResponse>;
+
+export const REMOVE_RAFT_VOTER = { request: RemoveRaftVoterRequest, response: RemoveRaftVoterResponse };

@@ -48,3 +48,5 @@ export const UpdateRaftVoterResponse = message(
   },
 );
 export type UpdateRaftVoterResponse = Infer<typeof UpdateRaftVoterResponse>;
+
+export const UPDATE_RAFT_VOTER = { request: UpdateRaftVoterRequest, response: UpdateRaftVoterResponse };

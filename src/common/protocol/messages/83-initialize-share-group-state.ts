@@ -52,3 +52,8 @@ export const InitializeShareGroupStateResponse = message(
   },
 );
 export type InitializeShareGroupStateResponse = Infer<typeof InitializeShareGroupStateResponse>;
+
+export const INITIALIZE_SHARE_GROUP_STATE = {
+  request: InitializeShareGroupStateRequest,
+  response: InitializeShareGroupStateResponse,
+};

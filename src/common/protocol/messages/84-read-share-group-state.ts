@@ -64,3 +64,8 @@ export const ReadShareGroupStateResponse = message(
   },
 );
 export type ReadShareGroupStateResponse = Infer<typeof ReadShareGroupStateResponse>;
+
+export const READ_SHARE_GROUP_STATE = {
+  request: ReadShareGroupStateRequest,
+  response: ReadShareGroupStateResponse,
+};

@@ -65,3 +65,8 @@ export const WriteShareGroupStateResponse = message(
   },
 );
 export type WriteShareGroupStateResponse = Infer<typeof WriteShareGroupStateResponse>;
+
+export const WRITE_SHARE_GROUP_STATE = {
+  request: WriteShareGroupStateRequest,
+  response: WriteShareGroupStateResponse,
+};

@@ -50,3 +50,8 @@ export const DeleteShareGroupStateResponse = message(
   },
 );
 export type DeleteShareGroupStateResponse = Infer<typeof DeleteShareGroupStateResponse>;
+
+export const DELETE_SHARE_GROUP_STATE = {
+  request: DeleteShareGroupStateRequest,
+  response: DeleteShareGroupStateResponse,
+};

@@ -55,3 +55,8 @@ export const ReadShareGroupStateSummaryResponse = message(
   },
 );
 export type ReadShareGroupStateSummaryResponse = Infer<typeof ReadShareGroupStateSummaryResponse>;
+
+export const READ_SHARE_GROUP_STATE_SUMMARY = {
+  request: ReadShareGroupStateSummaryRequest,
+  response: ReadShareGroupStateSummaryResponse,
+};

@@ -135,3 +135,8 @@ export const StreamsGroupHeartbeatResponse = message(
   },
 );
 export type StreamsGroupHeartbeatResponse = Infer<typeof StreamsGroupHeartbeatResponse>;
+
+export const STREAMS_GROUP_HEARTBEAT = {
+  request: StreamsGroupHeartbeatRequest,
+  response: StreamsGroupHeartbeatResponse,
+};

@@ -142,3 +142,8 @@ export const StreamsGroupDescribeResponse = message(
   },
 );
 export type StreamsGroupDescribeResponse = Infer<typeof StreamsGroupDescribeResponse>;
+
+export const STREAMS_GROUP_DESCRIBE = {
+  request: StreamsGroupDescribeRequest,
+  response: StreamsGroupDescribeResponse,
+};

@@ -66,3 +66,8 @@ export const DescribeShareGroupOffsetsResponse = message(
   },
 );
 export type DescribeShareGroupOffsetsResponse = Infer<typeof DescribeShareGroupOffsetsResponse>;
+
+export const DESCRIBE_SHARE_GROUP_OFFSETS = {
+  request: DescribeShareGroupOffsetsRequest,
+  response: DescribeShareGroupOffsetsResponse,
+};

@@ -57,3 +57,8 @@ export const AlterShareGroupOffsetsResponse = message(
   },
 );
 export type AlterShareGroupOffsetsResponse = Infer<typeof AlterShareGroupOffsetsResponse>;
+
+export const ALTER_SHARE_GROUP_OFFSETS = {
+  request: AlterShareGroupOffsetsRequest,
+  response: AlterShareGroupOffsetsResponse,
+};

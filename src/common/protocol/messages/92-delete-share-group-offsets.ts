@@ -38,3 +38,8 @@ export const DeleteShareGroupOffsetsResponse = message(
   },
 );
 export type DeleteShareGroupOffsetsResponse = Infer<typeof DeleteShareGroupOffsetsResponse>;
+
+export const DELETE_SHARE_GROUP_OFFSETS = {
+  request: DeleteShareGroupOffsetsRequest,
+  response: DeleteShareGroupOffsetsResponse,
+};

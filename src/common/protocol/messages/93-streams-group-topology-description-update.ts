@@ -59,3 +59,8 @@ export const StreamsGroupTopologyDescriptionUpdateResponse = message(
 export type StreamsGroupTopologyDescriptionUpdateResponse = Infer<
   typeof StreamsGroupTopologyDescriptionUpdateResponse
 >;
+
+export const STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE = {
+  request: StreamsGroupTopologyDescriptionUpdateRequest,
+  response: StreamsGroupTopologyDescriptionUpdateResponse,
+};

@@ -19,3 +19,8 @@ export const UnregisterControllerResponse = message(
   },
 );
 export type UnregisterControllerResponse = Infer<typeof UnregisterControllerResponse>;
+
+export const UNREGISTER_CONTROLLER = {
+  request: UnregisterControllerRequest,
+  response: UnregisterControllerResponse,
+};

@@ -6,10 +6,7 @@ import { LATEST } from '../../../common/client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
 import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../common/protocol/messages/09-offset-fetch.ts';
+import { OFFSET_FETCH } from '../../../common/protocol/messages/09-offset-fetch.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import { type Progress, withRecordLags } from '../../diagnosis/record-lag.ts';
 import type { GroupKind } from '../api.ts';
@@ -108,7 +105,7 @@ async function fetchTogether(
     client.send(
       what,
       coordinator,
-      { request: OffsetFetchRequest, response: OffsetFetchResponse },
+      OFFSET_FETCH,
       { groups: groups.map(({ id }) => ({ groupId: id, topics: null })), requireStable: false },
       // Version 8 is the first for several groups, and version 10 identifies topics by id.
       { minVersion: 8, maxVersion: 9 },

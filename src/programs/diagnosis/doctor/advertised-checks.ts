@@ -3,11 +3,8 @@ import type { HostAndPort } from '../../../common/client/connection/network-clie
 import type { ConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../common/protocol/messages/18-api-versions.ts';
+import { METADATA } from '../../../common/protocol/messages/03-metadata.ts';
+import { API_VERSIONS } from '../../../common/protocol/messages/18-api-versions.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { type Examination, examine } from './endpoint-checks.ts';
 import type { Finding } from './finding.ts';
@@ -76,8 +73,7 @@ async function betterAddress(origin: Origin, id: number): Promise<string> {
 }
 
 export async function clusterIdAt(client: ClusterClient, address: HostAndPort): Promise<string | null> {
-  const api = { request: MetadataRequest, response: MetadataResponse };
-  return (await client.send('ask for the cluster id', address, api, { topics: [] })).clusterId;
+  return (await client.send('ask for the cluster id', address, METADATA, { topics: [] })).clusterId;
 }
 
 /** Whether broker `id` answers at an address (KIP-1242). `undefined` if the broker there is too old to be asked. */
@@ -87,8 +83,7 @@ async function isBroker(
   address: HostAndPort,
 ): Promise<boolean | undefined> {
   let canAsk = false;
-  const api = { request: ApiVersionsRequest, response: ApiVersionsResponse };
-  const { errorCode } = await client.send('ask which broker answers', address, api, version => {
+  const { errorCode } = await client.send('ask which broker answers', address, API_VERSIONS, version => {
     canAsk = version >= 5;
     return { ...SOFTWARE, clusterId, nodeId };
   });

@@ -14,15 +14,9 @@ import {
 import type { ConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
-import {
-  SaslHandshakeRequest,
-  SaslHandshakeResponse,
-} from '../../../common/protocol/messages/17-sasl-handshake.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../common/protocol/messages/18-api-versions.ts';
+import { METADATA } from '../../../common/protocol/messages/03-metadata.ts';
+import { SASL_HANDSHAKE } from '../../../common/protocol/messages/17-sasl-handshake.ts';
+import { API_VERSIONS, ApiVersionsRequest } from '../../../common/protocol/messages/18-api-versions.ts';
 import type { Runtime, TlsSettings } from '../../../common/runtime/runtime.ts';
 import { UntrustedPeerError } from '../../../common/runtime/tls-failure.ts';
 import { type Finding, messageOf } from './finding.ts';
@@ -30,8 +24,6 @@ import { type Finding, messageOf } from './finding.ts';
 const TIMEOUT_MS = 5_000;
 const LOGIN_OPTIONS = { timeoutMs: TIMEOUT_MS + REFUSAL_DELAY_MS, minVersion: 1 };
 const MAX_FRAME_BYTES = 100 * 1024 * 1024;
-
-const API_VERSIONS = { request: ApiVersionsRequest, response: ApiVersionsResponse };
 
 /** TLS settings for probing whether a listener uses TLS at all. */
 const ANY_TLS: TlsSettings = {
@@ -199,9 +191,8 @@ async function speaksTls({ network }: Runtime, { host, port }: HostAndPort): Pro
 
 const checkLogin: Step = async (runtime, address, security) => {
   const { tls, sasl } = security;
-  const metadata = { request: MetadataRequest, response: MetadataResponse };
   try {
-    await asking(runtime, security, client => client.send(address, metadata, { topics: [] }, LOGIN_OPTIONS));
+    await asking(runtime, security, client => client.send(address, METADATA, { topics: [] }, LOGIN_OPTIONS));
     return sasl === undefined
       ? undefined
       : { check: 'login', result: 'ok', detail: 'the broker accepts the login' };
@@ -246,10 +237,9 @@ async function mechanismsOf(
   address: HostAndPort,
   tls: TlsSettings | undefined,
 ): Promise<readonly string[] | undefined> {
-  const handshake = { request: SaslHandshakeRequest, response: SaslHandshakeResponse };
   try {
     const answer = await asking(runtime, { tls }, client =>
-      client.send(address, handshake, { mechanism: 'none' }, LOGIN_OPTIONS),
+      client.send(address, SASL_HANDSHAKE, { mechanism: 'none' }, LOGIN_OPTIONS),
     );
     return answer.errorCode === Errors.UNSUPPORTED_SASL_MECHANISM ? answer.mechanisms : undefined;
   } catch {

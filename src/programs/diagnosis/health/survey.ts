@@ -25,12 +25,12 @@ import {
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
 import { Errors, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  DescribeTierRequest,
-  DescribeTierResponse,
+  DESCRIBE_TIER,
+  type DescribeTierResponse,
 } from '../../../common/protocol/messages/30001-describe-tier.ts';
 import {
+  DESCRIBE_HEALING,
   DescribeHealingRequest,
-  DescribeHealingResponse,
   type NodeHealing,
 } from '../../../common/protocol/messages/30002-describe-healing.ts';
 import {
@@ -182,18 +182,22 @@ async function reportOf(client: ClusterClient, broker: BrokerDescription): Promi
   const { id, host, port } = broker;
   const from = { host, port };
   const inTime = limitOf(client, from, NODES_MS);
-  const tierApi = { request: DescribeTierRequest, response: DescribeTierResponse };
-  const healingApi = { request: DescribeHealingRequest, response: DescribeHealingResponse };
   // The first request needs no right and no disk, so only a broker that clients cannot use fails it.
   const [presence, causes, mirrors, tier, directories, health, healing] = await Promise.all([
     inTime(askApiVersions(client, from)),
     inTime(describeBroker(client, id, from)),
     inTime(client.askAt(from, `ask broker ${id} for its mirrors`, DESCRIBE_MIRRORS, {}, topLevel)),
-    inTime(client.askAt(from, `ask broker ${id} for its tier`, tierApi, { topic: null }, topLevel)),
+    inTime(client.askAt(from, `ask broker ${id} for its tier`, DESCRIBE_TIER, { topic: null }, topLevel)),
     inTime(describeLogDirs(client, broker)),
     inTime(healthAt(client, broker, true)),
     inTime(
-      client.askAt(from, `ask broker ${id} for its healing`, healingApi, { withControllers: true }, topLevel),
+      client.askAt(
+        from,
+        `ask broker ${id} for its healing`,
+        DESCRIBE_HEALING,
+        { withControllers: true },
+        topLevel,
+      ),
     ),
   ]);
   const full = await inTime(fullDirectories(client, broker, given(directories) ?? [], health));

@@ -3,10 +3,7 @@ import { SOFTWARE_NAME } from '../../../common/client/connection/client-connecti
 import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
 import { FeatureName, OWN_NODE_FEATURE } from '../../../broker/metadata/features.ts';
 import { METADATA_VERSION_LATEST, metadataVersionOf } from '../../../broker/metadata/metadata-version.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../common/protocol/messages/18-api-versions.ts';
+import { API_VERSIONS } from '../../../common/protocol/messages/18-api-versions.ts';
 import { DescribeCausesRequest } from '../../../common/protocol/messages/30000-describe-causes.ts';
 
 export type Product = 'odradek' | 'apache-kafka';
@@ -31,7 +28,7 @@ export async function softwareAt(client: ClusterClient, address: HostAndPort): P
   const { apiKeys, supportedFeatures } = await client.askAt(
     address,
     'ask which program a node runs',
-    { request: ApiVersionsRequest, response: ApiVersionsResponse },
+    API_VERSIONS,
     { clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: '1' },
     topLevel,
   );

@@ -1,9 +1,6 @@
 import type { SubjectType } from '../../../common/base/logger.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  DescribeCausesRequest,
-  DescribeCausesResponse,
-} from '../../../common/protocol/messages/30000-describe-causes.ts';
+import { DESCRIBE_CAUSES } from '../../../common/protocol/messages/30000-describe-causes.ts';
 import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
 
 /** A decision of a broker, and why it was taken. */
@@ -41,8 +38,6 @@ export interface History {
   readonly journals: readonly Journal[];
 }
 
-const API = { request: DescribeCausesRequest, response: DescribeCausesResponse };
-
 /**
  * Asks every broker for the causes of subject `name`, or of all subjects of the type. Rejects if the client is not
  * authorized.
@@ -53,7 +48,7 @@ export async function historyOf(client: ClusterClient, type: SubjectType, name?:
   const answers = await Promise.all(
     Array.from(brokers, async ([broker, address]): Promise<History> => {
       try {
-        const answer = await client.askAt(address, 'read the causes', API, body, topLevel);
+        const answer = await client.askAt(address, 'read the causes', DESCRIBE_CAUSES, body, topLevel);
         return {
           journals: [{ broker, since: Number(answer.sinceTimestamp) }],
           causes: answer.causes.map(({ subjectName, timestamp, message, details }) => ({

@@ -6,15 +6,14 @@ import { type ClusterClient, topLevel } from '../../../common/client/cluster/clu
 import { type BrokerDescription, describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  DescribeLogDirsRequest,
-  DescribeLogDirsResponse,
+  DESCRIBE_LOG_DIRS,
+  type DescribeLogDirsResponse,
 } from '../../../common/protocol/messages/35-describe-log-dirs.ts';
 import { fullDirectories } from '../full-directories.ts';
 import type { Suggest } from '../suggest.ts';
 import { distinct, type Explanation, type ToldTable } from './explanation.ts';
 import { keptTable } from './kept-files.ts';
 
-const API = { request: DescribeLogDirsRequest, response: DescribeLogDirsResponse };
 const HOLDS_MAX = 20;
 const TOPICS_MAX = 5;
 const KEYS = ['cleanup.policy', 'retention.ms', 'retention.bytes', 'segment.bytes'];
@@ -183,7 +182,16 @@ async function reportsOf(client: ClusterClient, asked: readonly BrokerDescriptio
     asked.map(async ({ id, host, port, fenced }): Promise<DiskReport> => {
       if (fenced) return [id, 'it does not run, or is fenced'];
       try {
-        return [id, await client.askAt({ host, port }, 'describe the log directories', API, body, topLevel)];
+        return [
+          id,
+          await client.askAt(
+            { host, port },
+            'describe the log directories',
+            DESCRIBE_LOG_DIRS,
+            body,
+            topLevel,
+          ),
+        ];
       } catch (error) {
         if (!(error instanceof KafkaError) || error.code === Errors.CLUSTER_AUTHORIZATION_FAILED) throw error;
         return [id, error.message];

@@ -3,14 +3,12 @@ import { type ClusterClient, topLevel } from '../../../common/client/cluster/clu
 import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  DescribeHealingRequest,
-  DescribeHealingResponse,
+  DESCRIBE_HEALING,
   type NodeHealing,
 } from '../../../common/protocol/messages/30002-describe-healing.ts';
 import { type History, type Journal, journalProblem, type ToldCause } from './causes.ts';
 import { distinct, type Explanation, type ToldHealing } from './explanation.ts';
 
-const API = { request: DescribeHealingRequest, response: DescribeHealingResponse };
 const DENIALS: readonly number[] = [Errors.TOPIC_AUTHORIZATION_FAILED, Errors.CLUSTER_AUTHORIZATION_FAILED];
 /** The open entries that get a line each. `--json` has all of them. */
 const LINES_MAX = 30;
@@ -62,7 +60,13 @@ export function toldHealing(node: number, entry: NodeHealing['entries'][number])
 
 /** The open healing of one broker. Rejects with `KafkaError`. */
 export async function healingAt(client: ClusterClient, broker: BrokerDescription): Promise<ToldHealing[]> {
-  const { nodes } = await client.askAt(broker, 'describe the healing', API, { topic: null }, topLevel);
+  const { nodes } = await client.askAt(
+    broker,
+    'describe the healing',
+    DESCRIBE_HEALING,
+    { topic: null },
+    topLevel,
+  );
   const told = nodes.flatMap(({ nodeId, entries }) => entries.map(entry => toldHealing(nodeId, entry)));
   return told.filter(({ state }) => state !== 'done');
 }
@@ -73,7 +77,9 @@ export async function healingOf(client: ClusterClient, topic?: string): Promise<
   const ask = async (nodeId: number, withControllers: boolean): Promise<readonly NodeHealing[]> => {
     const body = { topic: topic ?? null, withControllers };
     try {
-      return (await client.askAt(brokers.get(nodeId)!, 'describe the healing', API, body, topLevel)).nodes;
+      return (
+        await client.askAt(brokers.get(nodeId)!, 'describe the healing', DESCRIBE_HEALING, body, topLevel)
+      ).nodes;
     } catch (error) {
       if (!(error instanceof KafkaError) || DENIALS.includes(error.code)) throw error;
       return [{ nodeId, errorCode: error.code, sinceTimestamp: -1, entries: [], omitted: 0 }];

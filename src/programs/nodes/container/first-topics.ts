@@ -1,15 +1,11 @@
 import type { KafkaRaftServer } from '../../../broker/server/wiring/kafka-raft-server.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../common/protocol/messages/19-create-topics.ts';
+import { CREATE_TOPICS } from '../../../common/protocol/messages/19-create-topics.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import type { Variables } from './variables.ts';
 
 const VARIABLE = 'KAFKA_CREATE_TOPICS';
-const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
 const TIMEOUT_MS = 30_000;
 /** A topic with several replicas must wait until the other brokers have started. */
 const ATTEMPTS = 60;

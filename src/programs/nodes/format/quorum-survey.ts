@@ -9,15 +9,9 @@ import { SaslLogin } from '../../../common/client/connection/sasl-login.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { formatHostAndPort, type HostAndPort } from '../../../common/config/listeners.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
-import {
-  DescribeQuorumRequest,
-  DescribeQuorumResponse,
-} from '../../../common/protocol/messages/55-describe-quorum.ts';
-import {
-  DescribeClusterRequest,
-  DescribeClusterResponse,
-} from '../../../common/protocol/messages/60-describe-cluster.ts';
+import { FETCH } from '../../../common/protocol/messages/01-fetch.ts';
+import { DESCRIBE_QUORUM } from '../../../common/protocol/messages/55-describe-quorum.ts';
+import { DESCRIBE_CLUSTER } from '../../../common/protocol/messages/60-describe-cluster.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import { announceEmptyVoter, askEmptyVoter } from './empty-voter.ts';
@@ -187,7 +181,7 @@ async function askController(
   const partitions = [{ partition: 0, currentLeaderEpoch: 0, fetchOffset: 0, lastFetchedEpoch: 0 }];
   const fetched = await client.send(
     to,
-    { request: FetchRequest, response: FetchResponse },
+    FETCH,
     { maxWaitMs: 0, topics: [{ topic: METADATA_TOPIC, topicId: METADATA_TOPIC_ID, partitions }] },
     { ...options, minVersion: FETCH_MIN_VERSION },
   );
@@ -196,7 +190,7 @@ async function askController(
     throw new KafkaError(Errors.INVALID_REQUEST, `it tells no epoch (${errorName(fetched.errorCode)})`);
   const quorum = await client.send(
     to,
-    { request: DescribeQuorumRequest, response: DescribeQuorumResponse },
+    DESCRIBE_QUORUM,
     { topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] },
     options,
   );
@@ -206,7 +200,7 @@ async function askController(
     brokers: registered,
   } = await client.send(
     to,
-    { request: DescribeClusterRequest, response: DescribeClusterResponse },
+    DESCRIBE_CLUSTER,
     { endpointType: CONTROLLER_ENDPOINTS },
     { ...options, minVersion: 1 },
   );

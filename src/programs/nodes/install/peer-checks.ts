@@ -9,10 +9,7 @@ import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { formatHostAndPort, type HostAndPort } from '../../../common/config/listeners.ts';
 import { saslCredentialsOf } from '../../../common/config/login/sasl-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  DescribeAclsRequest,
-  DescribeAclsResponse,
-} from '../../../common/protocol/messages/29-describe-acls.ts';
+import { DESCRIBE_ACLS } from '../../../common/protocol/messages/29-describe-acls.ts';
 import { tryAtPeer } from '../check/peer-trust.ts';
 import { interBrokerListenerOf, interBrokerSecurity, securityAt } from '../node-client.ts';
 import type { NodeContext } from '../node-context.ts';
@@ -130,8 +127,7 @@ async function refusalAt(
     sasl,
   });
   try {
-    const api = { request: DescribeAclsRequest, response: DescribeAclsResponse };
-    const { errorCode } = await client.send(peer, api, NO_ACLS, { timeoutMs: ANSWER_MS });
+    const { errorCode } = await client.send(peer, DESCRIBE_ACLS, NO_ACLS, { timeoutMs: ANSWER_MS });
     if (errorCode !== Errors.CLUSTER_AUTHORIZATION_FAILED) return undefined;
     return `${formatHostAndPort(peer)} denies this node its rights, because it runs without the node's user in super.users`;
   } catch (error) {

@@ -11,7 +11,7 @@ import { ifGiven, orRefusal } from '../../diagnosis/refusals.ts';
 import { someOf } from '../../diagnosis/some-of.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import type { Lack } from './patient-wait.ts';
-import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
+import { METADATA } from '../../../common/protocol/messages/03-metadata.ts';
 
 /* The return of a node to its cluster after a stop. */
 
@@ -54,9 +54,14 @@ export async function lackOfSync(
 /** Asks the broker itself: it serves clients only with metadata that is newer than its own start. */
 async function lackOfReplicas(client: ClusterClient, broker: BrokerDescription): Promise<Lack | undefined> {
   const { id } = broker;
-  const api = { request: MetadataRequest, response: MetadataResponse };
   const body = { topics: null, allowAutoTopicCreation: false };
-  const { topics } = await client.askAt(broker, `ask broker ${id} for its replicas`, api, body, topLevel);
+  const { topics } = await client.askAt(
+    broker,
+    `ask broker ${id} for its replicas`,
+    METADATA,
+    body,
+    topLevel,
+  );
   const behind = topics.flatMap(({ name, partitions }) =>
     partitions
       .filter(({ replicaNodes, isrNodes }) => replicaNodes.includes(id) && !isrNodes.includes(id))

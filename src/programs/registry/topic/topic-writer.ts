@@ -2,7 +2,7 @@ import { type ClusterClient, failOn, hasCode } from '../../../common/client/clus
 import type { RetryTimer } from '../../../common/client/cluster/retry-timer.ts';
 import type { SchemasCopy, TopicHead } from '../../../common/client/schemas/schemas-copy.ts';
 import { Errors, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../common/protocol/messages/00-produce.ts';
+import { PRODUCE } from '../../../common/protocol/messages/00-produce.ts';
 import { NO_HEADERS } from '../../../common/record/record.ts';
 import { RecordBatchBuilder } from '../../../common/record/record-batch-builder.ts';
 import { REGISTRY_PRODUCER_ID, type TopicRecord } from '../../../common/schemas/topic/topic-records.ts';
@@ -108,7 +108,7 @@ export class TopicWriter {
       const { responses } = await this.client.send(
         what,
         (this.copy.place ?? (await this.copy.locate())).leader,
-        { request: ProduceRequest, response: ProduceResponse },
+        PRODUCE,
         {
           transactionalId: null,
           acks: -1,

@@ -7,12 +7,12 @@ import { TopicLeaders } from '../../../common/client/cluster/topic-leaders.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { errorName, Errors, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  RestorePartitionRequest,
-  RestorePartitionResponse,
+  RESTORE_PARTITION,
+  type RestorePartitionRequest,
+  type RestorePartitionResponse,
 } from '../../../common/protocol/messages/30003-restore-partition.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 
-const API = { request: RestorePartitionRequest, response: RestorePartitionResponse };
 /** A restore should outlast the restart of a broker. */
 export const RETRY_MS = 120_000;
 
@@ -96,7 +96,7 @@ async function request(
   body: Input<typeof RestorePartitionRequest>,
 ): Promise<RestorePartitionResponse> {
   try {
-    return await client.send(what, broker, API, body, { minVersion: 1 });
+    return await client.send(what, broker, RESTORE_PARTITION, body, { minVersion: 1 });
   } catch (error) {
     if (!(error instanceof KafkaError) || error.code !== Errors.UNSUPPORTED_VERSION) throw error;
     throw new ToolError(

@@ -1,18 +1,12 @@
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
 import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../../src/common/protocol/messages/32-describe-configs.ts';
-import {
+  ALTER_CONFIGS,
   AlterConfigsRequest,
-  AlterConfigsResponse,
 } from '../../../../src/common/protocol/messages/33-alter-configs.ts';
 import {
+  INCREMENTAL_ALTER_CONFIGS,
   IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
 } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { untilPublished } from '../published.ts';
 import type { DifferentialCase, Session } from '../session.ts';
@@ -34,7 +28,7 @@ type Resource = readonly [type: number, name: string];
 type Change = readonly [key: string, operation: number, value: string | null];
 
 function alter(session: Session, step: string, resources: [Resource, Change[]][], validateOnly = false) {
-  return session.send(step, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {
+  return session.send(step, INCREMENTAL_ALTER_CONFIGS, {
     resources: resources.map(([[resourceType, resourceName], changes]) => ({
       resourceType,
       resourceName,
@@ -50,7 +44,7 @@ function replace(
   resources: [Resource, Record<string, string | null>][],
   validateOnly = false,
 ) {
-  return session.send(step, AlterConfigsRequest, AlterConfigsResponse, {
+  return session.send(step, ALTER_CONFIGS, {
     resources: resources.map(([[resourceType, resourceName], values]) => ({
       resourceType,
       resourceName,
@@ -69,7 +63,7 @@ async function describe(
   await untilPublished(session);
   const resources = [{ resourceType, resourceName, configurationKeys: keys.length === 0 ? null : keys }];
   const body = { resources, includeSynonyms: true };
-  await session.send(step, DescribeConfigsRequest, DescribeConfigsResponse, body, {
+  await session.send(step, DESCRIBE_CONFIGS, body, {
     version: DESCRIBE_VERSION,
     keep: answer => ({
       ...answer,
@@ -198,7 +192,7 @@ function create(
 ) {
   const configs = Object.entries(values).map(([name, value]) => ({ name, value }));
   const body = { topics: [{ name, numPartitions: 1, replicationFactor: 1, configs }] };
-  return session.send(step, CreateTopicsRequest, CreateTopicsResponse, body, {
+  return session.send(step, CREATE_TOPICS, body, {
     version: CREATE_VERSION,
     keep: ({ topics }) => topics[0]!.configs?.filter(each => keys.includes(each.name)),
   });

@@ -1,16 +1,20 @@
-import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
 import {
+  FETCH,
+  FetchRequest,
+  type FetchResponse,
+} from '../../../../src/common/protocol/messages/01-fetch.ts';
+import {
+  LIST_OFFSETS,
   ListOffsetsRequest,
-  ListOffsetsResponse,
 } from '../../../../src/common/protocol/messages/02-list-offsets.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { PRODUCE, ProduceRequest } from '../../../../src/common/protocol/messages/00-produce.ts';
 import {
+  INIT_PRODUCER_ID,
   InitProducerIdRequest,
-  InitProducerIdResponse,
 } from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
 import {
+  OFFSET_FOR_LEADER_EPOCH,
   OffsetForLeaderEpochRequest,
-  OffsetForLeaderEpochResponse,
 } from '../../../../src/common/protocol/messages/23-offset-for-leader-epoch.ts';
 import { BATCH_TIME, batch, oldMessage } from '../raw-batch.ts';
 import type { DifferentialCase, Session } from '../session.ts';
@@ -37,8 +41,7 @@ function produce(
 ) {
   return session.send(
     step,
-    ProduceRequest,
-    ProduceResponse,
+    PRODUCE,
     {
       acks: options.acks ?? -1,
       timeoutMs: 5_000,
@@ -50,7 +53,7 @@ function produce(
 
 function listOffsets(session: Session, step: string, name: string, timestamp: number, partitionIndex = 0) {
   const partition = { partitionIndex, timestamp, currentLeaderEpoch: -1, maxNumOffsets: 1 };
-  return session.send(step, ListOffsetsRequest, ListOffsetsResponse, {
+  return session.send(step, LIST_OFFSETS, {
     replicaId: -1,
     topics: [{ name, partitions: [partition] }],
   });
@@ -89,7 +92,7 @@ function fetch(session: Session, step: string, target: Target, options: FetchOpt
     topics: options.empty === true ? [] : [{ ...named, partitions: [partition] }],
     forgottenTopicsData: options.forget === true ? [{ ...named, partitions: [partition.partition] }] : [],
   };
-  return session.send(step, FetchRequest, FetchResponse, body, {
+  return session.send(step, FETCH, body, {
     keep: answer => (session.version >= 4 ? answer : withFirstMessages(answer)),
   });
 }
@@ -269,8 +272,7 @@ export const dataCases: readonly DifferentialCase[] = [
       const target = await topic(session);
       const answer = await session.send(
         'id',
-        InitProducerIdRequest,
-        InitProducerIdResponse,
+        INIT_PRODUCER_ID,
         { transactionalId: null, transactionTimeoutMs: 60_000 },
         { version: 1 },
       );
@@ -430,7 +432,7 @@ export const dataCases: readonly DifferentialCase[] = [
       await listOffsets(session, 'partition 1', target.name, -1, 1);
       await listOffsets(session, 'topic', session.name('none'), -1);
       const partition = { partitionIndex: 0, timestamp: -1, maxNumOffsets: 1 };
-      await session.send('twice', ListOffsetsRequest, ListOffsetsResponse, {
+      await session.send('twice', LIST_OFFSETS, {
         replicaId: -1,
         topics: [{ name: target.name, partitions: [partition, { ...partition, timestamp: -2 }] }],
       });
@@ -444,7 +446,7 @@ export const dataCases: readonly DifferentialCase[] = [
       const target = await topic(session);
       for (const currentLeaderEpoch of [0, 4]) {
         const partition = { partitionIndex: 0, timestamp: -1, currentLeaderEpoch };
-        await session.send(`epoch ${currentLeaderEpoch}`, ListOffsetsRequest, ListOffsetsResponse, {
+        await session.send(`epoch ${currentLeaderEpoch}`, LIST_OFFSETS, {
           replicaId: -1,
           topics: [{ name: target.name, partitions: [partition] }],
         });
@@ -464,7 +466,7 @@ export const dataCases: readonly DifferentialCase[] = [
         currentLeaderEpoch = -1,
         name = target.name,
       ) =>
-        session.send(step, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, {
+        session.send(step, OFFSET_FOR_LEADER_EPOCH, {
           replicaId: -1,
           topics: [{ topic: name, partitions: [{ partition, leaderEpoch, currentLeaderEpoch }] }],
         });
@@ -482,7 +484,7 @@ export const dataCases: readonly DifferentialCase[] = [
     name: 'without a transactional id',
     async run(session) {
       const ask = (step: string, extra = {}) =>
-        session.send(step, InitProducerIdRequest, InitProducerIdResponse, {
+        session.send(step, INIT_PRODUCER_ID, {
           transactionalId: null,
           transactionTimeoutMs: 60_000,
           ...extra,

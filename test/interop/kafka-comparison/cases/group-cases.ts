@@ -1,46 +1,31 @@
 import {
+  OFFSET_COMMIT,
   OffsetCommitRequest,
-  OffsetCommitResponse,
 } from '../../../../src/common/protocol/messages/08-offset-commit.ts';
 import {
+  OFFSET_FETCH,
   OffsetFetchRequest,
-  OffsetFetchResponse,
 } from '../../../../src/common/protocol/messages/09-offset-fetch.ts';
 import {
+  FIND_COORDINATOR,
   FindCoordinatorRequest,
-  FindCoordinatorResponse,
 } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { JOIN_GROUP, JoinGroupRequest } from '../../../../src/common/protocol/messages/11-join-group.ts';
+import { HEARTBEAT, HeartbeatRequest } from '../../../../src/common/protocol/messages/12-heartbeat.ts';
+import { LEAVE_GROUP, LeaveGroupRequest } from '../../../../src/common/protocol/messages/13-leave-group.ts';
+import { SYNC_GROUP, SyncGroupRequest } from '../../../../src/common/protocol/messages/14-sync-group.ts';
 import {
-  JoinGroupRequest,
-  JoinGroupResponse,
-} from '../../../../src/common/protocol/messages/11-join-group.ts';
-import {
-  HeartbeatRequest,
-  HeartbeatResponse,
-} from '../../../../src/common/protocol/messages/12-heartbeat.ts';
-import {
-  LeaveGroupRequest,
-  LeaveGroupResponse,
-} from '../../../../src/common/protocol/messages/13-leave-group.ts';
-import {
-  SyncGroupRequest,
-  SyncGroupResponse,
-} from '../../../../src/common/protocol/messages/14-sync-group.ts';
-import {
+  DESCRIBE_GROUPS,
   DescribeGroupsRequest,
-  DescribeGroupsResponse,
 } from '../../../../src/common/protocol/messages/15-describe-groups.ts';
+import { LIST_GROUPS, ListGroupsRequest } from '../../../../src/common/protocol/messages/16-list-groups.ts';
 import {
-  ListGroupsRequest,
-  ListGroupsResponse,
-} from '../../../../src/common/protocol/messages/16-list-groups.ts';
-import {
+  DELETE_GROUPS,
   DeleteGroupsRequest,
-  DeleteGroupsResponse,
 } from '../../../../src/common/protocol/messages/42-delete-groups.ts';
 import {
+  OFFSET_DELETE,
   OffsetDeleteRequest,
-  OffsetDeleteResponse,
 } from '../../../../src/common/protocol/messages/47-offset-delete.ts';
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import type { DifferentialCase, Session } from '../session.ts';
@@ -85,7 +70,7 @@ class Groups {
       protocols: [{ name: 'range', metadata: SUBSCRIPTION }],
       ...extra,
     };
-    return this.session.send(step, JoinGroupRequest, JoinGroupResponse, body, this.version(JoinGroupRequest));
+    return this.session.send(step, JOIN_GROUP, body, this.version(JoinGroupRequest));
   }
 
   sync(
@@ -103,7 +88,7 @@ class Groups {
       assignments: [{ memberId, assignment: ASSIGNMENT }],
       ...extra,
     };
-    return this.session.send(step, SyncGroupRequest, SyncGroupResponse, body, this.version(SyncGroupRequest));
+    return this.session.send(step, SYNC_GROUP, body, this.version(SyncGroupRequest));
   }
 
   heartbeat(
@@ -114,13 +99,13 @@ class Groups {
     groupInstanceId: string | null = null,
   ) {
     const body = { groupId, generationId, memberId, groupInstanceId };
-    return this.session.send(step, HeartbeatRequest, HeartbeatResponse, body, this.version(HeartbeatRequest));
+    return this.session.send(step, HEARTBEAT, body, this.version(HeartbeatRequest));
   }
 
   leave(step: string, memberId: string, groupId = this.group, groupInstanceId: string | null = null) {
     const { version } = this.version(LeaveGroupRequest);
     const body = version < 3 ? { groupId, memberId } : { groupId, members: [{ memberId, groupInstanceId }] };
-    return this.session.send(step, LeaveGroupRequest, LeaveGroupResponse, body, { version });
+    return this.session.send(step, LEAVE_GROUP, body, { version });
   }
 
   commit(
@@ -148,13 +133,7 @@ class Groups {
       groupInstanceId: extra.groupInstanceId ?? null,
       topics: [{ ...topic, partitions: [partition] }],
     };
-    return this.session.send(
-      step,
-      OffsetCommitRequest,
-      OffsetCommitResponse,
-      body,
-      this.version(OffsetCommitRequest),
-    );
+    return this.session.send(step, OFFSET_COMMIT, body, this.version(OffsetCommitRequest));
   }
 
   fetchOffsets(
@@ -168,7 +147,7 @@ class Groups {
     const old = topics?.map(({ name }) => ({ name, partitionIndexes: partitions })) ?? null;
     const body: Input<typeof OffsetFetchRequest> =
       version >= 8 ? { groups: [{ groupId, topics: named }] } : { groupId, topics: old };
-    return this.session.send(step, OffsetFetchRequest, OffsetFetchResponse, body, { version });
+    return this.session.send(step, OFFSET_FETCH, body, { version });
   }
 
   /** One stable member. Joining takes a second request where the broker first hands out the member id. */
@@ -201,7 +180,7 @@ function groupCase(
 export const groupCases: readonly DifferentialCase[] = [
   groupCase(FindCoordinatorRequest, 'groups, and keys that are none', async session => {
     const ask = (step: string, key: string, keyType: number) =>
-      session.send(step, FindCoordinatorRequest, FindCoordinatorResponse, {
+      session.send(step, FIND_COORDINATOR, {
         ...(session.version >= 4 ? { coordinatorKeys: [key, `${key}2`] } : { key }),
         ...(session.version >= 1 ? { keyType } : {}),
       });
@@ -323,7 +302,7 @@ export const groupCases: readonly DifferentialCase[] = [
   ),
   groupCase(DescribeGroupsRequest, 'each state', async (session, groups) => {
     const ask = (step: string, ids: string[], extra = {}) =>
-      session.send(step, DescribeGroupsRequest, DescribeGroupsResponse, { groups: ids, ...extra });
+      session.send(step, DESCRIBE_GROUPS, { groups: ids, ...extra });
     await ask('unknown', [groups.group]);
     const { memberId } = await groups.member();
     await ask('stable', [groups.group]);
@@ -335,7 +314,7 @@ export const groupCases: readonly DifferentialCase[] = [
   }),
   groupCase(ListGroupsRequest, 'with filters', async (session, groups) => {
     const ask = (step: string, body: Input<typeof ListGroupsRequest> = {}) =>
-      session.send(step, ListGroupsRequest, ListGroupsResponse, body, {
+      session.send(step, LIST_GROUPS, body, {
         keep: answer => ({
           errorCode: answer.errorCode,
           groups: answer.groups.filter(({ groupId }) => groupId === groups.group),
@@ -360,7 +339,7 @@ export const groupCases: readonly DifferentialCase[] = [
   groupCase(DeleteGroupsRequest, 'full, empty and unknown', async (session, groups) => {
     const topic = await topicOf(session);
     const remove = (step: string, groupsNames: string[]) =>
-      session.send(step, DeleteGroupsRequest, DeleteGroupsResponse, { groupsNames });
+      session.send(step, DELETE_GROUPS, { groupsNames });
     const { memberId, generationId } = await groups.member();
     await groups.commit('commit', topic, memberId, generationId);
     await remove('with a member', [groups.group]);
@@ -374,7 +353,7 @@ export const groupCases: readonly DifferentialCase[] = [
   groupCase(OffsetDeleteRequest, 'good and bad', async (session, groups) => {
     const topic = await topicOf(session);
     const remove = (step: string, partitionIndex: number, groupId = groups.group, name = topic.name) =>
-      session.send(step, OffsetDeleteRequest, OffsetDeleteResponse, {
+      session.send(step, OFFSET_DELETE, {
         groupId,
         topics: [{ name, partitions: [{ partitionIndex }] }],
       });

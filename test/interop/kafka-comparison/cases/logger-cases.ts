@@ -1,14 +1,14 @@
 import {
+  DESCRIBE_CONFIGS,
   DescribeConfigsRequest,
-  DescribeConfigsResponse,
 } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
 import {
+  ALTER_CONFIGS,
   AlterConfigsRequest,
-  AlterConfigsResponse,
 } from '../../../../src/common/protocol/messages/33-alter-configs.ts';
 import {
+  INCREMENTAL_ALTER_CONFIGS,
   IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
 } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import type { DifferentialCase, Session } from '../session.ts';
 
@@ -33,8 +33,7 @@ function alter(
 ) {
   return session.send(
     step,
-    IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse,
+    INCREMENTAL_ALTER_CONFIGS,
     {
       resources: resources.map(([resourceType, resourceName, changes]) => ({
         resourceType,
@@ -51,7 +50,7 @@ const alterOwn = (session: Session, step: string, ...changes: Change[]) =>
   alter(session, step, [[BROKER_LOGGER, '1', changes]]);
 
 function describe(session: Session, step: string, name: string, more: object = {}) {
-  return session.send(step, DescribeConfigsRequest, DescribeConfigsResponse, {
+  return session.send(step, DESCRIBE_CONFIGS, {
     resources: [{ resourceType: BROKER_LOGGER, resourceName: name, configurationKeys: ['root'] }],
     ...more,
   });
@@ -60,8 +59,7 @@ function describe(session: Session, step: string, name: string, more: object = {
 const describeRoot = (session: Session, step: string) =>
   session.send(
     step,
-    DescribeConfigsRequest,
-    DescribeConfigsResponse,
+    DESCRIBE_CONFIGS,
     { resources: [{ resourceType: BROKER_LOGGER, resourceName: '1', configurationKeys: ['root'] }] },
     { version: 4 },
   );
@@ -147,7 +145,7 @@ export const loggerCases: readonly DifferentialCase[] = [
     api: AlterConfigsRequest,
     name: 'loggers',
     async run(session) {
-      await session.send('a level', AlterConfigsRequest, AlterConfigsResponse, {
+      await session.send('a level', ALTER_CONFIGS, {
         resources: [
           { resourceType: BROKER_LOGGER, resourceName: '1', configs: [{ name: 'root', value: 'INFO' }] },
         ],

@@ -1,20 +1,20 @@
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
+import { PRODUCE, ProduceRequest } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH, FetchRequest } from '../../../../src/common/protocol/messages/01-fetch.ts';
 import {
+  CREATE_TOPICS,
   CreateTopicsRequest,
-  CreateTopicsResponse,
 } from '../../../../src/common/protocol/messages/19-create-topics.ts';
 import {
+  DESCRIBE_CLIENT_QUOTAS,
   DescribeClientQuotasRequest,
-  DescribeClientQuotasResponse,
 } from '../../../../src/common/protocol/messages/48-describe-client-quotas.ts';
 import {
+  ALTER_CLIENT_QUOTAS,
   AlterClientQuotasRequest,
-  AlterClientQuotasResponse,
 } from '../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import {
+  DESCRIBE_USER_SCRAM_CREDENTIALS,
   DescribeUserScramCredentialsRequest,
-  DescribeUserScramCredentialsResponse,
 } from '../../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
 import { batch } from '../raw-batch.ts';
 import { untilPublished } from '../published.ts';
@@ -38,7 +38,7 @@ function alter(
   entries: readonly (readonly [readonly Part[], readonly Op[]])[],
   validateOnly = false,
 ) {
-  return session.send(step, AlterClientQuotasRequest, AlterClientQuotasResponse, {
+  return session.send(step, ALTER_CLIENT_QUOTAS, {
     entries: entries.map(([entity, ops]) => ({
       entity: entity.map(([entityType, entityName]) => ({ entityType, entityName })),
       ops: ops.map(([key, value]) => ({ key, value: value ?? 0, remove: value === null })),
@@ -49,7 +49,7 @@ function alter(
 
 async function describe(session: Session, step: string, strict: boolean, ...components: Component[]) {
   await untilPublished(session);
-  return session.send(step, DescribeClientQuotasRequest, DescribeClientQuotasResponse, {
+  return session.send(step, DESCRIBE_CLIENT_QUOTAS, {
     components: components.map(([entityType, matchType, match]) => ({ entityType, matchType, match })),
     strict,
   });
@@ -68,7 +68,7 @@ async function limited(
     const entity = [{ entityType: 'client-id', entityName: clientId }];
     const entries = [{ entity, ops: [{ key, value, remove }] }];
     const body = { entries, validateOnly: false };
-    await client.send(AlterClientQuotasRequest, AlterClientQuotasResponse, 1, body);
+    await client.send(ALTER_CLIENT_QUOTAS, 1, body);
     await untilPublished(session);
   };
   await set(false);
@@ -78,13 +78,7 @@ async function limited(
 
 function produceTo(client: WireClient, version: number, named: object, records: Buffer, clientId?: string) {
   const topicData = [{ ...named, partitionData: [{ index: 0, records }] }];
-  return client.send(
-    ProduceRequest,
-    ProduceResponse,
-    version,
-    { acks: -1, timeoutMs: 5_000, topicData },
-    clientId,
-  );
+  return client.send(PRODUCE, version, { acks: -1, timeoutMs: 5_000, topicData }, clientId);
 }
 
 const PRODUCE_VERSION = 8;
@@ -112,7 +106,7 @@ export const quotaCases: readonly DifferentialCase[] = [
         await untilPublished(session);
         for (const components of [[{ entityType: 'user', matchType: EXACT, match: user[1] }], []]) {
           const [step, body] = [`${count} by ${components.length} components`, { components, strict: false }];
-          await session.send(step, DescribeClientQuotasRequest, DescribeClientQuotasResponse, body, {
+          await session.send(step, DESCRIBE_CLIENT_QUOTAS, body, {
             keep: answer => JSON.stringify(answer.entries),
           });
         }
@@ -281,7 +275,7 @@ export const quotaCases: readonly DifferentialCase[] = [
           topics: [{ topic: named.name, topicId, partitions }],
           ...(session.version >= 7 ? { sessionId: 0, sessionEpoch: 0 } : {}),
         };
-        return (await session.connect()).send(FetchRequest, FetchResponse, session.version, body, id);
+        return (await session.connect()).send(FETCH, session.version, body, id);
       };
       await limited(session, 'consumer_byte_rate', 10, async clientId => {
         session.keep('over it', await fetch(clientId));
@@ -303,13 +297,7 @@ export const quotaCases: readonly DifferentialCase[] = [
         }));
         const client = await session.connect();
         const body = { topics, timeoutMs: 10_000 };
-        const answer = await client.send(
-          CreateTopicsRequest,
-          CreateTopicsResponse,
-          session.version,
-          body,
-          clientId,
-        );
+        const answer = await client.send(CREATE_TOPICS, session.version, body, clientId);
         session.keep(step, {
           codes: answer.topics.map(({ errorCode }) => errorCode).sort(),
           isThrottled: answer.throttleTimeMs > 0,
@@ -329,7 +317,7 @@ export const quotaCases: readonly DifferentialCase[] = [
     name: 'users without credentials',
     async run(session) {
       const describeUsers = (step: string, names: string[] | null) =>
-        session.send(step, DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse, {
+        session.send(step, DESCRIBE_USER_SCRAM_CREDENTIALS, {
           users: names?.map(name => ({ name })) ?? null,
         });
       await describeUsers('everybody', null);

@@ -1,57 +1,19 @@
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
-} from '../../../../src/common/protocol/messages/02-list-offsets.ts';
-import {
-  JoinGroupRequest,
-  JoinGroupResponse,
-} from '../../../../src/common/protocol/messages/11-join-group.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../../src/common/protocol/messages/20-delete-topics.ts';
-import {
-  DeleteRecordsRequest,
-  DeleteRecordsResponse,
-} from '../../../../src/common/protocol/messages/21-delete-records.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
-import {
-  CreatePartitionsRequest,
-  CreatePartitionsResponse,
-} from '../../../../src/common/protocol/messages/37-create-partitions.ts';
-import {
-  ElectLeadersRequest,
-  ElectLeadersResponse,
-} from '../../../../src/common/protocol/messages/43-elect-leaders.ts';
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
-import {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from '../../../../src/common/protocol/messages/46-list-partition-reassignments.ts';
-import {
-  UpdateFeaturesRequest,
-  UpdateFeaturesResponse,
-} from '../../../../src/common/protocol/messages/57-update-features.ts';
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
-} from '../../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
-import {
-  AddRaftVoterRequest,
-  AddRaftVoterResponse,
-} from '../../../../src/common/protocol/messages/80-add-raft-voter.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH } from '../../../../src/common/protocol/messages/01-fetch.ts';
+import { LIST_OFFSETS } from '../../../../src/common/protocol/messages/02-list-offsets.ts';
+import { JOIN_GROUP } from '../../../../src/common/protocol/messages/11-join-group.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../../src/common/protocol/messages/20-delete-topics.ts';
+import { DELETE_RECORDS } from '../../../../src/common/protocol/messages/21-delete-records.ts';
+import { INIT_PRODUCER_ID } from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { CREATE_PARTITIONS } from '../../../../src/common/protocol/messages/37-create-partitions.ts';
+import { ELECT_LEADERS } from '../../../../src/common/protocol/messages/43-elect-leaders.ts';
+import { ALTER_PARTITION_REASSIGNMENTS } from '../../../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
+import { LIST_PARTITION_REASSIGNMENTS } from '../../../../src/common/protocol/messages/46-list-partition-reassignments.ts';
+import { UPDATE_FEATURES } from '../../../../src/common/protocol/messages/57-update-features.ts';
+import { CONSUMER_GROUP_HEARTBEAT } from '../../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
+import { ADD_RAFT_VOTER } from '../../../../src/common/protocol/messages/80-add-raft-voter.ts';
+import type { Api } from '../../../../src/common/protocol/api.ts';
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { untilPublished } from '../published.ts';
 import { batch } from '../raw-batch.ts';
@@ -64,13 +26,12 @@ const records = () => batch({ records: [{ value: 'a' }, { value: 'b' }, { value:
 
 /** A case that sends a request with each timeout that is not positive. Each gets a topic with three records. */
 function impatient<Request extends Message>(
-  api: Request,
-  response: Message,
+  api: Api<Request>,
   bodyOf: (timeoutMs: number, name: string, topicId: string, session: Session) => Input<Request>,
   minVersion = 0,
 ): DifferentialCase {
   return {
-    api,
+    api: api.request,
     name: 'a timeout of 0 or less',
     minVersion,
     async run(session) {
@@ -79,12 +40,12 @@ function impatient<Request extends Message>(
         const name = session.name(`t${timeoutMs}`);
         const topicId = await session.createTopic(`t${timeoutMs}`);
         const topicData = [{ name, partitionData: [{ index: 0, records: records() }] }];
-        await client.send(ProduceRequest, ProduceResponse, PRODUCE_VERSION, {
+        await client.send(PRODUCE, PRODUCE_VERSION, {
           acks: -1,
           timeoutMs: 5_000,
           topicData,
         });
-        await session.send(String(timeoutMs), api, response, bodyOf(timeoutMs, name, topicId, session));
+        await session.send(String(timeoutMs), api, bodyOf(timeoutMs, name, topicId, session));
         await untilPublished(session);
       }
     },
@@ -96,8 +57,7 @@ const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }];
 export const timeoutCases: readonly DifferentialCase[] = [
   ...[1, -1].map(acks => ({
     ...impatient(
-      ProduceRequest,
-      ProduceResponse,
+      PRODUCE,
       (timeoutMs, name, topicId, { version }) => ({
         acks,
         timeoutMs,
@@ -110,8 +70,7 @@ export const timeoutCases: readonly DifferentialCase[] = [
     name: `a timeout of 0 or less with acks=${acks}`,
   })),
   impatient(
-    FetchRequest,
-    FetchResponse,
+    FETCH,
     (maxWaitMs, topic, topicId, { version }) => ({
       maxWaitMs,
       minBytes: 1,
@@ -125,8 +84,7 @@ export const timeoutCases: readonly DifferentialCase[] = [
     4,
   ),
   impatient(
-    ListOffsetsRequest,
-    ListOffsetsResponse,
+    LIST_OFFSETS,
     (timeoutMs, name) => ({
       replicaId: -1,
       timeoutMs,
@@ -134,56 +92,55 @@ export const timeoutCases: readonly DifferentialCase[] = [
     }),
     10,
   ),
-  impatient(DeleteRecordsRequest, DeleteRecordsResponse, (timeoutMs, name) => ({
+  impatient(DELETE_RECORDS, (timeoutMs, name) => ({
     timeoutMs,
     topics: [{ name, partitions: [{ partitionIndex: 0, offset: 2 }] }],
   })),
-  impatient(CreateTopicsRequest, CreateTopicsResponse, (timeoutMs, name) => ({
+  impatient(CREATE_TOPICS, (timeoutMs, name) => ({
     timeoutMs,
     topics: [{ name: `${name}-new`, numPartitions: 1, replicationFactor: 1 }],
   })),
-  impatient(DeleteTopicsRequest, DeleteTopicsResponse, (timeoutMs, name, _, { version }) => ({
+  impatient(DELETE_TOPICS, (timeoutMs, name, _, { version }) => ({
     timeoutMs,
     ...(version < 6 ? { topicNames: [name] } : { topics: [{ name }] }),
   })),
-  impatient(CreatePartitionsRequest, CreatePartitionsResponse, (timeoutMs, name) => ({
+  impatient(CREATE_PARTITIONS, (timeoutMs, name) => ({
     timeoutMs,
     topics: [{ name, count: 2, assignments: null }],
   })),
-  impatient(ElectLeadersRequest, ElectLeadersResponse, (timeoutMs, topic) => ({
+  impatient(ELECT_LEADERS, (timeoutMs, topic) => ({
     timeoutMs,
     topicPartitions: [{ topic, partitions: [0] }],
   })),
-  impatient(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, (timeoutMs, name) => ({
+  impatient(ALTER_PARTITION_REASSIGNMENTS, (timeoutMs, name) => ({
     timeoutMs,
     topics: [{ name, partitions: [{ partitionIndex: 0, replicas: [1] }] }],
   })),
-  impatient(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, (timeoutMs, name) => ({
+  impatient(LIST_PARTITION_REASSIGNMENTS, (timeoutMs, name) => ({
     timeoutMs,
     topics: [{ name, partitionIndexes: [0] }],
   })),
   // Below v2, Apache Kafka adds a message to each success, whatever the timeout is.
   impatient(
-    UpdateFeaturesRequest,
-    UpdateFeaturesResponse,
+    UPDATE_FEATURES,
     timeoutMs => ({
       timeoutMs,
       featureUpdates: [{ feature: 'group.version', maxVersionLevel: 1 }],
     }),
     2,
   ),
-  impatient(AddRaftVoterRequest, AddRaftVoterResponse, timeoutMs => ({
+  impatient(ADD_RAFT_VOTER, timeoutMs => ({
     timeoutMs,
     clusterId: null,
     voterId: 1,
     voterDirectoryId: 'AAAAAAAAAAAAAAAAAAAB9A',
     listeners: [],
   })),
-  impatient(InitProducerIdRequest, InitProducerIdResponse, (transactionTimeoutMs, transactionalId) => ({
+  impatient(INIT_PRODUCER_ID, (transactionTimeoutMs, transactionalId) => ({
     transactionalId,
     transactionTimeoutMs,
   })),
-  impatient(JoinGroupRequest, JoinGroupResponse, (sessionTimeoutMs, groupId) => ({
+  impatient(JOIN_GROUP, (sessionTimeoutMs, groupId) => ({
     groupId,
     sessionTimeoutMs,
     protocolType: 'other',
@@ -191,8 +148,7 @@ export const timeoutCases: readonly DifferentialCase[] = [
   })),
   {
     ...impatient(
-      JoinGroupRequest,
-      JoinGroupResponse,
+      JOIN_GROUP,
       (rebalanceTimeoutMs, groupId) => ({
         groupId,
         sessionTimeoutMs: 10_000,
@@ -204,7 +160,7 @@ export const timeoutCases: readonly DifferentialCase[] = [
     ),
     name: 'a rebalance timeout of 0 or less',
   },
-  impatient(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, (rebalanceTimeoutMs, groupId) => ({
+  impatient(CONSUMER_GROUP_HEARTBEAT, (rebalanceTimeoutMs, groupId) => ({
     groupId,
     memberId: 'member',
     rebalanceTimeoutMs,

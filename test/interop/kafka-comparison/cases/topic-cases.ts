@@ -1,47 +1,47 @@
-import { MetadataRequest, MetadataResponse } from '../../../../src/common/protocol/messages/03-metadata.ts';
+import { METADATA, MetadataRequest } from '../../../../src/common/protocol/messages/03-metadata.ts';
 import {
+  API_VERSIONS,
   ApiVersionsRequest,
-  ApiVersionsResponse,
 } from '../../../../src/common/protocol/messages/18-api-versions.ts';
 import {
+  CREATE_TOPICS,
   CreateTopicsRequest,
-  CreateTopicsResponse,
 } from '../../../../src/common/protocol/messages/19-create-topics.ts';
 import {
+  DELETE_TOPICS,
   DeleteTopicsRequest,
-  DeleteTopicsResponse,
 } from '../../../../src/common/protocol/messages/20-delete-topics.ts';
 import {
+  DESCRIBE_CONFIGS,
   DescribeConfigsRequest,
-  DescribeConfigsResponse,
 } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
 import {
+  ALTER_CONFIGS,
   AlterConfigsRequest,
-  AlterConfigsResponse,
 } from '../../../../src/common/protocol/messages/33-alter-configs.ts';
 import {
+  DESCRIBE_LOG_DIRS,
   DescribeLogDirsRequest,
-  DescribeLogDirsResponse,
 } from '../../../../src/common/protocol/messages/35-describe-log-dirs.ts';
 import {
+  CREATE_PARTITIONS,
   CreatePartitionsRequest,
-  CreatePartitionsResponse,
 } from '../../../../src/common/protocol/messages/37-create-partitions.ts';
 import {
+  INCREMENTAL_ALTER_CONFIGS,
   IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
 } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import {
+  DESCRIBE_CLUSTER,
   DescribeClusterRequest,
-  DescribeClusterResponse,
 } from '../../../../src/common/protocol/messages/60-describe-cluster.ts';
 import {
+  LIST_CONFIG_RESOURCES,
   ListConfigResourcesRequest,
-  ListConfigResourcesResponse,
 } from '../../../../src/common/protocol/messages/74-list-config-resources.ts';
 import {
+  DESCRIBE_TOPIC_PARTITIONS,
   DescribeTopicPartitionsRequest,
-  DescribeTopicPartitionsResponse,
 } from '../../../../src/common/protocol/messages/75-describe-topic-partitions.ts';
 import type { Input } from '../../../../src/common/protocol/schema.ts';
 import { untilPublished } from '../published.ts';
@@ -55,7 +55,7 @@ type NewTopic = NonNullable<Input<typeof CreateTopicsRequest>['topics']>[number]
 
 function create(session: Session, step: string, topics: NewTopic[], validateOnly = false) {
   const body = { topics, timeoutMs: 10_000, ...(session.version >= 1 ? { validateOnly } : {}) };
-  return session.send(step, CreateTopicsRequest, CreateTopicsResponse, body, {
+  return session.send(step, CREATE_TOPICS, body, {
     // The configurations of a new topic are compared by DescribeConfigs, once and not for every step here.
     keep: answer =>
       answer.topics.map(({ configs, ...topic }) => ({ ...topic, configured: (configs ?? []).length > 0 })),
@@ -67,7 +67,7 @@ function newTopic(name: string, extra: Partial<NewTopic> = {}): NewTopic {
 }
 
 function metadata(session: Session, step: string, body: Input<typeof MetadataRequest>) {
-  return session.send(step, MetadataRequest, MetadataResponse, body);
+  return session.send(step, METADATA, body);
 }
 
 function incremental(
@@ -78,7 +78,7 @@ function incremental(
   type = TOPIC,
 ) {
   const configs = changes.map(([key, configOperation, value]) => ({ name: key, configOperation, value }));
-  return session.send(step, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {
+  return session.send(step, INCREMENTAL_ALTER_CONFIGS, {
     resources: [{ resourceType: type, resourceName: name, configs }],
     validateOnly: false,
   });
@@ -95,13 +95,7 @@ async function describeConfigs(
   await untilPublished(session);
   const { version = session.version, ...rest } = extra;
   const resources = [{ resourceType: type, resourceName: name, configurationKeys: keys }];
-  return session.send(
-    step,
-    DescribeConfigsRequest,
-    DescribeConfigsResponse,
-    { resources, ...rest },
-    { version },
-  );
+  return session.send(step, DESCRIBE_CONFIGS, { resources, ...rest }, { version });
 }
 
 /** Illegal names, and legal ones that have made others stumble. */
@@ -127,7 +121,7 @@ export const topicCases: readonly DifferentialCase[] = [
     name: 'good and bad software names',
     async run(session) {
       const ask = (step: string, body: Input<typeof ApiVersionsRequest>) =>
-        session.send(step, ApiVersionsRequest, ApiVersionsResponse, body, {
+        session.send(step, API_VERSIONS, body, {
           keep: ({ errorCode, throttleTimeMs }) => ({ errorCode, throttleTimeMs }),
         });
       await ask('good', { clientSoftwareName: 'wire', clientSoftwareVersion: '1.0' });
@@ -161,7 +155,7 @@ export const topicCases: readonly DifferentialCase[] = [
       const body = { topics: [{ name: session.name('auto') }], allowAutoTopicCreation: true };
       await metadata(session, 'first', body);
       await session.untilLed(session.name('auto'));
-      await session.send('second', MetadataRequest, MetadataResponse, body, {
+      await session.send('second', METADATA, body, {
         keep: ({ topics }) => topics.map(({ topicId: _, ...topic }) => topic),
       });
     },
@@ -278,7 +272,7 @@ export const topicCases: readonly DifferentialCase[] = [
       await session.createTopic('a');
       const id = await session.createTopic('b');
       const remove = (step: string, names: string[]) =>
-        session.send(step, DeleteTopicsRequest, DeleteTopicsResponse, {
+        session.send(step, DELETE_TOPICS, {
           timeoutMs: 10_000,
           ...(session.version < 6 ? { topicNames: names } : { topics: names.map(name => ({ name })) }),
         });
@@ -289,7 +283,7 @@ export const topicCases: readonly DifferentialCase[] = [
       await remove('illegal', ['a b']);
       if (session.version < 6) return;
       const removeIds = (step: string, ids: string[]) =>
-        session.send(step, DeleteTopicsRequest, DeleteTopicsResponse, {
+        session.send(step, DELETE_TOPICS, {
           timeoutMs: 10_000,
           topics: ids.map(topicId => ({ topicId, name: null })),
         });
@@ -311,7 +305,7 @@ export const topicCases: readonly DifferentialCase[] = [
         name = session.name('t'),
         validateOnly = false,
       ) =>
-        session.send(step, CreatePartitionsRequest, CreatePartitionsResponse, {
+        session.send(step, CREATE_PARTITIONS, {
           topics: [
             { name, count, assignments: brokers === null ? null : brokers.map(brokerIds => ({ brokerIds })) },
           ],
@@ -386,7 +380,7 @@ export const topicCases: readonly DifferentialCase[] = [
         name = session.name('t'),
         type = TOPIC,
       ) =>
-        session.send(step, AlterConfigsRequest, AlterConfigsResponse, {
+        session.send(step, ALTER_CONFIGS, {
           resources: [
             {
               resourceType: type,
@@ -453,13 +447,13 @@ export const topicCases: readonly DifferentialCase[] = [
     async run(session) {
       await session.createTopic('t', 2);
       const ask = (step: string, topic: string, partitions: number[]) =>
-        session.send(step, DescribeLogDirsRequest, DescribeLogDirsResponse, {
+        session.send(step, DESCRIBE_LOG_DIRS, {
           topics: [{ topic, partitions }],
         });
       await ask('known', session.name('t'), [0, 1]);
       await ask('unknown partition', session.name('t'), [7]);
       await ask('unknown topic', session.name('none'), [0]);
-      await session.send('no topics', DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: [] });
+      await session.send('no topics', DESCRIBE_LOG_DIRS, { topics: [] });
     },
   },
   {
@@ -467,7 +461,7 @@ export const topicCases: readonly DifferentialCase[] = [
     name: 'brokers and controllers',
     async run(session) {
       const ask = (step: string, body: Input<typeof DescribeClusterRequest>) =>
-        session.send(step, DescribeClusterRequest, DescribeClusterResponse, body);
+        session.send(step, DESCRIBE_CLUSTER, body);
       await ask('plain', {});
       await ask('authorised operations', { includeClusterAuthorizedOperations: true });
       if (session.version >= 1) await ask('controllers, of a broker', { endpointType: 2 });
@@ -484,8 +478,7 @@ export const topicCases: readonly DifferentialCase[] = [
       for (const type of [TOPIC, BROKER, 16, 32, 99]) {
         await session.send(
           `type ${type}`,
-          ListConfigResourcesRequest,
-          ListConfigResourcesResponse,
+          LIST_CONFIG_RESOURCES,
           { resourceTypes: [type] },
           {
             // Other cases leave topics behind.
@@ -509,7 +502,7 @@ export const topicCases: readonly DifferentialCase[] = [
       await session.createTopic('b', 2);
       const names = ['b', 'a', 'none'].map(suffix => ({ name: session.name(suffix) }));
       const ask = (step: string, body: Input<typeof DescribeTopicPartitionsRequest>) =>
-        session.send(step, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, body);
+        session.send(step, DESCRIBE_TOPIC_PARTITIONS, body);
       await ask('all', { topics: names });
       await ask('limit of 2', { topics: names, responsePartitionLimit: 2 });
       await ask('limit of 4', { topics: names, responsePartitionLimit: 4 });

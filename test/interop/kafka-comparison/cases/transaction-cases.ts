@@ -1,6 +1,6 @@
 import {
+  FIND_COORDINATOR,
   FindCoordinatorRequest,
-  FindCoordinatorResponse,
 } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { InitProducerIdRequest } from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
 import { AddPartitionsToTxnRequest } from '../../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
@@ -263,7 +263,7 @@ export const transactionCases: readonly DifferentialCase[] = [
           ? keys.map(key => ({ key, keyType: 1 }))
           : [{ coordinatorKeys: keys, keyType: 1 }];
       for (const [at, body] of bodies.entries()) {
-        await session.send(`found ${at}`, FindCoordinatorRequest, FindCoordinatorResponse, body);
+        await session.send(`found ${at}`, FIND_COORDINATOR, body);
       }
     },
   },

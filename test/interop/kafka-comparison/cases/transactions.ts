@@ -1,54 +1,49 @@
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
+import { PRODUCE, ProduceRequest } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH, FetchRequest } from '../../../../src/common/protocol/messages/01-fetch.ts';
 import {
+  LIST_OFFSETS,
   ListOffsetsRequest,
-  ListOffsetsResponse,
 } from '../../../../src/common/protocol/messages/02-list-offsets.ts';
 import {
+  OFFSET_FETCH,
   OffsetFetchRequest,
-  OffsetFetchResponse,
 } from '../../../../src/common/protocol/messages/09-offset-fetch.ts';
 import {
+  FIND_COORDINATOR,
   FindCoordinatorRequest,
-  FindCoordinatorResponse,
 } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
+  DELETE_RECORDS,
   DeleteRecordsRequest,
-  DeleteRecordsResponse,
 } from '../../../../src/common/protocol/messages/21-delete-records.ts';
 import {
+  INIT_PRODUCER_ID,
   InitProducerIdRequest,
-  InitProducerIdResponse,
 } from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
 import {
+  ADD_PARTITIONS_TO_TXN,
   AddPartitionsToTxnRequest,
-  AddPartitionsToTxnResponse,
 } from '../../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
 import {
+  ADD_OFFSETS_TO_TXN,
   AddOffsetsToTxnRequest,
-  AddOffsetsToTxnResponse,
 } from '../../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../../src/common/protocol/messages/26-end-txn.ts';
+import { END_TXN, EndTxnRequest } from '../../../../src/common/protocol/messages/26-end-txn.ts';
 import {
+  WRITE_TXN_MARKERS,
   WriteTxnMarkersRequest,
-  WriteTxnMarkersResponse,
 } from '../../../../src/common/protocol/messages/27-write-txn-markers.ts';
 import {
+  TXN_OFFSET_COMMIT,
   TxnOffsetCommitRequest,
-  TxnOffsetCommitResponse,
 } from '../../../../src/common/protocol/messages/28-txn-offset-commit.ts';
+import { DESCRIBE_PRODUCERS } from '../../../../src/common/protocol/messages/61-describe-producers.ts';
+import { DESCRIBE_TRANSACTIONS } from '../../../../src/common/protocol/messages/65-describe-transactions.ts';
 import {
-  DescribeProducersRequest,
-  DescribeProducersResponse,
-} from '../../../../src/common/protocol/messages/61-describe-producers.ts';
-import {
-  DescribeTransactionsRequest,
-  DescribeTransactionsResponse,
-} from '../../../../src/common/protocol/messages/65-describe-transactions.ts';
-import {
-  ListTransactionsRequest,
-  ListTransactionsResponse,
+  LIST_TRANSACTIONS,
+  type ListTransactionsRequest,
 } from '../../../../src/common/protocol/messages/66-list-transactions.ts';
+import type { Api } from '../../../../src/common/protocol/api.ts';
 import type { Infer, Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { type BatchOptions, batch } from '../raw-batch.ts';
 import type { Session } from '../session.ts';
@@ -178,12 +173,7 @@ export class Transactions {
   }
 
   private async findCoordinator(): Promise<void> {
-    await this.ask(
-      FindCoordinatorRequest,
-      FindCoordinatorResponse,
-      { key: this.id, keyType: TRANSACTION },
-      2,
-    );
+    await this.ask(FIND_COORDINATOR, { key: this.id, keyType: TRANSACTION }, 2);
   }
 
   versionOf(request: Message): number {
@@ -192,14 +182,13 @@ export class Transactions {
 
   /** Asks until the answer is one that stays, and keeps only that. */
   private async ask<Q extends Message, R extends Message>(
-    request: Q,
-    response: R,
+    api: Api<Q, R>,
     body: Input<Q>,
-    version = this.versionOf(request),
+    version = this.versionOf(api.request),
   ): Promise<Infer<R>> {
     const client = this.session.first ?? (await this.session.connect());
     for (let attempt = 0; ; attempt++) {
-      const answer = await client.send(request, response, version, body);
+      const answer = await client.send(api, version, body);
       if (this.isStuck || attempt === 200 || !codesOf(answer).some(code => AGAIN.has(code))) return answer;
       await new Promise(resolve => setTimeout(resolve, 25));
     }
@@ -211,19 +200,18 @@ export class Transactions {
   }
   private async kept<Q extends Message, R extends Message>(
     step: string,
-    request: Q,
-    response: R,
+    api: Api<Q, R>,
     body: Input<Q>,
     keep: (answer: Infer<R>) => unknown = answer => answer,
   ): Promise<Infer<R>> {
-    const answer = await this.ask(request, response, body);
+    const answer = await this.ask(api, body);
     this.session.keep(step, keep(answer));
     return answer;
   }
 
   async init(step: string, producer = NOBODY, extra: Partial<Input<typeof InitProducerIdRequest>> = {}) {
     const body = { transactionalId: this.id, transactionTimeoutMs: 60_000, ...identity(producer), ...extra };
-    const answer = await this.kept(step, InitProducerIdRequest, InitProducerIdResponse, body);
+    const answer = await this.kept(step, INIT_PRODUCER_ID, body);
     if (answer.errorCode === NONE)
       this.names.set(`${answer.producerId}`, body.transactionalId ?? 'idempotent');
     return answer;
@@ -253,7 +241,7 @@ export class Transactions {
             v3AndBelowTopics: topics,
           }
         : { transactions: [{ transactionalId: id, ...identity(producer), verifyOnly: false, topics }] };
-    return this.kept(step, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, body);
+    return this.kept(step, ADD_PARTITIONS_TO_TXN, body);
   }
 
   async verify(step: string, producer: Producer, partitions: number[], id = this.id) {
@@ -266,20 +254,20 @@ export class Transactions {
     topics: { name: string; partitions: number[] }[],
     id = this.id,
   ) {
-    return this.kept(step, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, {
+    return this.kept(step, ADD_PARTITIONS_TO_TXN, {
       transactions: [{ transactionalId: id, ...identity(producer), verifyOnly: true, topics }],
     });
   }
 
   async addOffsets(step: string, producer: Producer, id = this.id) {
     const body = { transactionalId: id, ...identity(producer), groupId: this.group };
-    return this.kept(step, AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, body);
+    return this.kept(step, ADD_OFFSETS_TO_TXN, body);
   }
 
   /** Returns the producer that goes on: the second protocol has given it another epoch. */
   async end(step: string, producer: Producer, committed: boolean, id = this.id): Promise<Producer> {
     const body = { transactionalId: id, ...identity(producer), committed };
-    const answer = await this.kept(step, EndTxnRequest, EndTxnResponse, body);
+    const answer = await this.kept(step, END_TXN, body);
     if (answer.errorCode !== NONE) return producer;
     // The answer comes before the markers.
     if (!this.isStuck) await this.states([id]);
@@ -290,7 +278,7 @@ export class Transactions {
   /** The answer of DescribeTransactions when no transaction is on its way to its end. */
   private async states(transactionalIds: string[]) {
     for (;;) {
-      const answer = await this.ask(DescribeTransactionsRequest, DescribeTransactionsResponse, {
+      const answer = await this.ask(DESCRIBE_TRANSACTIONS, {
         transactionalIds,
       });
       // Apache Kafka lists partitions in the order of their hashes, which is another one each time.
@@ -317,7 +305,7 @@ export class Transactions {
   }
 
   async list(step: string, body: Input<typeof ListTransactionsRequest>) {
-    return this.kept(step, ListTransactionsRequest, ListTransactionsResponse, body);
+    return this.kept(step, LIST_TRANSACTIONS, body);
   }
 
   /** Writes a batch with the producer's next sequence; `transactionalId` is the case's own. */
@@ -340,7 +328,7 @@ export class Transactions {
       topicData: [{ name, topicId, partitionData: [{ index: partition, records }] }],
     };
     // We say why a batch was refused; Apache Kafka leaves the message out for most errors.
-    const answer = await this.kept(step, ProduceRequest, ProduceResponse, body, ({ responses }) =>
+    const answer = await this.kept(step, PRODUCE, body, ({ responses }) =>
       responses.flatMap(each => each.partitionResponses.map(({ errorMessage: _, ...fields }) => fields)),
     );
     const isWritten = answer.responses[0]?.partitionResponses[0]?.errorCode === NONE;
@@ -359,7 +347,7 @@ export class Transactions {
       isolationLevel,
       topics: [{ topic, topicId, partitions }],
     };
-    const answer = await this.ask(FetchRequest, FetchResponse, body);
+    const answer = await this.ask(FETCH, body);
     const { records, abortedTransactions, ...fields } = answer.responses[0]!.partitions[0]!;
     return {
       ...fields,
@@ -402,7 +390,7 @@ export class Transactions {
 
   async listOffsets(step: string, timestamp: number, isolationLevel: 0 | 1, partitionIndex = 0) {
     const partitions = [{ partitionIndex, timestamp, currentLeaderEpoch: -1 }];
-    return this.kept(step, ListOffsetsRequest, ListOffsetsResponse, {
+    return this.kept(step, LIST_OFFSETS, {
       replicaId: -1,
       isolationLevel,
       topics: [{ name: this.topic, partitions }],
@@ -410,7 +398,7 @@ export class Transactions {
   }
 
   async deleteRecords(step: string, offset: number, partitionIndex = 0) {
-    return this.kept(step, DeleteRecordsRequest, DeleteRecordsResponse, {
+    return this.kept(step, DELETE_RECORDS, {
       topics: [{ name: this.topic, partitions: [{ partitionIndex, offset }] }],
       timeoutMs: 5_000,
     });
@@ -425,13 +413,13 @@ export class Transactions {
       coordinatorEpoch: 0,
       ...fields,
     };
-    return this.kept(step, WriteTxnMarkersRequest, WriteTxnMarkersResponse, { markers: [marker] });
+    return this.kept(step, WRITE_TXN_MARKERS, { markers: [marker] });
   }
 
   /** The producers that a partition knows. */
   async producers(step: string, partitions = [0], topic = this.topic) {
     const topics = [{ name: topic, partitionIndexes: partitions }];
-    return this.kept(step, DescribeProducersRequest, DescribeProducersResponse, { topics });
+    return this.kept(step, DESCRIBE_PRODUCERS, { topics });
   }
 
   async commitOffset(
@@ -442,7 +430,7 @@ export class Transactions {
   ) {
     const { topic: name, topicId } = this;
     const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: '' }];
-    return this.kept(step, TxnOffsetCommitRequest, TxnOffsetCommitResponse, {
+    return this.kept(step, TXN_OFFSET_COMMIT, {
       transactionalId: this.id,
       groupId: this.group,
       ...identity(producer),
@@ -460,7 +448,7 @@ export class Transactions {
       const body =
         this.versionOf(OffsetFetchRequest) < 8 ? { groupId, topics } : { groups: [{ groupId, topics }] };
       const kind = `${step}: ${requireStable ? 'stable' : 'any'}`;
-      await this.kept(kind, OffsetFetchRequest, OffsetFetchResponse, { ...body, requireStable });
+      await this.kept(kind, OFFSET_FETCH, { ...body, requireStable });
     }
   }
 }

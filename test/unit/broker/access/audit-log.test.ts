@@ -30,12 +30,11 @@ afterAll(() => broker.close());
 async function send(name: string, body: object, principal = 'User:admin') {
   const handler = brokerHandlers.find(each => each.name === name)!;
   const before = logger.entries.length;
-  const messages = [handler.request, handler.response] as const;
   const listener = { name: 'CLIENTS', kind: 'broker' } as const;
   const answer = await ask(
     handler,
     broker.services,
-    messages,
+    handler,
     handler.maxVersion,
     body as Input<Message>,
     listener,

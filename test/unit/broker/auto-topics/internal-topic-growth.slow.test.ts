@@ -7,10 +7,7 @@ import type { MetadataRecord } from '../../../../src/broker/metadata/records/met
 import type { BrokerToControllerChannel } from '../../../../src/broker/channels/controller/broker-to-controller-channel.ts';
 import { InternalTopicGrowth } from '../../../../src/broker/auto-topics/internal-topic-growth.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { FIND_COORDINATOR } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
 import { testConfig } from '../controller/support/controller-harness.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
@@ -59,7 +56,7 @@ test('a replication factor that the configuration sets is kept, and who waits fo
   const [node] = cluster.nodes;
   await node!.server.start();
   const find = () =>
-    askOnce(node!.port, [FindCoordinatorRequest, FindCoordinatorResponse] as const, 6, {
+    askOnce(node!.port, FIND_COORDINATOR, 6, {
       coordinatorKeys: ['g'],
     });
   let message: string | null = null;

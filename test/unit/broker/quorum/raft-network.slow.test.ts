@@ -5,46 +5,20 @@ import { randomUuid, ZERO_UUID } from '../../../../src/common/base/uuid.ts';
 import { silentLogger } from '../../../../src/common/base/logger.ts';
 import { NetworkClient } from '../../../../src/common/client/connection/network-client.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
-import { VoteRequest, VoteResponse } from '../../../../src/common/protocol/messages/52-vote.ts';
-import {
-  BeginQuorumEpochRequest,
-  BeginQuorumEpochResponse,
-} from '../../../../src/common/protocol/messages/53-begin-quorum-epoch.ts';
-import {
-  DescribeQuorumRequest,
-  DescribeQuorumResponse,
-} from '../../../../src/common/protocol/messages/55-describe-quorum.ts';
-import {
-  FetchSnapshotRequest,
-  FetchSnapshotResponse,
-} from '../../../../src/common/protocol/messages/59-fetch-snapshot.ts';
-import {
-  AddRaftVoterRequest,
-  AddRaftVoterResponse,
-} from '../../../../src/common/protocol/messages/80-add-raft-voter.ts';
-import {
-  RemoveRaftVoterRequest,
-  RemoveRaftVoterResponse,
-} from '../../../../src/common/protocol/messages/81-remove-raft-voter.ts';
-import {
-  UpdateRaftVoterRequest,
-  UpdateRaftVoterResponse,
-} from '../../../../src/common/protocol/messages/82-update-raft-voter.ts';
+import { FETCH } from '../../../../src/common/protocol/messages/01-fetch.ts';
+import { VOTE } from '../../../../src/common/protocol/messages/52-vote.ts';
+import { BEGIN_QUORUM_EPOCH } from '../../../../src/common/protocol/messages/53-begin-quorum-epoch.ts';
+import { DESCRIBE_QUORUM } from '../../../../src/common/protocol/messages/55-describe-quorum.ts';
+import { FETCH_SNAPSHOT } from '../../../../src/common/protocol/messages/59-fetch-snapshot.ts';
+import { ADD_RAFT_VOTER } from '../../../../src/common/protocol/messages/80-add-raft-voter.ts';
+import { REMOVE_RAFT_VOTER } from '../../../../src/common/protocol/messages/81-remove-raft-voter.ts';
+import { UPDATE_RAFT_VOTER } from '../../../../src/common/protocol/messages/82-update-raft-voter.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import type { InitialVoters } from '../../../../src/programs/nodes/format/storage-formatter.ts';
 import { Quorum, type QuorumNode } from '../raft/support/quorum-node.ts';
 import { freePort } from '../../../support/free-ports.ts';
 
 const TOPIC = '__cluster_metadata';
-const VOTE = { request: VoteRequest, response: VoteResponse };
-const BEGIN = { request: BeginQuorumEpochRequest, response: BeginQuorumEpochResponse };
-const FETCH = { request: FetchRequest, response: FetchResponse };
-const FETCH_SNAPSHOT = { request: FetchSnapshotRequest, response: FetchSnapshotResponse };
-const DESCRIBE = { request: DescribeQuorumRequest, response: DescribeQuorumResponse };
-const ADD = { request: AddRaftVoterRequest, response: AddRaftVoterResponse };
-const REMOVE = { request: RemoveRaftVoterRequest, response: RemoveRaftVoterResponse };
-const UPDATE = { request: UpdateRaftVoterRequest, response: UpdateRaftVoterResponse };
 const WITHIN = { timeoutMs: 20_000 };
 
 const runtime = new NodeRuntime();
@@ -107,7 +81,7 @@ async function addObserver(
 function addVoter(to: QuorumNode, voter: QuorumNode) {
   return client.send(
     addressOf(to),
-    ADD,
+    ADD_RAFT_VOTER,
     {
       clusterId: quorum.clusterId,
       timeoutMs: 15_000,
@@ -122,7 +96,7 @@ function addVoter(to: QuorumNode, voter: QuorumNode) {
 function removeVoter(to: QuorumNode, voterId: number, voterDirectoryId: string) {
   return client.send(
     addressOf(to),
-    REMOVE,
+    REMOVE_RAFT_VOTER,
     { clusterId: quorum.clusterId, voterId, voterDirectoryId },
     WITHIN,
   );
@@ -418,7 +392,7 @@ describe('a quorum whose voters are records', () => {
     const add = (change: object) =>
       client.send(
         addressOf(first),
-        ADD,
+        ADD_RAFT_VOTER,
         {
           clusterId: quorum.clusterId,
           timeoutMs: 500,
@@ -445,7 +419,7 @@ describe('a quorum whose voters are records', () => {
     const update = (change: object) =>
       client.send(
         addressOf(first),
-        UPDATE,
+        UPDATE_RAFT_VOTER,
         {
           clusterId: quorum.clusterId,
           currentLeaderEpoch: first.driver.leaderAndEpoch().epoch,
@@ -474,7 +448,7 @@ describe('a quorum whose voters are records', () => {
       { topicName: TOPIC, partitions: [{ partitionIndex: 0 }] },
       { topicName: 'other', partitions: [{ partitionIndex: 3 }] },
     ];
-    const described = await client.send(addressOf(first), DESCRIBE, { topics }, WITHIN);
+    const described = await client.send(addressOf(first), DESCRIBE_QUORUM, { topics }, WITHIN);
     const [metadata, other] = described.topics;
     expect(other!.partitions).toMatchObject([
       { partitionIndex: 3, errorCode: Errors.UNKNOWN_TOPIC_OR_PARTITION },
@@ -491,14 +465,14 @@ describe('a quorum whose voters are records', () => {
     expect(described.nodes).toMatchObject([
       { nodeId: 1, listeners: [{ name: 'CONTROLLER', host: '127.0.0.1', port: first.port }] },
     ]);
-    const ofOther = await client.send(addressOf(first), DESCRIBE, { topics: [topics[1]!] }, WITHIN);
+    const ofOther = await client.send(addressOf(first), DESCRIBE_QUORUM, { topics: [topics[1]!] }, WITHIN);
     expect(ofOther.nodes).toEqual([]);
     expect(
-      await client.send(addressOf(first), DESCRIBE, { topics }, { ...WITHIN, maxVersion: 0 }),
+      await client.send(addressOf(first), DESCRIBE_QUORUM, { topics }, { ...WITHIN, maxVersion: 0 }),
     ).toMatchObject({
       topics: [{}, {}],
     });
-    expect(await client.send(addressOf(second), DESCRIBE, { topics }, WITHIN)).toMatchObject({
+    expect(await client.send(addressOf(second), DESCRIBE_QUORUM, { topics }, WITHIN)).toMatchObject({
       errorCode: Errors.NOT_LEADER_OR_FOLLOWER,
     });
   });
@@ -524,7 +498,7 @@ describe('a request to a member of the quorum', () => {
     const clusterId = uuid();
     for (const answer of [
       client.send(addressOf(first), VOTE, { clusterId, topics: partitionsOf({}) }, WITHIN),
-      client.send(addressOf(first), BEGIN, { clusterId, topics: partitionsOf({}) }, WITHIN),
+      client.send(addressOf(first), BEGIN_QUORUM_EPOCH, { clusterId, topics: partitionsOf({}) }, WITHIN),
       client.send(addressOf(first), FETCH, { clusterId }, WITHIN),
       client.send(addressOf(first), FETCH_SNAPSHOT, { clusterId }, WITHIN),
     ]) {
@@ -542,7 +516,7 @@ describe('a request to a member of the quorum', () => {
     const two = [{ topicName: TOPIC, partitions: [{ partitionIndex: 0 }, { partitionIndex: 1 }] }];
     for (const topics of [[], other, two, partitionsOf({ partitionIndex: 5 })]) {
       expect(await client.send(to, VOTE, { topics }, WITHIN)).toMatchObject(refused);
-      expect(await client.send(to, BEGIN, { topics }, WITHIN)).toMatchObject(refused);
+      expect(await client.send(to, BEGIN_QUORUM_EPOCH, { topics }, WITHIN)).toMatchObject(refused);
     }
     expect(await client.send(to, VOTE, { topics: partitionsOf({ replicaId: -5 }) }, WITHIN)).toMatchObject(
       refused,

@@ -3,22 +3,10 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../../src/common/protocol/messages/32-describe-configs.ts';
-import {
-  AlterConfigsRequest,
-  AlterConfigsResponse,
-} from '../../../../src/common/protocol/messages/33-alter-configs.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
+import { ALTER_CONFIGS } from '../../../../src/common/protocol/messages/33-alter-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
 import { askOnce } from './raw-client.ts';
 
@@ -42,18 +30,13 @@ type Resource = readonly [type: number, name: string, changes: readonly Change[]
 
 /** The error codes, in the order of the answer, which must be that of the request. */
 async function alter(port: number, version: number, ...resources: Resource[]): Promise<number[]> {
-  const { responses } = await askOnce(
-    port,
-    [IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse],
-    version,
-    {
-      resources: resources.map(([resourceType, resourceName, changes]) => ({
-        resourceType,
-        resourceName,
-        configs: changes.map(([name, configOperation, value]) => ({ name, configOperation, value })),
-      })),
-    },
-  );
+  const { responses } = await askOnce(port, INCREMENTAL_ALTER_CONFIGS, version, {
+    resources: resources.map(([resourceType, resourceName, changes]) => ({
+      resourceType,
+      resourceName,
+      configs: changes.map(([name, configOperation, value]) => ({ name, configOperation, value })),
+    })),
+  });
   expect(responses.map(({ resourceType, resourceName }) => [resourceType, resourceName])).toEqual(
     resources.map(([type, name]) => [type, name]),
   );
@@ -61,7 +44,7 @@ async function alter(port: number, version: number, ...resources: Resource[]): P
 }
 
 async function describeLoggers(port: number, resourceName: string, version = 4) {
-  const { results } = await askOnce(port, [DescribeConfigsRequest, DescribeConfigsResponse], version, {
+  const { results } = await askOnce(port, DESCRIBE_CONFIGS, version, {
     resources: [{ resourceType: BROKER_LOGGER, resourceName, configurationKeys: null }],
   });
   return results[0]!;
@@ -114,7 +97,7 @@ describe.each([
   test('have levels of their own, whoever leads, and what else is in the request is done too', async () => {
     cluster = await TestCluster.start({ roles });
     const [one, two] = [cluster.nodes[0]!, cluster.nodes[1]!];
-    await askOnce(one.port, [CreateTopicsRequest, CreateTopicsResponse], 7, {
+    await askOnce(one.port, CREATE_TOPICS, 7, {
       topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }],
       timeoutMs: 10_000,
     });
@@ -209,7 +192,7 @@ test('the old AlterConfigs knows no loggers', async () => {
   cluster = await TestCluster.start({ roles: ['broker,controller'] });
   const { port } = cluster.nodes[0]!;
   for (const version of [0, 1, 2]) {
-    const { responses } = await askOnce(port, [AlterConfigsRequest, AlterConfigsResponse], version, {
+    const { responses } = await askOnce(port, ALTER_CONFIGS, version, {
       resources: [
         { resourceType: BROKER_LOGGER, resourceName: '1', configs: [{ name: 'root', value: 'WARN' }] },
       ],

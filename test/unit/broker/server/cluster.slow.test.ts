@@ -1,40 +1,16 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import { MetadataRequest, MetadataResponse } from '../../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  DescribeGroupsRequest,
-  DescribeGroupsResponse,
-} from '../../../../src/common/protocol/messages/15-describe-groups.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../../src/common/protocol/messages/18-api-versions.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../../src/common/protocol/messages/32-describe-configs.ts';
-import {
-  UpdateFeaturesRequest,
-  UpdateFeaturesResponse,
-} from '../../../../src/common/protocol/messages/57-update-features.ts';
-import {
-  DescribeClusterRequest,
-  DescribeClusterResponse,
-} from '../../../../src/common/protocol/messages/60-describe-cluster.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { METADATA } from '../../../../src/common/protocol/messages/03-metadata.ts';
+import { FIND_COORDINATOR } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { DESCRIBE_GROUPS } from '../../../../src/common/protocol/messages/15-describe-groups.ts';
+import { API_VERSIONS } from '../../../../src/common/protocol/messages/18-api-versions.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { INIT_PRODUCER_ID } from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
+import { UPDATE_FEATURES } from '../../../../src/common/protocol/messages/57-update-features.ts';
+import { DESCRIBE_CLUSTER } from '../../../../src/common/protocol/messages/60-describe-cluster.ts';
 import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
 import { askOnce } from './raw-client.ts';
 import { sampleRecords } from './sample-request.ts';
@@ -51,7 +27,7 @@ afterEach(async () => {
 });
 
 const createTopic = (node: TestNode, name: string, replicationFactor: number, timeoutMs = 10_000) =>
-  askOnce(node.port, [CreateTopicsRequest, CreateTopicsResponse] as const, 7, {
+  askOnce(node.port, CREATE_TOPICS, 7, {
     topics: [{ name, numPartitions: 3, replicationFactor }],
     timeoutMs,
   });
@@ -85,17 +61,14 @@ describe('three nodes that are broker and controller', () => {
         const { brokers } = node.server.metadata()!.cluster;
         return brokers.size === 3 && [...brokers.values()].every(({ fenced }) => !fenced);
       });
-      const answer = await askOnce(node.port, [MetadataRequest, MetadataResponse] as const, 12, {
+      const answer = await askOnce(node.port, METADATA, 12, {
         topics: [],
       });
       expect(answer.clusterId).toBe(cluster.clusterId);
       expect(answer.brokers.map(each => each.port)).toEqual(cluster.nodes.map(each => each.port));
-      const controllers = await askOnce(
-        node.server.port('CONTROLLER')!,
-        [DescribeClusterRequest, DescribeClusterResponse] as const,
-        1,
-        { endpointType: 2 },
-      );
+      const controllers = await askOnce(node.server.port('CONTROLLER')!, DESCRIBE_CLUSTER, 1, {
+        endpointType: 2,
+      });
       expect(controllers).toMatchObject({
         errorCode: 0,
         clusterId: cluster.clusterId,
@@ -123,18 +96,13 @@ describe('three nodes that are broker and controller', () => {
   test('raise kraft.version when they are asked to, and say so', { timeout: 60_000 }, async () => {
     cluster = await TestCluster.start({ roles: COMBINED });
     const upgrade = async (node: TestNode, validateOnly: boolean) =>
-      askOnce(node.port, [UpdateFeaturesRequest, UpdateFeaturesResponse] as const, 2, {
+      askOnce(node.port, UPDATE_FEATURES, 2, {
         timeoutMs: 10_000,
         featureUpdates: [{ feature: 'kraft.version', maxVersionLevel: 1, upgradeType: 1 }],
         validateOnly,
       });
     const levelAt = async (port: number): Promise<number | undefined> => {
-      const { finalizedFeatures } = await askOnce(
-        port,
-        [ApiVersionsRequest, ApiVersionsResponse] as const,
-        4,
-        SOFTWARE,
-      );
+      const { finalizedFeatures } = await askOnce(port, API_VERSIONS, 4, SOFTWARE);
       return finalizedFeatures.find(each => each.name === 'kraft.version')?.maxVersionLevel;
     };
     const follower = cluster.nodes.find(node => !node.isActiveController)!;
@@ -165,7 +133,7 @@ describe('three nodes that are broker and controller', () => {
     cluster = await TestCluster.start({ roles: COMBINED });
     const ids = new Set();
     for (const node of [...cluster.nodes, ...cluster.nodes]) {
-      const answer = await askOnce(node.port, [InitProducerIdRequest, InitProducerIdResponse] as const, 4, {
+      const answer = await askOnce(node.port, INIT_PRODUCER_ID, 4, {
         transactionalId: null,
         producerId: -1,
         producerEpoch: -1,
@@ -179,7 +147,7 @@ describe('three nodes that are broker and controller', () => {
   test('coordinate each group at one broker, which all name, and others refuse it', async () => {
     cluster = await TestCluster.start({ roles: COMBINED });
     const find = (node: TestNode) =>
-      askOnce(node.port, [FindCoordinatorRequest, FindCoordinatorResponse] as const, 3, {
+      askOnce(node.port, FIND_COORDINATOR, 3, {
         key: 'group',
         keyType: 0,
       });
@@ -191,14 +159,9 @@ describe('three nodes that are broker and controller', () => {
     const coordinator = answers[0]!.nodeId;
     expect(answers[0]).toMatchObject({ errorCode: 0, port: cluster.node(coordinator).port });
     for (const node of cluster.nodes) {
-      const { groups } = await askOnce(
-        node.port,
-        [DescribeGroupsRequest, DescribeGroupsResponse] as const,
-        5,
-        {
-          groups: ['group'],
-        },
-      );
+      const { groups } = await askOnce(node.port, DESCRIBE_GROUPS, 5, {
+        groups: ['group'],
+      });
       const codes =
         node.id === coordinator
           ? [Errors.NONE, Errors.COORDINATOR_LOAD_IN_PROGRESS]
@@ -214,12 +177,7 @@ describe('three nodes that are broker and controller', () => {
       resourceName,
       configurationKeys: null,
     }));
-    const { results } = await askOnce(
-      cluster.node(2).port,
-      [DescribeConfigsRequest, DescribeConfigsResponse] as const,
-      4,
-      { resources },
-    );
+    const { results } = await askOnce(cluster.node(2).port, DESCRIBE_CONFIGS, 4, { resources });
     expect(results.map(each => each.errorCode)).toEqual([Errors.INVALID_REQUEST, Errors.NONE]);
   });
 
@@ -294,7 +252,7 @@ describe('three nodes that are broker and controller', () => {
     const topic = cluster.node(1).server.metadata()!.topics.topic('orders')!;
     const { leader } = topic.partitions[0]!;
     const other = cluster.nodes.find(node => node.id !== leader)!;
-    const { responses } = await askOnce(other.port, [ProduceRequest, ProduceResponse] as const, 12, {
+    const { responses } = await askOnce(other.port, PRODUCE, 12, {
       acks: -1,
       timeoutMs: 1000,
       topicData: [{ name: 'orders', partitionData: [{ index: 0, records: sampleRecords() }] }],
@@ -327,7 +285,7 @@ describe('a controller and two brokers', () => {
   test('each kind of listener serves its own APIs', async () => {
     cluster = await TestCluster.start({ roles: SEPARATE });
     const keysAt = async (port: number): Promise<number[]> => {
-      const answer = await askOnce(port, [ApiVersionsRequest, ApiVersionsResponse] as const, 3, {
+      const answer = await askOnce(port, API_VERSIONS, 3, {
         clientSoftwareName: 'test',
         clientSoftwareVersion: '1',
       });

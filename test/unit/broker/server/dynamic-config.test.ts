@@ -4,20 +4,11 @@ import { CompressionType } from '../../../../src/common/compression/compression-
 import { LogManager } from '../../../../src/broker/log/directories/log-manager.ts';
 import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import { MetadataRequest, MetadataResponse } from '../../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../../src/common/protocol/messages/32-describe-configs.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { METADATA } from '../../../../src/common/protocol/messages/03-metadata.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { RawClient } from './raw-client.ts';
@@ -41,7 +32,7 @@ afterAll(async () => {
 
 async function createTopic(name: string, configs: Record<string, string>): Promise<void> {
   const pairs = Object.entries(configs).map(([key, value]) => ({ name: key, value }));
-  const answer = await client.ask([CreateTopicsRequest, CreateTopicsResponse], 5, {
+  const answer = await client.ask(CREATE_TOPICS, 5, {
     topics: [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: pairs }],
     timeoutMs: 5000,
   });
@@ -55,7 +46,7 @@ async function alter(resourceName: string, values: Record<string, string | null>
     configOperation: value === null ? 1 : 0,
     value,
   }));
-  const answer = await client.ask([IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse], 1, {
+  const answer = await client.ask(INCREMENTAL_ALTER_CONFIGS, 1, {
     resources: [{ resourceType: ConfigResourceType.BROKER, resourceName, configs }],
   });
   return answer!.responses[0]!.errorCode;
@@ -72,7 +63,7 @@ async function produce(topic: string, bytes: number): Promise<number> {
 }
 
 async function produceBatch(topic: string, records: Buffer): Promise<number> {
-  const answer = await client.ask([ProduceRequest, ProduceResponse], 9, {
+  const answer = await client.ask(PRODUCE, 9, {
     acks: 1,
     timeoutMs: 5000,
     topicData: [{ name: topic, partitionData: [{ index: 0, records }] }],
@@ -83,7 +74,7 @@ async function produceBatch(topic: string, records: Buffer): Promise<number> {
 /** Whether a client on a new connection is served: ApiVersions alone is answered above the limits too. */
 async function isLetIn(): Promise<boolean> {
   const other = await RawClient.connect(broker.port);
-  const answer = await other.ask([MetadataRequest, MetadataResponse], 9, { topics: [] });
+  const answer = await other.ask(METADATA, 9, { topics: [] });
   other.close();
   return answer !== undefined;
 }
@@ -136,7 +127,7 @@ test('connections are limited anew, by address, by listener and in all', async (
 test('what is set is shown with every place it could come from, the strongest first', async () => {
   await alter('', { 'log.retention.ms': '5000' });
   await alter('1', { 'log.retention.ms': '6000' });
-  const answer = await client.ask([DescribeConfigsRequest, DescribeConfigsResponse], 4, {
+  const answer = await client.ask(DESCRIBE_CONFIGS, 4, {
     resources: [
       { resourceType: ConfigResourceType.BROKER, resourceName: '1', configurationKeys: ['log.retention.ms'] },
       { resourceType: ConfigResourceType.TOPIC, resourceName: 'own', configurationKeys: ['retention.ms'] },
@@ -163,7 +154,7 @@ test('a secret that was set is in no log line and no answer', async () => {
   expect(await alter('1', { 'sasl.jaas.config': 'hunter2', 'num.io.threads': 'x' })).toBe(
     Errors.INVALID_REQUEST,
   );
-  const answer = await client.ask([DescribeConfigsRequest, DescribeConfigsResponse], 4, {
+  const answer = await client.ask(DESCRIBE_CONFIGS, 4, {
     resources: [{ resourceType: ConfigResourceType.BROKER, resourceName: '1', configurationKeys: [key] }],
     includeSynonyms: true,
   });
@@ -178,7 +169,7 @@ test('a secret that was set is in no log line and no answer', async () => {
 
 test('a broker whose directories are all cordoned gets no new partitions, and gets them again', async () => {
   const created = async (name: string): Promise<number> => {
-    const answer = await client.ask([CreateTopicsRequest, CreateTopicsResponse], 5, {
+    const answer = await client.ask(CREATE_TOPICS, 5, {
       topics: [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
       timeoutMs: 5000,
     });

@@ -1,11 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
 import { MetadataRequest, MetadataResponse } from '../../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { metadata } from '../../../../src/broker/server/handlers/03-metadata.ts';
 import { brokerHandlers, ownHandlers } from '../../../../src/broker/server/handlers/index.ts';
@@ -22,10 +19,10 @@ beforeAll(async () => {
   broker = await TestBroker.start({ logger, properties: { 'group.initial.rebalance.delay.ms': '0' } });
   const client = await RawClient.connect(broker.port);
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-  await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+  await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   topicId = broker.services.metadata().topics.topic('orders')!.id;
   const topicData = [{ topicId, partitionData: [{ index: 0, records: sampleRecords() }] }];
-  await client.ask([ProduceRequest, ProduceResponse], 13, { acks: -1, timeoutMs: 5000, topicData });
+  await client.ask(PRODUCE, 13, { acks: -1, timeoutMs: 5000, topicData });
   client.close();
 });
 
@@ -44,7 +41,7 @@ describe('every API that is served', () => {
       for (let version = handler.minVersion; version <= handler.maxVersion; version++) {
         const client = await RawClient.connect(broker.port);
         const body = sampleRequest(handler.request, version, topicId) as Input<Message>;
-        const answer = await client.ask([handler.request, handler.response], version, body);
+        const answer = await client.ask(handler, version, body);
         expect(logger.entries.filter(entry => entry.level !== 'info' && entry.level !== 'debug')).toEqual([]);
         expect(answer, `version ${version}`).toBeDefined();
         client.close();

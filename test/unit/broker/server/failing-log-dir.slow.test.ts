@@ -6,17 +6,11 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
-import { MetadataRequest, MetadataResponse } from '../../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DescribeLogDirsRequest,
-  DescribeLogDirsResponse,
-} from '../../../../src/common/protocol/messages/35-describe-log-dirs.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH } from '../../../../src/common/protocol/messages/01-fetch.ts';
+import { METADATA } from '../../../../src/common/protocol/messages/03-metadata.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DESCRIBE_LOG_DIRS } from '../../../../src/common/protocol/messages/35-describe-log-dirs.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
@@ -86,7 +80,7 @@ async function start({ logDirs, metadataLogDir, disk, durability }: BrokerUnderT
 async function createTopic(name: string, numPartitions = PARTITIONS): Promise<string> {
   const topics = [{ name, numPartitions, replicationFactor: 1 }];
   const body = { topics, timeoutMs: 5000 };
-  const answer = await client!.ask([CreateTopicsRequest, CreateTopicsResponse], 7, body);
+  const answer = await client!.ask(CREATE_TOPICS, 7, body);
   expect(answer!.topics[0]!.errorCode).toBe(Errors.NONE);
   return answer!.topics[0]!.topicId;
 }
@@ -97,7 +91,7 @@ async function produce(topicId: string, partition: number, key: string): Promise
   builder.append({ timestamp: Date.now(), key: Buffer.from(key), value: Buffer.from(key), headers: [] });
   const topicData = [{ topicId, partitionData: [{ index: partition, records: builder.build() }] }];
   const body = { acks: -1, timeoutMs: 5000, topicData };
-  const answer = await client!.ask([ProduceRequest, ProduceResponse], 13, body);
+  const answer = await client!.ask(PRODUCE, 13, body);
   return answer!.responses[0]!.partitionResponses[0]!.errorCode;
 }
 
@@ -105,7 +99,7 @@ async function produce(topicId: string, partition: number, key: string): Promise
 async function read(topicId: string, partition: number): Promise<string[] | number> {
   const partitions = [{ partition, fetchOffset: 0, partitionMaxBytes: 100_000 }];
   const body = { maxWaitMs: 0, minBytes: 0, maxBytes: 100_000, topics: [{ topicId, partitions }] };
-  const answer = await client!.ask([FetchRequest, FetchResponse], 17, body);
+  const answer = await client!.ask(FETCH, 17, body);
   const { errorCode, records } = answer!.responses[0]!.partitions[0]!;
   if (errorCode !== Errors.NONE) return errorCode;
   return [...batchesOf(records ?? Buffer.alloc(0))].flatMap(batch =>
@@ -116,7 +110,7 @@ async function read(topicId: string, partition: number): Promise<string[] | numb
 /** Of each log directory, its error code. */
 async function describedDirs(): Promise<Record<string, number>> {
   const body = { topics: null };
-  const answer = await client!.ask([DescribeLogDirsRequest, DescribeLogDirsResponse], 4, body);
+  const answer = await client!.ask(DESCRIBE_LOG_DIRS, 4, body);
   return Object.fromEntries(answer!.results.map(({ logDir, errorCode }) => [logDir, errorCode]));
 }
 
@@ -124,7 +118,7 @@ async function describedDirs(): Promise<Record<string, number>> {
 async function ledPartitions(name: string): Promise<number[]> {
   const topics = [{ topicId: null as unknown as string, name }];
   const body = { topics: topics.map(each => ({ name: each.name })), allowAutoTopicCreation: false };
-  const answer = await client!.ask([MetadataRequest, MetadataResponse], 12, body);
+  const answer = await client!.ask(METADATA, 12, body);
   return answer!.topics[0]!.partitions.filter(({ leaderId }) => leaderId >= 0)
     .map(({ partitionIndex }) => partitionIndex)
     .sort((a, b) => a - b);

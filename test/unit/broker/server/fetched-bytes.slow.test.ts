@@ -3,16 +3,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../../src/common/protocol/messages/20-delete-topics.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH, type FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../../src/common/protocol/messages/20-delete-topics.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { hasNativeBatchCheck } from '../../../../src/common/runtime/node/disk/native-batch-check.ts';
@@ -37,7 +31,6 @@ const FIRST_BATCHES = 16;
 const CONSUMER = -1;
 /** Reads up to the end of the log, so its records always pass through memory. */
 const DEBUGGING_CONSUMER = -2;
-const FETCH = [FetchRequest, FetchResponse] as const;
 
 const random = new SimRandom(SEED);
 const logger = new MemoryLogger();
@@ -53,7 +46,7 @@ beforeAll(async () => {
     numPartitions: PARTITIONS.length,
     replicationFactor: 1,
   }));
-  await askOnce(broker.port, [CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 30_000 });
+  await askOnce(broker.port, CREATE_TOPICS, 7, { topics, timeoutMs: 30_000 });
   producer = await RawClient.connect(broker.port);
   for (let count = 0; count < FIRST_BATCHES; count++) await produce('read', 160 * KIB);
 });
@@ -71,7 +64,7 @@ async function produce(name: string, valueBytes: number): Promise<void> {
     builder.append({ timestamp: 1_700_000_000_000, key: null, value, headers: [] });
     const topicData = [{ name, partitionData: [{ index, records: builder.build() }] }];
     const body = { acks: 1, timeoutMs: 30_000, topicData };
-    const answer = await producer.ask([ProduceRequest, ProduceResponse], 9, body);
+    const answer = await producer.ask(PRODUCE, 9, body);
     expect(answer!.responses[0]!.partitionResponses[0]!.errorCode).toBe(Errors.NONE);
     if (name === 'read') endOffsets[index]!++;
   }
@@ -177,7 +170,7 @@ test('a consumer that reads late gets its answer or a closed connection if its t
   const answer = client.ask(FETCH, 12, fetchBody(0, -1, offsets));
   await expect.poll(() => client.socket.readableLength).toBeGreaterThan(0);
   const deletion = { topicNames: ['read'], timeoutMs: 30_000 };
-  await askOnce(broker.port, [DeleteTopicsRequest, DeleteTopicsResponse], 5, deletion);
+  await askOnce(broker.port, DELETE_TOPICS, 5, deletion);
   await expect.poll(() => broker.services.replicaManager.partition('read', 0)).toBeUndefined();
   client.socket.resume();
   const recordsOf = (each: FetchResponse) =>

@@ -5,24 +5,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../../src/common/protocol/messages/08-offset-commit.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../../src/common/protocol/messages/20-delete-topics.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH } from '../../../../src/common/protocol/messages/01-fetch.ts';
+import { OFFSET_COMMIT } from '../../../../src/common/protocol/messages/08-offset-commit.ts';
+import { FIND_COORDINATOR } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../../src/common/protocol/messages/20-delete-topics.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
@@ -80,7 +68,7 @@ function freeBytes(): number {
 
 async function createTopic(name: string): Promise<string> {
   const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
-  const answer = await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, {
+  const answer = await client.ask(CREATE_TOPICS, 7, {
     topics,
     timeoutMs: 5000,
   });
@@ -94,7 +82,7 @@ async function produce(topicId: string, text: string, valueBytes: number) {
   const builder = new RecordBatchBuilder({});
   builder.append({ timestamp: Date.now(), key: Buffer.from(text), value, headers: [] });
   const topicData = [{ topicId, partitionData: [{ index: 0, records: builder.build() }] }];
-  const answer = await client.ask([ProduceRequest, ProduceResponse], 13, {
+  const answer = await client.ask(PRODUCE, 13, {
     acks: -1,
     timeoutMs: 5000,
     topicData,
@@ -108,7 +96,7 @@ async function readAll(topicId: string): Promise<string[]> {
   for (;;) {
     const partitions = [{ partition: 0, fetchOffset: keys.length, partitionMaxBytes: 4 * MIB }];
     const body = { maxWaitMs: 0, minBytes: 0, maxBytes: 4 * MIB, topics: [{ topicId, partitions }] };
-    const answer = await client.ask([FetchRequest, FetchResponse], 17, body);
+    const answer = await client.ask(FETCH, 17, body);
     const { errorCode, records } = answer!.responses[0]!.partitions[0]!;
     expect(errorCode).toBe(Errors.NONE);
     if (records === null || records.length === 0) return keys;
@@ -128,7 +116,7 @@ async function commitOffset(offset: number, metadataBytes = 0): Promise<number> 
     memberId: '',
     topics: [{ name: 'orders', partitions }],
   };
-  const answer = await client.ask([OffsetCommitRequest, OffsetCommitResponse], 8, body);
+  const answer = await client.ask(OFFSET_COMMIT, 8, body);
   return answer!.topics[0]!.partitions[0]!.errorCode;
 }
 
@@ -144,7 +132,7 @@ describe('a broker on a file system that fills up', () => {
       const key = { keyType: 0, coordinatorKeys: ['g'] };
       await expect
         .poll(async () => {
-          const found = await client.ask([FindCoordinatorRequest, FindCoordinatorResponse], 4, key);
+          const found = await client.ask(FIND_COORDINATOR, 4, key);
           return found!.coordinators[0]!.errorCode;
         })
         .toBe(Errors.NONE);
@@ -164,7 +152,7 @@ describe('a broker on a file system that fills up', () => {
       for (let offset = 1; offset <= 20; offset++) expect(await commitOffset(offset)).toBe(Errors.NONE);
       await createTopic('later');
       const deletion = { topics: [{ name: 'later' }], timeoutMs: 5_000 };
-      const deleted = await client.ask([DeleteTopicsRequest, DeleteTopicsResponse], 6, deletion);
+      const deleted = await client.ask(DELETE_TOPICS, 6, deletion);
       expect(deleted!.responses[0]!.errorCode).toBe(Errors.NONE);
       expect(broker.services.logManager.hasOfflineLogDirs).toBe(false);
       expect(messages()).toEqual([expect.stringContaining('short of space')]);

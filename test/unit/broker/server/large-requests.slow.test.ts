@@ -30,8 +30,7 @@ afterAll(async () => {
 const apiNamed = (name: string) => brokerHandlers.find(handler => handler.name === name)!;
 
 async function ask(name: string, body: Values, version = apiNamed(name).maxVersion) {
-  const { request, response } = apiNamed(name);
-  return (await client.ask([request, response], version, body as Input<Message>)) as Record<string, Values[]>;
+  return (await client.ask(apiNamed(name), version, body as Input<Message>)) as Record<string, Values[]>;
 }
 
 /** `count` times `entry` for a top-level list. The entry is encoded once, which keeps the test quick. */

@@ -3,19 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  AlterReplicaLogDirsRequest,
-  AlterReplicaLogDirsResponse,
-} from '../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
-import {
-  DescribeLogDirsRequest,
-  DescribeLogDirsResponse,
-} from '../../../../src/common/protocol/messages/35-describe-log-dirs.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { ALTER_REPLICA_LOG_DIRS } from '../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
+import { DESCRIBE_LOG_DIRS } from '../../../../src/common/protocol/messages/35-describe-log-dirs.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { RawClient } from './raw-client.ts';
 import { sampleRecords } from './sample-request.ts';
@@ -34,8 +25,7 @@ afterEach(async () => {
 
 /** Where DescribeLogDirs shows the replica, and whether that is a copy on its way. */
 async function shown(): Promise<string[]> {
-  const types = [DescribeLogDirsRequest, DescribeLogDirsResponse] as const;
-  const answer = await client.ask(types, 4, { topics: [{ topic: 'orders', partitions: [0] }] });
+  const answer = await client.ask(DESCRIBE_LOG_DIRS, 4, { topics: [{ topic: 'orders', partitions: [0] }] });
   return answer!.results.flatMap(({ logDir, topics }) =>
     topics.flatMap(topic => topic.partitions.map(each => `${logDir}${each.isFutureKey ? ' future' : ''}`)),
   );
@@ -48,7 +38,7 @@ test('a replica moves to another log directory while it is written, the metadata
   client = await RawClient.connect(broker.port);
   const configs = [{ name: 'file.delete.delay.ms', value: '0' }];
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, configs }];
-  const created = await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, {
+  const created = await client.ask(CREATE_TOPICS, 7, {
     topics,
     timeoutMs: 5000,
   });
@@ -57,7 +47,7 @@ test('a replica moves to another log directory while it is written, the metadata
   const produce = async (to: RawClient) => {
     const topicData = [{ topicId, partitionData: [{ index: 0, records: sampleRecords() }] }];
     const body = { acks: -1, timeoutMs: 5000, topicData };
-    const answer = await to.ask([ProduceRequest, ProduceResponse], 13, body);
+    const answer = await to.ask(PRODUCE, 13, body);
     expect(answer!.responses[0]!.partitionResponses[0]!.errorCode).toBe(Errors.NONE);
     count++;
   };
@@ -69,9 +59,8 @@ test('a replica moves to another log directory while it is written, the metadata
   const writing = (async () => {
     while (!stopped) await produce(writer);
   })();
-  const types = [AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse] as const;
   const dirs = [{ path: to, topics: [{ name: 'orders', partitions: [0] }] }];
-  const answer = await client.ask(types, 2, { dirs });
+  const answer = await client.ask(ALTER_REPLICA_LOG_DIRS, 2, { dirs });
   expect(answer!.results[0]!.partitions[0]!.errorCode).toBe(Errors.NONE);
   await expect.poll(shown, { timeout: 20_000 }).toEqual([to]);
   const wanted = broker.services.logManager.directoryIdOf(to);

@@ -5,14 +5,8 @@ import {
   METADATA_VERSIONS,
 } from '../../../../src/broker/metadata/metadata-version.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  UpdateFeaturesRequest,
-  UpdateFeaturesResponse,
-} from '../../../../src/common/protocol/messages/57-update-features.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { UPDATE_FEATURES } from '../../../../src/common/protocol/messages/57-update-features.ts';
 import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
 import { askOnce } from './raw-client.ts';
 
@@ -36,16 +30,11 @@ function everyNode(what: string, holds: (node: TestNode) => boolean): Promise<vo
 /** Raises `metadata.version`, as soon as every controller has registered what it supports. */
 async function upgradeTo(level: number): Promise<void> {
   for (;;) {
-    const { errorCode, errorMessage } = await askOnce(
-      cluster.node(1).port,
-      [UpdateFeaturesRequest, UpdateFeaturesResponse] as const,
-      2,
-      {
-        timeoutMs: 10_000,
-        featureUpdates: [{ feature: 'metadata.version', maxVersionLevel: level, upgradeType: 1 }],
-        validateOnly: false,
-      },
-    );
+    const { errorCode, errorMessage } = await askOnce(cluster.node(1).port, UPDATE_FEATURES, 2, {
+      timeoutMs: 10_000,
+      featureUpdates: [{ feature: 'metadata.version', maxVersionLevel: level, upgradeType: 1 }],
+      validateOnly: false,
+    });
     if (errorCode === Errors.NONE) break;
     expect(errorMessage).toContain('has not registered');
     await new Promise(resolve => setTimeout(resolve, 20));
@@ -60,12 +49,10 @@ describe('a running cluster whose metadata.version is raised', () => {
   }, async () => {
     const roles = ['broker,controller', 'broker,controller', 'broker,controller'] as const;
     cluster = await TestCluster.start({ roles, releaseVersion: '3.3-IV3', logDirs: 2 });
-    const { topics } = await askOnce(
-      cluster.node(1).port,
-      [CreateTopicsRequest, CreateTopicsResponse] as const,
-      7,
-      { topics: [{ name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 3 }], timeoutMs: 10_000 },
-    );
+    const { topics } = await askOnce(cluster.node(1).port, CREATE_TOPICS, 7, {
+      topics: [{ name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 3 }],
+      timeoutMs: 10_000,
+    });
     expect(topics[0]!.errorCode).toBe(Errors.NONE);
     await everyNode('the topic', node => partitionsAt(node).length === PARTITIONS);
 

@@ -5,18 +5,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../../src/common/protocol/messages/03-metadata.ts';
+import { SASL_HANDSHAKE } from '../../../../src/common/protocol/messages/17-sasl-handshake.ts';
 import {
-  SaslHandshakeRequest,
-  SaslHandshakeResponse,
-} from '../../../../src/common/protocol/messages/17-sasl-handshake.ts';
-import {
+  SASL_AUTHENTICATE,
   SaslAuthenticateRequest,
-  SaslAuthenticateResponse,
 } from '../../../../src/common/protocol/messages/36-sasl-authenticate.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { OAuthBearerClient } from '../../../../src/common/security/oauth/oauth-bearer.ts';
 import { runOdradek } from '../../../../src/programs/tools/odradek/odradek-command.ts';
@@ -29,7 +23,6 @@ import { askOnce, RawClient } from './raw-client.ts';
 /* Logins with tokens, over real sockets. The identity provider is a server of this process. */
 
 const MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required';
-const AUTHENTICATE = [SaslAuthenticateRequest, SaslAuthenticateResponse] as const;
 const NO_EXTENSIONS = new Map<string, string>();
 
 const issuer = new TokenIssuer();
@@ -67,8 +60,7 @@ afterAll(async () => {
 
 async function connect(): Promise<RawClient> {
   const client = await RawClient.connect(broker.portOf('CLIENTS'));
-  const handshake = [SaslHandshakeRequest, SaslHandshakeResponse] as const;
-  expect((await client.ask(handshake, 1, { mechanism: 'OAUTHBEARER' }))?.errorCode).toBe(0);
+  expect((await client.ask(SASL_HANDSHAKE, 1, { mechanism: 'OAUTHBEARER' }))?.errorCode).toBe(0);
   return client;
 }
 
@@ -99,7 +91,7 @@ describe('a client with a token', () => {
   test('hears when the session ends: with its token', async () => {
     const client = await connect();
     const exp = Math.floor(Date.now() / 1000) + 100;
-    const answer = await client.ask(AUTHENTICATE, 2, firstMessage(await issuer.token('alice', { exp })));
+    const answer = await client.ask(SASL_AUTHENTICATE, 2, firstMessage(await issuer.token('alice', { exp })));
     expect(answer?.errorCode).toBe(0);
     expect(Number(answer?.sessionLifetimeMs)).toBeGreaterThan(80_000);
     expect(Number(answer?.sessionLifetimeMs)).toBeLessThanOrEqual(100_000);
@@ -109,12 +101,12 @@ describe('a client with a token', () => {
   test('is refused in two steps, and only the log says why', async () => {
     const client = await connect();
     const refused = await client.ask(
-      AUTHENTICATE,
+      SASL_AUTHENTICATE,
       2,
       firstMessage(await issuer.token('alice', { aud: 'shop' })),
     );
     expect([refused?.errorCode, refused?.authBytes.toString()]).toEqual([0, '{"status":"invalid_token"}']);
-    const failed = await client.ask(AUTHENTICATE, 2, { authBytes: Buffer.from([1]) });
+    const failed = await client.ask(SASL_AUTHENTICATE, 2, { authBytes: Buffer.from([1]) });
     expect(failed).toMatchObject({
       errorCode: Errors.SASL_AUTHENTICATION_FAILED,
       errorMessage: '{"status":"invalid_token"}',
@@ -129,13 +121,13 @@ describe('a client with a token', () => {
     issuer.rotate('RS256');
     const before = issuer.asked.length;
     const client = await connect();
-    const answer = await client.ask(AUTHENTICATE, 2, firstMessage(await issuer.token('alice')));
+    const answer = await client.ask(SASL_AUTHENTICATE, 2, firstMessage(await issuer.token('alice')));
     expect(answer?.authBytes.toString()).toBe('');
     client.close();
     const stranger = new TokenIssuer();
     for (let count = 0; count < 5; count++) {
       const other = await connect();
-      const refused = await other.ask(AUTHENTICATE, 2, firstMessage(await stranger.token('alice')));
+      const refused = await other.ask(SASL_AUTHENTICATE, 2, firstMessage(await stranger.token('alice')));
       expect(refused?.authBytes.toString()).toContain('invalid_token');
       other.close();
     }
@@ -195,9 +187,8 @@ sasl.jaas.config=${MODULE} clientId="carol" clientSecret="${secret}";
 test('where keys come from cannot change while the broker runs', async () => {
   const name = 'listener.name.clients.oauthbearer.sasl.oauthbearer.jwks.endpoint.url';
   const configs = [{ name, configOperation: 0, value: `${address}/other` }];
-  const messages = [IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse] as const;
   const resources = [{ resourceType: 4, resourceName: '1', configs }];
-  const answer = await askOnce(broker.port, messages, 1, { resources, validateOnly: false });
+  const answer = await askOnce(broker.port, INCREMENTAL_ALTER_CONFIGS, 1, { resources, validateOnly: false });
   expect(answer.responses[0]).toMatchObject({
     errorCode: Errors.INVALID_REQUEST,
     errorMessage: expect.stringMatching(/cannot change while the broker runs/),

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import type { Api } from '../../../../src/common/protocol/api.ts';
 import type { Infer, Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { FrameDecoder } from '../../../../src/common/protocol/frame-decoder.ts';
 import { framed, requestFrame, responseBody } from './fake-network.ts';
@@ -52,7 +53,7 @@ export class RawClient {
 
   /** Sends a request and decodes its answer; `undefined` if the connection closed. */
   async ask<Q extends Message, A extends Message>(
-    [request, response]: readonly [Q, A],
+    { request, response }: Api<Q, A>,
     version: number,
     body: Input<Q>,
     clientId: string | null = 'raw',
@@ -84,13 +85,13 @@ export class RawClient {
 /** One request on a connection of its own. */
 export async function askOnce<Q extends Message, A extends Message>(
   port: number,
-  messages: readonly [Q, A],
+  api: Api<Q, A>,
   version: number,
   body: Input<Q>,
 ): Promise<Infer<A>> {
   const client = await RawClient.connect(port);
   try {
-    return (await client.ask(messages, version, body))!;
+    return (await client.ask(api, version, body))!;
   } finally {
     client.close();
   }

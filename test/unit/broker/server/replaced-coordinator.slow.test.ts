@@ -1,52 +1,19 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { type Cluster, createCluster, type Node } from '../../../../src/cluster/create-cluster.ts';
 import { Errors, errorName } from '../../../../src/common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  OffsetCommitRequest,
-  OffsetCommitResponse,
-} from '../../../../src/common/protocol/messages/08-offset-commit.ts';
-import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../../src/common/protocol/messages/09-offset-fetch.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  DescribeGroupsRequest,
-  DescribeGroupsResponse,
-} from '../../../../src/common/protocol/messages/15-describe-groups.ts';
-import {
-  ListGroupsRequest,
-  ListGroupsResponse,
-} from '../../../../src/common/protocol/messages/16-list-groups.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
-import {
-  AddOffsetsToTxnRequest,
-  AddOffsetsToTxnResponse,
-} from '../../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../../src/common/protocol/messages/26-end-txn.ts';
-import {
-  OffsetDeleteRequest,
-  OffsetDeleteResponse,
-} from '../../../../src/common/protocol/messages/47-offset-delete.ts';
-import {
-  DescribeTransactionsRequest,
-  DescribeTransactionsResponse,
-} from '../../../../src/common/protocol/messages/65-describe-transactions.ts';
-import {
-  ListTransactionsRequest,
-  ListTransactionsResponse,
-} from '../../../../src/common/protocol/messages/66-list-transactions.ts';
-import {
-  ConsumerGroupDescribeRequest,
-  ConsumerGroupDescribeResponse,
-} from '../../../../src/common/protocol/messages/69-consumer-group-describe.ts';
+import { METADATA } from '../../../../src/common/protocol/messages/03-metadata.ts';
+import { OFFSET_COMMIT } from '../../../../src/common/protocol/messages/08-offset-commit.ts';
+import { OFFSET_FETCH } from '../../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { FIND_COORDINATOR } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { DESCRIBE_GROUPS } from '../../../../src/common/protocol/messages/15-describe-groups.ts';
+import { LIST_GROUPS } from '../../../../src/common/protocol/messages/16-list-groups.ts';
+import { INIT_PRODUCER_ID } from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { ADD_OFFSETS_TO_TXN } from '../../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
+import { END_TXN } from '../../../../src/common/protocol/messages/26-end-txn.ts';
+import { OFFSET_DELETE } from '../../../../src/common/protocol/messages/47-offset-delete.ts';
+import { DESCRIBE_TRANSACTIONS } from '../../../../src/common/protocol/messages/65-describe-transactions.ts';
+import { LIST_TRANSACTIONS } from '../../../../src/common/protocol/messages/66-list-transactions.ts';
+import { CONSUMER_GROUP_DESCRIBE } from '../../../../src/common/protocol/messages/69-consumer-group-describe.ts';
 import { askOnce } from './raw-client.ts';
 
 const OFFSETS = '__consumer_offsets';
@@ -80,14 +47,15 @@ async function start(): Promise<[Node, Node, Node]> {
 
 function findCoordinator(keyType: number): Promise<void> {
   return vi.waitFor(async () => {
-    const api = [FindCoordinatorRequest, FindCoordinatorResponse] as const;
-    expect((await askOnce(cluster.brokers[0]!.port, api, 1, { key: 'g', keyType })).errorCode).toBe(0);
+    expect(
+      (await askOnce(cluster.brokers[0]!.port, FIND_COORDINATOR, 1, { key: 'g', keyType })).errorCode,
+    ).toBe(0);
   }, PATIENCE);
 }
 
 async function commit({ port }: Node, committedOffset: number): Promise<string> {
   const topics = [{ name: 't', partitions: [{ partitionIndex: 0, committedOffset }] }];
-  const answer = await askOnce(port, [OffsetCommitRequest, OffsetCommitResponse], 7, {
+  const answer = await askOnce(port, OFFSET_COMMIT, 7, {
     groupId: 'g',
     topics,
   });
@@ -96,13 +64,13 @@ async function commit({ port }: Node, committedOffset: number): Promise<string> 
 
 async function offset({ port }: Node, requireStable = false): Promise<unknown> {
   const body = { groupId: 'g', topics: null, requireStable };
-  const { errorCode, topics } = await askOnce(port, [OffsetFetchRequest, OffsetFetchResponse], 7, body);
+  const { errorCode, topics } = await askOnce(port, OFFSET_FETCH, 7, body);
   return errorCode === Errors.NONE ? topics[0]!.partitions[0]!.committedOffset : errorName(errorCode);
 }
 
 function untilIsr({ port }: Node, size: number): Promise<void> {
   return vi.waitFor(async () => {
-    const { topics } = await askOnce(port, [MetadataRequest, MetadataResponse], 4, {
+    const { topics } = await askOnce(port, METADATA, 4, {
       topics: [{ name: OFFSETS }],
     });
     expect(topics[0]!.partitions[0]!.isrNodes).toHaveLength(size);
@@ -125,12 +93,10 @@ describe('a coordinator that is cut off', () => {
     const answers = await Promise.all([
       offset(old),
       offset(old, true),
-      askOnce(port, [ListGroupsRequest, ListGroupsResponse], 4, {}).then(({ errorCode }) =>
-        errorName(errorCode),
-      ),
+      askOnce(port, LIST_GROUPS, 4, {}).then(({ errorCode }) => errorName(errorCode)),
       ...[
-        askOnce(port, [DescribeGroupsRequest, DescribeGroupsResponse], 5, { groups: ['g'] }),
-        askOnce(port, [ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse], 0, { groupIds: ['g'] }),
+        askOnce(port, DESCRIBE_GROUPS, 5, { groups: ['g'] }),
+        askOnce(port, CONSUMER_GROUP_DESCRIBE, 0, { groupIds: ['g'] }),
       ].map(async answer => errorName((await answer).groups[0]!.errorCode)),
     ]);
     expect(answers).toEqual(answers.map(() => 'COORDINATOR_NOT_AVAILABLE'));
@@ -139,7 +105,7 @@ describe('a coordinator that is cut off', () => {
   it("closes the connection of a consumer's OffsetFetch, which makes every client retry", async () => {
     const [old] = await start();
     const body = { groupId: 'g', topics: [{ name: 't', partitionIndexes: [0] }] };
-    const ask = () => askOnce(old.port, [OffsetFetchRequest, OffsetFetchResponse], 7, body);
+    const ask = () => askOnce(old.port, OFFSET_FETCH, 7, body);
     expect((await ask()).errorCode).toBe(Errors.NONE);
     cutOff(old);
     expect(await ask()).toBeUndefined();
@@ -151,8 +117,8 @@ describe('a coordinator that is cut off', () => {
     const old = await cluster.leaderOf('__transaction_state');
     const codes = async () => {
       const [listed, described] = await Promise.all([
-        askOnce(old.port, [ListTransactionsRequest, ListTransactionsResponse], 0, {}),
-        askOnce(old.port, [DescribeTransactionsRequest, DescribeTransactionsResponse], 0, {
+        askOnce(old.port, LIST_TRANSACTIONS, 0, {}),
+        askOnce(old.port, DESCRIBE_TRANSACTIONS, 0, {
           transactionalIds: ['x'],
         }),
       ]);
@@ -177,21 +143,17 @@ describe('a coordinator that is cut off', () => {
     const transactionalId = 'x';
     const { producerId, producerEpoch } = await vi.waitFor(async () => {
       const body = { transactionalId, transactionTimeoutMs: 60_000 };
-      const answer = await askOnce(port, [InitProducerIdRequest, InitProducerIdResponse], 1, body);
+      const answer = await askOnce(port, INIT_PRODUCER_ID, 1, body);
       expect(answer.errorCode).toBe(Errors.NONE);
       return answer;
     }, PATIENCE);
     const producer = { transactionalId, producerId, producerEpoch };
-    await askOnce(port, [AddOffsetsToTxnRequest, AddOffsetsToTxnResponse], 1, { ...producer, groupId: 'g' });
+    await askOnce(port, ADD_OFFSETS_TO_TXN, 1, { ...producer, groupId: 'g' });
     const end = async () =>
-      errorName(
-        (await askOnce(port, [EndTxnRequest, EndTxnResponse], 1, { ...producer, committed: true })).errorCode,
-      );
+      errorName((await askOnce(port, END_TXN, 1, { ...producer, committed: true })).errorCode);
     const deleteOffset = async () => {
       const body = { groupId: 'g', topics: [{ name: 't', partitions: [{ partitionIndex: 7 }] }] };
-      return errorName(
-        (await askOnce(groups.port, [OffsetDeleteRequest, OffsetDeleteResponse], 0, body)).errorCode,
-      );
+      return errorName((await askOnce(groups.port, OFFSET_DELETE, 0, body)).errorCode);
     };
     expect(await end()).toBe('NONE');
     await vi.waitFor(

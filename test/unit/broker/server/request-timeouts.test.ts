@@ -23,13 +23,14 @@ describe('a request to the controller with a timeout of 0 ms or less', () => {
 
   test.each(timed.map(handler => [handler.name, handler] as const))(
     '%s is answered as with a longer one, by broker and controller',
-    async (_name, { request, response, minVersion, maxVersion }) => {
+    async (_name, handler) => {
+      const { request, minVersion, maxVersion } = handler;
       for (const port of [broker.port, broker.controllerPort]) {
         const client = await RawClient.connect(port);
         for (let version = minVersion; version <= maxVersion; version++) {
           for (const timeoutMs of [0, -1]) {
             const body = { ...sampleRequest(request, version, TOPIC_ID), timeoutMs } as Input<Message>;
-            const answer = await client.ask([request, response], version, body);
+            const answer = await client.ask(handler, version, body);
             expect(answer).toBeDefined();
             expect(errorCodes(answer), `version ${version}`).not.toContain(Errors.REQUEST_TIMED_OUT);
           }

@@ -1,29 +1,20 @@
 import { errorName, Errors } from '../../../../src/common/protocol/errors.ts';
-import {
-  SaslHandshakeRequest,
-  SaslHandshakeResponse,
-} from '../../../../src/common/protocol/messages/17-sasl-handshake.ts';
-import {
-  SaslAuthenticateRequest,
-  SaslAuthenticateResponse,
-} from '../../../../src/common/protocol/messages/36-sasl-authenticate.ts';
+import { SASL_HANDSHAKE } from '../../../../src/common/protocol/messages/17-sasl-handshake.ts';
+import { SASL_AUTHENTICATE } from '../../../../src/common/protocol/messages/36-sasl-authenticate.ts';
 import { PlainClient } from '../../../../src/common/security/sasl/plain.ts';
 import type { SaslClient } from '../../../../src/common/security/sasl/sasl-mechanism.ts';
 import { ScramClient } from '../../../../src/common/security/sasl/scram.ts';
 import { ScramPassword, scramMechanism } from '../../../../src/common/security/sasl/scram-credential.ts';
 import { RawClient } from './raw-client.ts';
 
-const HANDSHAKE = [SaslHandshakeRequest, SaslHandshakeResponse] as const;
-const AUTHENTICATE = [SaslAuthenticateRequest, SaslAuthenticateResponse] as const;
-
 /** Connects and logs in. Rejects with the text of the refusal. */
 export async function logIn(port: number, mechanism: string, login: SaslClient): Promise<LoggedIn> {
   const client = await RawClient.connect(port);
   try {
-    await client.ask(HANDSHAKE, 1, { mechanism });
+    await client.ask(SASL_HANDSHAKE, 1, { mechanism });
     let authBytes: Buffer | undefined = login.initialResponse();
     for (;;) {
-      const answer = await client.ask(AUTHENTICATE, 2, { authBytes });
+      const answer = await client.ask(SASL_AUTHENTICATE, 2, { authBytes });
       if (answer === undefined) throw new Error('the connection was closed');
       const { errorCode, errorMessage } = answer;
       if (errorCode !== Errors.NONE) throw new Error(errorMessage ?? errorName(errorCode));

@@ -3,19 +3,10 @@ import { join } from 'node:path';
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  SaslHandshakeRequest,
-  SaslHandshakeResponse,
-} from '../../../../src/common/protocol/messages/17-sasl-handshake.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  AlterUserScramCredentialsRequest,
-  AlterUserScramCredentialsResponse,
-} from '../../../../src/common/protocol/messages/51-alter-user-scram-credentials.ts';
+import { METADATA } from '../../../../src/common/protocol/messages/03-metadata.ts';
+import { SASL_HANDSHAKE } from '../../../../src/common/protocol/messages/17-sasl-handshake.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { ALTER_USER_SCRAM_CREDENTIALS } from '../../../../src/common/protocol/messages/51-alter-user-scram-credentials.ts';
 import { ScramClient } from '../../../../src/common/security/sasl/scram.ts';
 import {
   saltedPassword,
@@ -71,9 +62,8 @@ async function alter(request: {
   deletions?: { name: string; mechanism: number }[];
   upsertions?: ReturnType<typeof upsertion>[];
 }) {
-  const messages = [AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse] as const;
   const body = { deletions: [], upsertions: [], ...request };
-  const answer = await askOnce(broker.port, messages, 0, body);
+  const answer = await askOnce(broker.port, ALTER_USER_SCRAM_CREDENTIALS, 0, body);
   return answer.results;
 }
 
@@ -131,8 +121,7 @@ describe('kafkajs', () => {
 
 test('a client of old logs in by SCRAM with messages that have no header', async () => {
   const client = await RawClient.connect(broker.portOf('CLIENTS'));
-  const handshake = [SaslHandshakeRequest, SaslHandshakeResponse] as const;
-  expect((await client.ask(handshake, 0, { mechanism: 'SCRAM-SHA-256' }))?.errorCode).toBe(0);
+  expect((await client.ask(SASL_HANDSHAKE, 0, { mechanism: 'SCRAM-SHA-256' }))?.errorCode).toBe(0);
   const mechanism = scramMechanism('SCRAM-SHA-256')!;
   const scram = new ScramClient(mechanism, 'bob', new ScramPassword(mechanism, "bob's secret"), 'nonce');
   let message: Buffer | undefined = scram.initialResponse();
@@ -140,7 +129,7 @@ test('a client of old logs in by SCRAM with messages that have no header', async
     client.send(framed(message));
     message = scram.evaluateChallenge((await client.receive())!);
   }
-  const answer = await client.ask([MetadataRequest, MetadataResponse], 1, { topics: null });
+  const answer = await client.ask(METADATA, 1, { topics: null });
   expect(answer?.topics.map(({ name }) => name)).toContain('events');
   client.close();
 });
@@ -151,8 +140,7 @@ test('users of PLAIN come and go while the broker runs', async () => {
   const set = (value: string) => {
     const configs = [{ name: 'listener.name.clients.plain.sasl.jaas.config', configOperation: 0, value }];
     const resources = [{ resourceType: 4, resourceName: '1', configs }];
-    const messages = [IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse] as const;
-    return askOnce(broker.port, messages, 1, { resources, validateOnly: false });
+    return askOnce(broker.port, INCREMENTAL_ALTER_CONFIGS, 1, { resources, validateOnly: false });
   };
   expect((await set(`${LOGIN} user_alice="a secret" user_frank="new";`)).responses[0]!.errorCode).toBe(0);
   expect(await topicsFor(frank)).toEqual(['events']);

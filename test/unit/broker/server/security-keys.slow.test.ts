@@ -16,19 +16,10 @@ import { UNSECURED_VALIDATOR } from '../../../../src/common/config/login/oauth-c
 import { saslCredentialsOf, saslListenerConfigOf } from '../../../../src/common/config/login/sasl-config.ts';
 import { STRIMZI_VALIDATOR } from '../../../../src/common/config/login/strimzi-options.ts';
 import { errorName } from '../../../../src/common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../../src/common/protocol/messages/20-delete-topics.ts';
-import {
-  CreateDelegationTokenRequest,
-  CreateDelegationTokenResponse,
-} from '../../../../src/common/protocol/messages/38-create-delegation-token.ts';
+import { METADATA } from '../../../../src/common/protocol/messages/03-metadata.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../../src/common/protocol/messages/20-delete-topics.ts';
+import { CREATE_DELEGATION_TOKEN } from '../../../../src/common/protocol/messages/38-create-delegation-token.ts';
 import type { Kerberos } from '../../../../src/common/runtime/kerberos.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import type { HttpRequest, Runtime } from '../../../../src/common/runtime/runtime.ts';
@@ -190,7 +181,7 @@ const ticket: Client = async broker =>
 const idle: Client = async broker => await setTimeout(5, await password()(broker));
 const delegated: Client = async broker => {
   const owner = await password()(broker);
-  const made = (await owner.ask([CreateDelegationTokenRequest, CreateDelegationTokenResponse], 2, {
+  const made = (await owner.ask(CREATE_DELEGATION_TOKEN, 2, {
     renewers: [],
     maxLifetimeMs: -1,
   }))!;
@@ -235,7 +226,7 @@ async function outcomeOf(settings: Settings, client: Client): Promise<string> {
       timeoutMs: 60_000,
       validateOnly: true,
     };
-    const response = await connection.ask([CreateTopicsRequest, CreateTopicsResponse], 4, request);
+    const response = await connection.ask(CREATE_TOPICS, 4, request);
     connection.close();
     return response === undefined ? 'the connection was closed' : errorName(response.topics[0]!.errorCode);
   } catch (error) {
@@ -599,12 +590,12 @@ test('a right on the cluster does not bypass the module when a topic is deleted,
   const client = await password()(broker);
   const topicNames = ['Delete', 'other'];
   const topics = topicNames.map(name => ({ name, numPartitions: 1, replicationFactor: 1 }));
-  await client.ask([CreateTopicsRequest, CreateTopicsResponse], 4, { topics, timeoutMs: 60_000 });
-  const deleted = await client.ask([DeleteTopicsRequest, DeleteTopicsResponse], 3, {
+  await client.ask(CREATE_TOPICS, 4, { topics, timeoutMs: 60_000 });
+  const deleted = await client.ask(DELETE_TOPICS, 3, {
     topicNames,
     timeoutMs: 60_000,
   });
-  const asked = await client.ask([MetadataRequest, MetadataResponse], 1, { topics: [{ name: 'Create' }] });
+  const asked = await client.ask(METADATA, 1, { topics: [{ name: 'Create' }] });
   client.close();
   expect(
     [...deleted!.responses, ...asked!.topics].map(each => `${each.name} ${errorName(each.errorCode)}`),

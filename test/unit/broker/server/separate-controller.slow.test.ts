@@ -2,19 +2,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
 import { InternalTopic } from '../../../../src/broker/metadata/topic-name.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  CreatePartitionsRequest,
-  CreatePartitionsResponse,
-} from '../../../../src/common/protocol/messages/37-create-partitions.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { METADATA } from '../../../../src/common/protocol/messages/03-metadata.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { CREATE_PARTITIONS } from '../../../../src/common/protocol/messages/37-create-partitions.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { DeadLetterChannel } from '../../../../src/broker/share-delivery/dead-letter-channel.ts';
 import { TestCluster, until } from '../../../support/test-cluster.ts';
 import { askOnce } from './raw-client.ts';
@@ -46,11 +37,11 @@ async function replicaCounts(name: string, of = cluster): Promise<number[]> {
 
 function askFor(name: string, of = cluster) {
   const request = { topics: [{ name }], allowAutoTopicCreation: true };
-  return askOnce(of.node(2).port, [MetadataRequest, MetadataResponse], 9, request);
+  return askOnce(of.node(2).port, METADATA, 9, request);
 }
 
 async function create(name: string, numPartitions: number, replicationFactor: number): Promise<number> {
-  const answer = await askOnce(cluster.node(2).port, [CreateTopicsRequest, CreateTopicsResponse], 5, {
+  const answer = await askOnce(cluster.node(2).port, CREATE_TOPICS, 5, {
     topics: [{ name, numPartitions, replicationFactor }],
     timeoutMs: 10_000,
   });
@@ -116,7 +107,7 @@ describe('dynamic configuration', () => {
         value,
       })),
     }));
-    const answer = await askOnce(port, [IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse], 1, {
+    const answer = await askOnce(port, INCREMENTAL_ALTER_CONFIGS, 1, {
       resources,
     });
     return Object.fromEntries(
@@ -193,7 +184,7 @@ test('topics and partitions get three replicas while one of three brokers is sto
   await until('broker 4 is fenced', () => image().cluster.broker(4)!.fenced);
 
   expect(await create('meanwhile', 3, 3)).toBe(Errors.NONE);
-  const grown = await askOnce(cluster.node(2).port, [CreatePartitionsRequest, CreatePartitionsResponse], 2, {
+  const grown = await askOnce(cluster.node(2).port, CREATE_PARTITIONS, 2, {
     topics: [{ name: 'meanwhile', count: 4, assignments: null }],
     timeoutMs: 10_000,
   });

@@ -6,7 +6,7 @@ import { atomicResult } from '../../../../src/broker/controller/controller-resul
 import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
 import { metadataRecord } from '../../../../src/broker/metadata/records/metadata-record.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { KafkaRaftServer } from '../../../../src/broker/server/wiring/kafka-raft-server.ts';
@@ -85,7 +85,7 @@ export async function produceOld(node: TestNode, topic: string): Promise<number>
   const record = { timestamp: OLD_TIMESTAMP, key: Buffer.from('key'), value: Buffer.alloc(600) };
   const records = new RecordBatchBuilder({}).append(record).build();
   const client = await RawClient.connect(node.port);
-  const answer = await client.ask([ProduceRequest, ProduceResponse], 9, {
+  const answer = await client.ask(PRODUCE, 9, {
     acks: -1,
     timeoutMs: 5000,
     topicData: [{ name: topic, partitionData: [{ index: 0, records }] }],

@@ -1,16 +1,10 @@
 import { readdirSync } from 'node:fs';
 import { afterEach, expect, test } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../../src/common/protocol/messages/20-delete-topics.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH } from '../../../../src/common/protocol/messages/01-fetch.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../../src/common/protocol/messages/20-delete-topics.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { RawClient } from './raw-client.ts';
 import { sampleRecords } from './sample-request.ts';
@@ -38,7 +32,7 @@ async function createTopic(client: RawClient): Promise<string> {
       configs: [{ name: 'file.delete.delay.ms', value: '300' }],
     },
   ];
-  const answer = await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, {
+  const answer = await client.ask(CREATE_TOPICS, 7, {
     topics,
     timeoutMs: 5000,
   });
@@ -48,7 +42,7 @@ async function createTopic(client: RawClient): Promise<string> {
 
 async function produce(client: RawClient, topicId: string) {
   const topicData = [{ topicId, partitionData: [{ index: 0, records: sampleRecords() }] }];
-  const answer = await client.ask([ProduceRequest, ProduceResponse], 13, {
+  const answer = await client.ask(PRODUCE, 13, {
     acks: -1,
     timeoutMs: 5000,
     topicData,
@@ -59,7 +53,7 @@ async function produce(client: RawClient, topicId: string) {
 async function fetch(client: RawClient, topicId: string, fetchOffset: number, maxWaitMs: number) {
   const topics = [{ topicId, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1_000_000 }] }];
   const body = { maxWaitMs, minBytes: 1, maxBytes: 1_000_000, topics };
-  const answer = await client.ask([FetchRequest, FetchResponse], 17, body);
+  const answer = await client.ask(FETCH, 17, body);
   return answer!.responses[0]!.partitions[0]!;
 }
 
@@ -88,7 +82,7 @@ test('a topic deleted while it is read and written ends both, and one of its nam
       answer = await fetch(consumer, oldId, Number(answer.highWatermark), 60_000);
     return answer.errorCode;
   })();
-  const deleted = await admin.ask([DeleteTopicsRequest, DeleteTopicsResponse], 6, deletion);
+  const deleted = await admin.ask(DELETE_TOPICS, 6, deletion);
   expect(deleted!.responses[0]!.errorCode).toBe(Errors.NONE);
   const newId = await createTopic(admin);
   expect(newId).not.toBe(oldId);
@@ -111,8 +105,8 @@ test('the files of a deleted topic stay for file.delete.delay.ms under a name th
   broker = await TestBroker.start({ properties: { 'log.segment.delete.delay.ms': '600000' } });
   const client = await connect();
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-  await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+  await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   const deletion = { topics: [{ name: 'orders' }], timeoutMs: 5_000 };
-  await client.ask([DeleteTopicsRequest, DeleteTopicsResponse], 6, deletion);
+  await client.ask(DELETE_TOPICS, 6, deletion);
   expect(directories()).toEqual([expect.stringMatching(/^orders-0\.[0-9a-f]{32}-delete$/)]);
 });

@@ -1,10 +1,11 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
 import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
+  PRODUCE,
+  ProduceRequest,
+  ProduceResponse,
+} from '../../../../src/common/protocol/messages/00-produce.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
 import type { TransactionVerification } from '../../../../src/broker/replication/append/transaction-verifier.ts';
 import { TransactionalAppends } from '../../../../src/broker/replication/append/transactional-appends.ts';
 import type { RecordBatchOptions } from '../../../../src/common/record/record-batch-builder.ts';
@@ -34,7 +35,7 @@ describe('Produce of transactional records', () => {
     Reflect.set(replicaManager, 'transactionalAppends', new TransactionalAppends(runtime, { verify }, retry));
     const admin = await RawClient.connect(broker.port);
     const topics = [{ name: 'orders', numPartitions: 2, replicationFactor: 1 }];
-    await admin.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+    await admin.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     admin.close();
     await vi.waitFor(() => expect(replicaManager.partition('orders', 1)?.isLeader).toBe(true));
   });
@@ -71,8 +72,7 @@ describe('Produce of transactional records', () => {
   const told = (answer: ProduceResponse | undefined) =>
     answer!.responses.flatMap(({ partitionResponses }) => partitionResponses.map(each => each.errorCode));
 
-  const ask = (version: number, request: ReturnType<typeof body>) =>
-    client.ask([ProduceRequest, ProduceResponse], version, request);
+  const ask = (version: number, request: ReturnType<typeof body>) => client.ask(PRODUCE, version, request);
 
   it('appends five requests in flight in the order of their arrival, although the first is verified', async () => {
     const before = endOffset(0);
@@ -80,7 +80,7 @@ describe('Produce of transactional records', () => {
     client.send(...[0, 1, 2, 3, 4].map(at => frame(LAST_VERSION, 100 + at, at)));
     await vi.waitFor(() => expect(asked).toHaveLength(1));
     const plain = batchOf({ text: 'of nobody' });
-    const free = await other.ask([ProduceRequest, ProduceResponse], LAST_VERSION, body(null, plain));
+    const free = await other.ask(PRODUCE, LAST_VERSION, body(null, plain));
     expect(told(free)).toEqual([Errors.NONE]);
     expect(endOffset(0)).toBe(before + 1);
     answers[0]!([Errors.NONE]);

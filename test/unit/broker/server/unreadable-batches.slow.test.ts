@@ -2,8 +2,8 @@ import { readFileSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { prepareCodecs } from '../../../../src/common/compression/codecs.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH } from '../../../../src/common/protocol/messages/01-fetch.ts';
 import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
 import { runTool } from '../../../support/tool-runner.ts';
 import { FLAWS, unreadableBatch } from '../../../support/unreadable-batches.ts';
@@ -24,7 +24,7 @@ const good = () => keyedBatch([['key', 'good']], { timestamp: Date.now() });
 
 async function produce(records: Buffer): Promise<number> {
   const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
-  const answer = await client.ask([ProduceRequest, ProduceResponse], 9, {
+  const answer = await client.ask(PRODUCE, 9, {
     acks: -1,
     timeoutMs: 20_000,
     topicData,
@@ -114,8 +114,7 @@ test('a Fetch of an old format gets an error at such a batch, and records around
       { topic: 'orders', partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 500_000 }] },
     ];
     const request = { replicaId: -1, maxWaitMs: 0, minBytes: 0, maxBytes: 500_000, topics };
-    return (await client.ask([FetchRequest, FetchResponse], 3, request))!.responses[0]!.partitions[0]!
-      .errorCode;
+    return (await client.ask(FETCH, 3, request))!.responses[0]!.partitions[0]!.errorCode;
   };
   for (const [index, offset] of FLAWED_OFFSETS.entries()) {
     const isZstd = FLAWS[index] === 'expands to 8 GiB';

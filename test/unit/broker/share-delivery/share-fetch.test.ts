@@ -1,23 +1,11 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  ShareFetchRequest,
-  ShareFetchResponse,
-} from '../../../../src/common/protocol/messages/78-share-fetch.ts';
-import {
-  ShareAcknowledgeRequest,
-  ShareAcknowledgeResponse,
-} from '../../../../src/common/protocol/messages/79-share-acknowledge.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { SHARE_FETCH } from '../../../../src/common/protocol/messages/78-share-fetch.ts';
+import { SHARE_ACKNOWLEDGE } from '../../../../src/common/protocol/messages/79-share-acknowledge.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { AcknowledgeType, RecordState } from '../../../../src/broker/share-delivery/record-state.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
@@ -27,8 +15,6 @@ import { RawClient } from '../server/raw-client.ts';
 /* Share groups over real sockets, on a broker with its own share coordinator. */
 
 const GROUP = 'workers';
-const SHARE_FETCH = [ShareFetchRequest, ShareFetchResponse] as const;
-const SHARE_ACKNOWLEDGE = [ShareAcknowledgeRequest, ShareAcknowledgeResponse] as const;
 
 let broker: TestBroker;
 let admin: RawClient;
@@ -46,14 +32,14 @@ beforeAll(async () => {
   });
   admin = await RawClient.connect(broker.port);
   const topics = [{ name: 'jobs', numPartitions: 1, replicationFactor: 1 }];
-  await admin.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+  await admin.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   const configs = Object.entries({ 'share.auto.offset.reset': 'earliest', 'share.key.order.enable': 'true' });
   const resource = {
     resourceType: ConfigResourceType.GROUP,
     resourceName: GROUP,
     configs: configs.map(([name, value]) => ({ name, value, configOperation: 0 })),
   };
-  const altered = await admin.ask([IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse], 1, {
+  const altered = await admin.ask(INCREMENTAL_ALTER_CONFIGS, 1, {
     resources: [resource],
   });
   expect(altered?.responses[0]?.errorCode).toBe(Errors.NONE);
@@ -80,7 +66,7 @@ async function produce(...keys: string[]): Promise<void> {
   const builder = new RecordBatchBuilder();
   for (const key of keys)
     builder.append({ timestamp: Date.now(), key: Buffer.from(key), value: Buffer.from('job') });
-  const answer = await admin.ask([ProduceRequest, ProduceResponse], 12, {
+  const answer = await admin.ask(PRODUCE, 12, {
     acks: -1,
     timeoutMs: 5_000,
     topicData: [{ name: 'jobs', partitionData: [{ index: 0, records: builder.build() }] }],
@@ -268,7 +254,7 @@ it('retention keeps a record whose dead letter waits, and no earlier one', async
     [ConfigResourceType.GROUP, GROUP, 'errors.deadletterqueue.topic.name', 'dlq.jobs'],
     [ConfigResourceType.TOPIC, 'jobs', 'retention.bytes', '0'],
   ] as const) {
-    const altered = await admin.ask([IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse], 1, {
+    const altered = await admin.ask(INCREMENTAL_ALTER_CONFIGS, 1, {
       resources: [{ resourceType, resourceName, configs: [{ name, value, configOperation: 0 }] }],
     });
     expect(altered?.responses[0]?.errorCode).toBe(Errors.NONE);

@@ -2,18 +2,12 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
+import { API_VERSIONS } from '../../../../src/common/protocol/messages/18-api-versions.ts';
 import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../../src/common/protocol/messages/18-api-versions.ts';
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
+  CONSUMER_GROUP_HEARTBEAT,
+  type ConsumerGroupHeartbeatRequest,
 } from '../../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
-import {
-  ShareGroupHeartbeatRequest,
-  ShareGroupHeartbeatResponse,
-} from '../../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
+import { SHARE_GROUP_HEARTBEAT } from '../../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
 import { RawClient } from '../../broker/server/raw-client.ts';
 
 let cluster: Cluster;
@@ -103,7 +97,7 @@ describe('a consumer group', () => {
     let memberEpoch = 0;
     let owned: ConsumerGroupHeartbeatRequest['topicPartitions'] = [];
     const heartbeat = async () => {
-      const answer = await client.ask([ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse], 1, {
+      const answer = await client.ask(CONSUMER_GROUP_HEARTBEAT, 1, {
         ...{ groupId, memberId, memberEpoch, rebalanceTimeoutMs: 100_000 },
         ...{ subscribedTopicNames: ['orders'], topicPartitions: owned },
       });
@@ -141,14 +135,14 @@ test('a share group is refused', async () => {
   const client = await connect();
   const request = { groupId: 'jobs', memberId: 'alice', memberEpoch: 0, subscribedTopicNames: ['absent'] };
   await expect
-    .poll(() => client.ask([ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse], 1, request))
+    .poll(() => client.ask(SHARE_GROUP_HEARTBEAT, 1, request))
     .toMatchObject({ errorCode: Errors.NONE });
   await expect(cluster.rebalance('jobs')).rejects.toThrow('neither a classic group nor a consumer group');
 });
 
 test('a slow broker answers its clients late, until that is ended', async () => {
   const [broker] = cluster.brokers;
-  const ask = async () => (await connect()).ask([ApiVersionsRequest, ApiVersionsResponse], 0, {});
+  const ask = async () => (await connect()).ask(API_VERSIONS, 0, {});
   broker!.slowDown(300);
   const startMs = performance.now();
   await ask();

@@ -8,7 +8,7 @@ import { deleteRecords } from '../../../../src/common/client/admin/delete-record
 import { awaitPropagation } from '../../../../src/common/client/admin/metadata-propagation.ts';
 import { createTopics, deleteTopics } from '../../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../src/common/client/cluster/cluster-client.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import {
   REGISTRY_PRODUCER_ID,
@@ -156,10 +156,9 @@ describe('several instances', () => {
       late.append({ key: Buffer.from(key), value: Buffer.from(value!), timestamp: Date.now(), headers: [] });
     const topicData = [{ name: 'late', partitionData: [{ index: 0, records: late.build() }] }];
     const send = async (): Promise<number> => {
-      const api = { request: ProduceRequest, response: ProduceResponse };
       const request = { transactionalId: null, acks: -1, timeoutMs: 5_000, topicData };
       const [broker] = (await own.brokers()).values();
-      const { responses } = await own.send('write', broker!, api, request, { maxVersion: 12 });
+      const { responses } = await own.send('write', broker!, PRODUCE, request, { maxVersion: 12 });
       return responses[0]!.partitionResponses[0]!.errorCode;
     };
     await expect.poll(send, { interval: 100 }).toBe(0);

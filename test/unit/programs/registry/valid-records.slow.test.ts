@@ -7,7 +7,7 @@ import { NetworkClient } from '../../../../src/common/client/connection/network-
 import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
 import { SCHEMA_CONTEXT_KEY, SUBJECT_STRATEGIES } from '../../../../src/common/config/keys/topic-keys.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
 import { schemaTexts } from '../../../../src/common/schemas/check/compiled-schemas.ts';
 import { guidOf } from '../../../../src/common/schemas/topic/schema-content.ts';
 import {
@@ -265,7 +265,7 @@ describe('with schemas', () => {
     const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: [batchOf([ORDER])] }] }];
     const { responses } = await peer.send(
       broker,
-      { request: ProduceRequest, response: ProduceResponse },
+      PRODUCE,
       { acks: -1, timeoutMs: 60_000, topicData },
       { timeoutMs: 60_000, maxVersion: 11 },
     );

@@ -7,14 +7,8 @@ import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../../src/common/protocol/messages/32-describe-configs.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { RawClient } from '../../broker/server/raw-client.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { projectRoot } from '../../../support/project.ts';
@@ -280,10 +274,10 @@ describe('the odradek command', () => {
       const port = Number(/"PLAINTEXT":(\d+)/.exec(output())![1]);
       const client = await RawClient.connect(port);
       const root = { resourceType: ConfigResourceType.BROKER_LOGGER, resourceName: '1' };
-      const shown = await client.ask([DescribeConfigsRequest, DescribeConfigsResponse], 4, {
+      const shown = await client.ask(DESCRIBE_CONFIGS, 4, {
         resources: [{ ...root, configurationKeys: ['root'] }],
       });
-      await client.ask([IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse], 1, {
+      await client.ask(INCREMENTAL_ALTER_CONFIGS, 1, {
         resources: [{ ...root, configs: [{ name: 'root', configOperation: 0, value: 'ERROR' }] }],
       });
       client.close();

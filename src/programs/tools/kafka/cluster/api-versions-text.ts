@@ -1,5 +1,6 @@
 import type { ApiVersionsResponse } from '../../../../common/protocol/messages/18-api-versions.ts';
-import { MESSAGES } from '../../../../common/protocol/messages/index.ts';
+import { apiKeyOf, apiNameOf } from '../../../../common/protocol/api.ts';
+import { KAFKA_APIS } from '../../../../common/protocol/kafka-apis.ts';
 
 type ApiRange = ApiVersionsResponse['apiKeys'][number];
 
@@ -9,20 +10,20 @@ type ApiRange = ApiVersionsResponse['apiKeys'][number];
  */
 export function apiVersionsText(apis: readonly ApiRange[]): string {
   const ranges = new Map(apis.map(api => [api.apiKey, api]));
-  const known = MESSAGES.filter(({ request }) => request.listeners.includes('broker'));
-  const keys = new Set([...ranges.keys(), ...known.map(({ apiKey }) => apiKey)]);
+  const known = KAFKA_APIS.filter(({ request }) => request.listeners.includes('broker'));
+  const keys = new Set([...ranges.keys(), ...known.map(apiKeyOf)]);
   const lines = [...keys].sort((a, b) => a - b).map(key => `\t${apiText(key, ranges.get(key))}`);
   return `(\n${lines.join(',\n')}\n)`;
 }
 
 function apiText(apiKey: number, range: ApiRange | undefined): string {
-  const message = MESSAGES.find(each => each.apiKey === apiKey);
-  const name = `${message?.name ?? 'UNKNOWN'}(${apiKey})`;
+  const api = KAFKA_APIS.find(each => apiKeyOf(each) === apiKey);
+  const name = `${api === undefined ? 'UNKNOWN' : apiNameOf(api)}(${apiKey})`;
   if (range === undefined) return `${name}: UNSUPPORTED`;
   const { minVersion: min, maxVersion: max } = range;
   const versions = `${name}: ${min === max ? min : `${min} to ${max}`}`;
-  if (message === undefined) return versions;
-  const { minVersion, maxVersion } = message.request;
+  if (api === undefined) return versions;
+  const { minVersion, maxVersion } = api.request;
   const usable = Math.min(max, maxVersion);
   if (usable < Math.max(min, minVersion)) {
     return `${versions} [unusable: node too ${max < minVersion ? 'old' : 'new'}]`;

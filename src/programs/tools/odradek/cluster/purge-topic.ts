@@ -9,7 +9,7 @@ import type { Uuid } from '../../../../common/base/uuid.ts';
 import { type BrokerTierReport, describeTier } from '../../../../common/client/admin/tier.ts';
 import { type ClusterClient, topLevel } from '../../../../common/client/cluster/cluster-client.ts';
 import { Errors } from '../../../../common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../../common/protocol/messages/03-metadata.ts';
+import { METADATA } from '../../../../common/protocol/messages/03-metadata.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
 import { backupNameOf } from '../../../restore/rehearsal/live-backup.ts';
 import {
@@ -26,7 +26,6 @@ import { askApiVersions } from '../../../../common/client/admin/features.ts';
 import { restoreMarks } from '../../../../common/client/admin/configs.ts';
 import { parseMark } from '../../../restore/topic/restore-mark.ts';
 
-const METADATA = { request: MetadataRequest, response: MetadataResponse };
 /** The pins, the owner and the restores are checked again after this many objects. */
 const DELETIONS_AT_ONCE = 1_000;
 const NO_BROKER = 'no broker is serving. Run this again when one is';

@@ -5,10 +5,7 @@ import { createTopics, deleteTopics } from '../../../../../src/common/client/adm
 import type { ClusterClient } from '../../../../../src/common/client/cluster/cluster-client.ts';
 import { commitOffsets, committedOffsets } from '../../../../../src/common/client/cluster/group-offsets.ts';
 import { RecordProducer } from '../../../../../src/common/client/producer/record-producer.ts';
-import {
-  AlterConfigsRequest,
-  AlterConfigsResponse,
-} from '../../../../../src/common/protocol/messages/33-alter-configs.ts';
+import { ALTER_CONFIGS } from '../../../../../src/common/protocol/messages/33-alter-configs.ts';
 import { NodeClock } from '../../../../../src/common/runtime/node/node-clock.ts';
 import { atBroker, snippetWith } from '../../../../support/document-snippets.ts';
 import {
@@ -21,7 +18,6 @@ import {
 
 /* A tiered topic is deleted by mistake, and the cluster is restored a month later. Each test builds on the ones before. */
 
-const ALTER_CONFIGS = { request: AlterConfigsRequest, response: AlterConfigsResponse };
 const MONTH_MS = 30 * 86_400_000;
 const site = new RestoreSite();
 const store = join(site.root, 'store');

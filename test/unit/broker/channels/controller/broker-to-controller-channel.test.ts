@@ -5,15 +5,10 @@ import type {
   NetworkClient,
 } from '../../../../../src/common/client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import {
-  AllocateProducerIdsRequest,
-  AllocateProducerIdsResponse,
-} from '../../../../../src/common/protocol/messages/67-allocate-producer-ids.ts';
+import { ALLOCATE_PRODUCER_IDS } from '../../../../../src/common/protocol/messages/67-allocate-producer-ids.ts';
 import { BrokerToControllerChannel } from '../../../../../src/broker/channels/controller/broker-to-controller-channel.ts';
 import type { ControllerEndpoint, QuorumAccess } from '../../../../../src/broker/quorum/quorum-access.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-
-const API = { request: AllocateProducerIdsRequest, response: AllocateProducerIdsResponse };
 
 let runtime: ManualRuntime;
 let leader: ControllerEndpoint | undefined;
@@ -32,7 +27,8 @@ async function settle(): Promise<void> {
 }
 
 const at = (id: number): ControllerEndpoint => ({ id, host: `c${id}`, port: 9093 });
-const send = (timeoutMs = 1000) => channel.send(API, { brokerId: 1, brokerEpoch: 1 }, { timeoutMs });
+const send = (timeoutMs = 1000) =>
+  channel.send(ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch: 1 }, { timeoutMs });
 
 beforeEach(() => {
   runtime = new ManualRuntime();
@@ -155,7 +151,7 @@ describe('BrokerToControllerChannel', () => {
 
   test('does not ask again what the controller may still be deciding, nor breaks the connection off', async () => {
     const answer = channel.send(
-      API,
+      ALLOCATE_PRODUCER_IDS,
       { brokerId: 1, brokerEpoch: 1 },
       { timeoutMs: 1000, isTimedByController: true },
     );
@@ -179,7 +175,7 @@ describe('BrokerToControllerChannel', () => {
 
   test('asks another controller what the last one did not answer, with the time that is left', async () => {
     const answer = channel.send(
-      API,
+      ALLOCATE_PRODUCER_IDS,
       { brokerId: 1, brokerEpoch: 1 },
       { timeoutMs: 1000, isTimedByController: true },
     );

@@ -2,10 +2,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { ClientTransaction } from '../../../../../src/broker/coordinator/runtime/partition-writer.ts';
 import { VerificationGuard } from '../../../../../src/broker/log/producers/verification-guard.ts';
 import { Errors, errorName, type KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
 import { transactionMarkerBatch } from '../../../../../src/common/record/transaction-marker.ts';
 import type { TransactionVerification } from '../../../../../src/broker/replication/append/transaction-verifier.ts';
 import { ReplicaPartitionWriter } from '../../../../../src/broker/channels/coordinators/replica-partition-writer.ts';
@@ -26,7 +23,7 @@ describe('what a coordinator writes in transactions', () => {
     broker = await TestBroker.start();
     const client = await RawClient.connect(broker.port);
     const topics = [{ name: 'state', numPartitions: 1, replicationFactor: 1 }];
-    await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+    await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     client.close();
     await vi.waitFor(() => expect(broker.services.replicaManager.partition('state', 0)?.isLeader).toBe(true));
     writer = new ReplicaPartitionWriter(broker.services.replicaManager, {

@@ -1,8 +1,5 @@
 import { expect, test } from 'vitest';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
 import { TestCluster, type TestNode, until } from '../../../../support/test-cluster.ts';
 import { askOnce } from '../../server/raw-client.ts';
 
@@ -14,9 +11,8 @@ test('a broker finds the state of share groups wherever it is, also after a coor
   const cluster = await TestCluster.start({ roles: ROLES, properties });
   try {
     const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-    const api = [CreateTopicsRequest, CreateTopicsResponse] as const;
     const topic = { name: 't', numPartitions: PARTITIONS.length, replicationFactor: 1 };
-    const { topics } = await askOnce(first.port, api, 7, { topics: [topic], timeoutMs: 10_000 });
+    const { topics } = await askOnce(first.port, CREATE_TOPICS, 7, { topics: [topic], timeoutMs: 10_000 });
     const topicId = topics[0]!.topicId!;
     const knowsTopic = (node: TestNode) => node.server.metadata()?.topics.topicById(topicId) !== undefined;
     await until('every broker knows the topic', () => cluster.nodes.every(knowsTopic));

@@ -7,6 +7,7 @@ import { NetworkClient } from '../../../../../src/common/client/connection/netwo
 import { codecOf } from '../../../../../src/common/protocol/codec.ts';
 import { errorCodeOf, errorName } from '../../../../../src/common/protocol/errors.ts';
 import {
+  HEARTBEAT,
   HeartbeatRequest,
   HeartbeatResponse,
 } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
@@ -91,7 +92,7 @@ function setUp() {
     channel
       .send(channel.leaderOf(partitions[0]!), {
         partitions,
-        api: { request: HeartbeatRequest, response: HeartbeatResponse },
+        api: HEARTBEAT,
         body: { groupId: 'g', memberId: 'm' },
         ifLate,
         read: ({ throttleTimeMs }) => `answer ${throttleTimeMs}`,

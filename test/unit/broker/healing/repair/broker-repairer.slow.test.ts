@@ -4,10 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { alterQuotas } from '../../../../../src/common/client/admin/quotas.ts';
 import { awaitPropagation } from '../../../../../src/common/client/admin/metadata-propagation.ts';
-import {
-  ReadReplicaRequest,
-  ReadReplicaResponse,
-} from '../../../../../src/common/protocol/messages/30006-read-replica.ts';
+import { READ_REPLICA } from '../../../../../src/common/protocol/messages/30006-read-replica.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { temporaryFolder } from '../../../../support/broker-target.ts';
 import { awaitBackup, BACKUP_KEY } from '../../../../support/restore-site.ts';
@@ -92,9 +89,13 @@ test('a source gives a repair the records that it has only in the tier', async (
   await cluster.untilRemote('orders');
   const { client } = cluster;
   const { topicId } = (await client.metadata('find the topic', ['orders'])).topics[0]!;
-  const api = { request: ReadReplicaRequest, response: ReadReplicaResponse };
   const request = { topicId, partition: 0, offset: 10, maxBytes: 1 };
-  const { records } = await client.send('read a replica', (await client.brokers()).get(1)!, api, request);
+  const { records } = await client.send(
+    'read a replica',
+    (await client.brokers()).get(1)!,
+    READ_REPLICA,
+    request,
+  );
   expect(Array.from(batchesOf(records!), ({ baseOffset }) => baseOffset)).toEqual([10]);
 });
 

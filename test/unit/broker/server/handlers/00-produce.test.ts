@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../../src/common/protocol/messages/00-produce.ts';
 import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
+  PRODUCE,
+  ProduceRequest,
+  ProduceResponse,
+} from '../../../../../src/common/protocol/messages/00-produce.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { produceHandler } from '../../../../../src/broker/server/handlers/00-produce.ts';
 import { batchOf } from '../../log/log-fixture.ts';
@@ -21,7 +22,7 @@ describe('Produce of a batch that compresses well', () => {
     const broker = await TestBroker.start();
     const client = await RawClient.connect(broker.port);
     const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-    await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+    await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     await vi.waitFor(() =>
       expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true),
     );
@@ -71,7 +72,7 @@ test.each([
   const [first, second] = [await RawClient.connect(broker.port), await RawClient.connect(broker.port)];
   expect(await send(first, 0)).toMatchObject({ errorCode: fault ?? Errors.UNKNOWN_TOPIC_OR_PARTITION });
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-  await second.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+  await second.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   await vi.waitFor(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));
   expect(await send(first, 1)).toBe('closed');
   expect([await send(second, 0), await send(second, 1)]).toMatchObject([
@@ -110,7 +111,7 @@ describe('Produce to an internal topic', () => {
       timeoutMs: 5_000,
       topicData: [{ ...named, partitionData: [{ index: 0, records }] }],
     };
-    const answer = await client.ask([ProduceRequest, ProduceResponse], version, body, clientId);
+    const answer = await client.ask(PRODUCE, version, body, clientId);
     return answer!.responses[0]!.partitionResponses[0]!;
   }
 
@@ -126,7 +127,7 @@ describe('Produce to an internal topic', () => {
       numPartitions: 1,
       replicationFactor: 1,
     }));
-    await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+    await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     const { replicaManager } = broker.services;
     for (const { name } of topics) {
       await vi.waitFor(() => expect(replicaManager.partition(name, 0)?.isLeader).toBe(true));

@@ -3,10 +3,7 @@ import { ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
 import { DirectoryId } from '../../../../../src/broker/metadata/directory-id.ts';
 import type { MetadataImage } from '../../../../../src/broker/metadata/image/metadata-image.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import {
-  MetadataRequest,
-  MetadataResponse,
-} from '../../../../../src/common/protocol/messages/03-metadata.ts';
+import { METADATA, type MetadataRequest } from '../../../../../src/common/protocol/messages/03-metadata.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { metadata } from '../../../../../src/broker/server/handlers/03-metadata.ts';
@@ -34,7 +31,7 @@ async function request(version: number, body: Input<typeof MetadataRequest>, lis
     autoCreateTopics: (names: readonly string[]) => void created.push([...names]),
   } as unknown as BrokerServices;
   const from = { name: listener ?? 'PLAINTEXT', kind: 'broker' as const };
-  return (await ask(metadata, services, [MetadataRequest, MetadataResponse], version, body, from))!;
+  return (await ask(metadata, services, METADATA, version, body, from))!;
 }
 
 beforeEach(() => {

@@ -3,8 +3,8 @@ import { metadataRecord } from '../../../../../src/broker/metadata/records/metad
 import { SUPPORTED_FEATURES } from '../../../../../src/broker/metadata/features.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
+  API_VERSIONS,
+  type ApiVersionsRequest,
 } from '../../../../../src/common/protocol/messages/18-api-versions.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
@@ -36,8 +36,7 @@ async function request(
     clusterId: 'cluster',
     nodeId: 1,
   };
-  const messages = [ApiVersionsRequest, ApiVersionsResponse] as const;
-  return (await ask(apiVersions, services, messages, version, { ...client, ...body }))!;
+  return (await ask(apiVersions, services, API_VERSIONS, version, { ...client, ...body }))!;
 }
 
 describe('ApiVersions', () => {

@@ -1,15 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import {
-  DeleteRecordsRequest,
-  DeleteRecordsResponse,
-} from '../../../../../src/common/protocol/messages/21-delete-records.ts';
+import { DELETE_RECORDS } from '../../../../../src/common/protocol/messages/21-delete-records.ts';
 import type { DeleteRecordsEntry } from '../../../../../src/broker/replication/partition/delayed-delete-records.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { deleteRecords } from '../../../../../src/broker/server/handlers/21-delete-records.ts';
 import { ask } from './handler-harness.ts';
-
-const TYPES = [DeleteRecordsRequest, DeleteRecordsResponse] as const;
 
 describe('DeleteRecords', () => {
   test.each([0, 1, 2])('version %i answers each partition once, by the last word on it', async version => {
@@ -35,7 +30,7 @@ describe('DeleteRecords', () => {
         },
       },
     } as unknown as BrokerServices;
-    const answer = await ask(deleteRecords, services, TYPES, version, {
+    const answer = await ask(deleteRecords, services, DELETE_RECORDS, version, {
       topics: [
         {
           name: 't',
@@ -72,7 +67,7 @@ describe('DeleteRecords', () => {
           onComplete([]),
       },
     } as unknown as BrokerServices;
-    const answer = await ask(deleteRecords, services, TYPES, 2, { topics: [], timeoutMs: 0 });
+    const answer = await ask(deleteRecords, services, DELETE_RECORDS, 2, { topics: [], timeoutMs: 0 });
     expect(answer!.topics).toEqual([]);
   });
 });

@@ -1,13 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { type ProducerId, sub64 } from '../../../../../src/common/base/int64.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
 import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  WriteTxnMarkersRequest,
-  WriteTxnMarkersResponse,
+  WRITE_TXN_MARKERS,
+  type WriteTxnMarkersRequest,
+  type WriteTxnMarkersResponse,
 } from '../../../../../src/common/protocol/messages/27-write-txn-markers.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { TransactionMarker } from '../../../../../src/common/record/transaction-marker.ts';
@@ -18,7 +16,6 @@ import { batchOf } from '../../log/log-fixture.ts';
 import { RawClient } from '../raw-client.ts';
 import { ask } from './handler-harness.ts';
 
-const TYPES = [WriteTxnMarkersRequest, WriteTxnMarkersResponse] as const;
 const LAST_VERSION = 2;
 
 type Marker = NonNullable<Input<typeof WriteTxnMarkersRequest>['markers']>[number];
@@ -55,7 +52,7 @@ describe('WriteTxnMarkers', () => {
       numPartitions: 2,
       replicationFactor: 1,
     }));
-    await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+    await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     await vi.waitFor(() => {
       expect(broker.services.replicaManager.partition('__consumer_offsets', 1)?.isLeader).toBe(true);
     });
@@ -76,7 +73,7 @@ describe('WriteTxnMarkers', () => {
     replica.appendAsLeader(batchOf(ids), 1, { verificationGuard: guard });
   }
 
-  const send = (version: number, ...markers: Marker[]) => client.ask(TYPES, version, { markers });
+  const send = (version: number, ...markers: Marker[]) => client.ask(WRITE_TXN_MARKERS, version, { markers });
 
   const entry = (producerId: ProducerId, topic = 'orders', index = 0) =>
     partition(topic, index).log!.producerState.activeProducers.get(producerId)!;
@@ -196,7 +193,7 @@ describe('WriteTxnMarkers', () => {
     };
     const timers = Object.create(runtime.timers, { soon: { value: soon } });
     const services = { ...broker.services, runtime: { ...runtime, timers } };
-    const answer = await ask(writeTxnMarkers, services, TYPES, LAST_VERSION, { markers });
+    const answer = await ask(writeTxnMarkers, services, WRITE_TXN_MARKERS, LAST_VERSION, { markers });
     expect(turns).toBe(36);
     expect(told(answer)).toHaveLength(3_600);
     expect(told(answer).filter(line => line.endsWith(': 0'))).toHaveLength(6);
@@ -219,7 +216,9 @@ describe('WriteTxnMarkers', () => {
       marker(9, { topics, producerEpoch, coordinatorEpoch: 3, transactionVersion: 2 });
     const codesTold: number[] = [];
     for (let at = 0; at < codes.length; at++) {
-      const answer = await ask(writeTxnMarkers, services, TYPES, LAST_VERSION, { markers: [end(at)] });
+      const answer = await ask(writeTxnMarkers, services, WRITE_TXN_MARKERS, LAST_VERSION, {
+        markers: [end(at)],
+      });
       codesTold.push(answer!.markers[0]!.topics[0]!.partitions[0]!.errorCode);
     }
     const elsewhere = Errors.NOT_LEADER_OR_FOLLOWER;

@@ -1,34 +1,20 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { Errors, errorName, KafkaError } from '../../../../../src/common/protocol/errors.ts';
+import { OFFSET_FETCH } from '../../../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { FIND_COORDINATOR } from '../../../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
+import { INIT_PRODUCER_ID } from '../../../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { ADD_OFFSETS_TO_TXN } from '../../../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
+import { END_TXN } from '../../../../../src/common/protocol/messages/26-end-txn.ts';
 import {
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from '../../../../../src/common/protocol/messages/09-offset-fetch.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-} from '../../../../../src/common/protocol/messages/22-init-producer-id.ts';
-import {
-  AddOffsetsToTxnRequest,
-  AddOffsetsToTxnResponse,
-} from '../../../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../../../src/common/protocol/messages/26-end-txn.ts';
-import {
-  WriteTxnMarkersRequest,
-  WriteTxnMarkersResponse,
+  WRITE_TXN_MARKERS,
+  type WriteTxnMarkersRequest,
 } from '../../../../../src/common/protocol/messages/27-write-txn-markers.ts';
 import {
-  TxnOffsetCommitRequest,
-  TxnOffsetCommitResponse,
+  TXN_OFFSET_COMMIT,
+  type TxnOffsetCommitRequest,
+  type TxnOffsetCommitResponse,
 } from '../../../../../src/common/protocol/messages/28-txn-offset-commit.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
@@ -37,7 +23,6 @@ import { TestBroker } from '../../../../support/test-broker.ts';
 import { RawClient } from '../raw-client.ts';
 import { ask } from './handler-harness.ts';
 
-const TYPES = [TxnOffsetCommitRequest, TxnOffsetCommitResponse] as const;
 /** The last that needs no coordinator of transactions here: from v5 on it is asked whatever the configuration. */
 const VERSION = 4;
 const UNSTABLE = 'UNSTABLE_OFFSET_COMMIT';
@@ -68,7 +53,7 @@ describe('TxnOffsetCommit', () => {
       numPartitions: i === 0 ? 2 : 1,
       replicationFactor: 1,
     }));
-    await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, {
+    await client.ask(CREATE_TOPICS, 7, {
       topics,
       timeoutMs: 5000,
     });
@@ -88,7 +73,7 @@ describe('TxnOffsetCommit', () => {
     fields: Partial<Commit> = {},
   ): Promise<string[]> {
     const partitions = [{ partitionIndex: 0, committedOffset: offset, committedMetadata: null }];
-    const answer = await client.ask(TYPES, version, {
+    const answer = await client.ask(TXN_OFFSET_COMMIT, version, {
       transactionalId: 'txn',
       groupId: `g${producerId}`,
       producerId,
@@ -101,7 +86,7 @@ describe('TxnOffsetCommit', () => {
   }
 
   async function end(producerId: number, isCommit: boolean, fields: Partial<Marker> = {}): Promise<string> {
-    const answer = await client.ask([WriteTxnMarkersRequest, WriteTxnMarkersResponse], 2, {
+    const answer = await client.ask(WRITE_TXN_MARKERS, 2, {
       markers: [
         {
           producerId,
@@ -119,7 +104,7 @@ describe('TxnOffsetCommit', () => {
   /** The offset of partition 0 for who asks for stable ones, or the name of an error. */
   async function fetch(group: string, requireStable: boolean): Promise<unknown> {
     const topics = [{ name: 't', partitionIndexes: [0] }];
-    const answer = await client.ask([OffsetFetchRequest, OffsetFetchResponse], 8, {
+    const answer = await client.ask(OFFSET_FETCH, 8, {
       groups: [{ groupId: group, topics }],
       requireStable,
     });
@@ -236,7 +221,7 @@ describe('TxnOffsetCommit', () => {
         memberId: '',
         topics: [{ name: 't', partitions }],
       };
-      codes.push(...told(await ask(txnOffsetCommit, services, TYPES, version, body)));
+      codes.push(...told(await ask(txnOffsetCommit, services, TXN_OFFSET_COMMIT, version, body)));
     }
     expect(codes).toEqual([
       'COORDINATOR_NOT_AVAILABLE',
@@ -286,12 +271,11 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
       numPartitions: 1,
       replicationFactor: 1,
     }));
-    const types = [CreateTopicsRequest, CreateTopicsResponse] as const;
-    const created = await client.ask(types, 7, { topics, timeoutMs: 5000 });
+    const created = await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     topicId = created!.topics.find(({ name }) => name === 't')!.topicId;
     const key = { key: 'txn', keyType: 1 };
     await vi.waitFor(async () => {
-      const found = await client.ask([FindCoordinatorRequest, FindCoordinatorResponse], 2, key);
+      const found = await client.ask(FIND_COORDINATOR, 2, key);
       expect(found!.errorCode).toBe(Errors.NONE);
     }, 5000);
   });
@@ -304,7 +288,7 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
   async function begin(transactionalId: string) {
     const body = { transactionalId, transactionTimeoutMs: 60_000 };
     return vi.waitFor(async () => {
-      const answer = await client.ask([InitProducerIdRequest, InitProducerIdResponse], 4, body);
+      const answer = await client.ask(INIT_PRODUCER_ID, 4, body);
       expect(errorName(answer!.errorCode)).toBe('NONE');
       return { transactionalId, producerId: answer!.producerId, producerEpoch: answer!.producerEpoch };
     }, 5000);
@@ -314,13 +298,12 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
     const topic = version >= 6 ? { topicId } : { name: 't' };
     const partitions = [{ partitionIndex: 0, committedOffset: version, committedMetadata: null }];
     const body = { groupId: group, memberId: '', topics: [{ ...topic, partitions }] };
-    return told(await client.ask(TYPES, version, { ...body, ...ids } as Commit));
+    return told(await client.ask(TXN_OFFSET_COMMIT, version, { ...body, ...ids } as Commit));
   }
 
   async function offsetOf(group: string): Promise<unknown> {
     const groups = [{ groupId: group, topics: [{ name: 't', partitionIndexes: [0] }] }];
-    const types = [OffsetFetchRequest, OffsetFetchResponse] as const;
-    const answer = await client.ask(types, 8, { groups, requireStable: true });
+    const answer = await client.ask(OFFSET_FETCH, 8, { groups, requireStable: true });
     const { errorCode, committedOffset } = answer!.groups[0]!.topics[0]!.partitions[0]!;
     return errorCode === Errors.NONE ? committedOffset : errorName(errorCode);
   }
@@ -330,7 +313,7 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
     const group = `a${version}`;
     expect(await commit(version, group, ids)).toEqual(['NONE']);
     expect(await offsetOf(group)).toBe(UNSTABLE);
-    const ended = await client.ask([EndTxnRequest, EndTxnResponse], 5, { ...ids, committed: true });
+    const ended = await client.ask(END_TXN, 5, { ...ids, committed: true });
     expect(errorName(ended!.errorCode)).toBe('NONE');
     await vi.waitFor(async () => expect(await offsetOf(group)).toBe(version), 5000);
     // A request that was under way on another connection (T8).
@@ -345,11 +328,10 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
     const ids = await begin(`added-${version}`);
     const group = `b${version}`;
     expect(await commit(version, group, ids)).toEqual([refusal]);
-    const types = [AddOffsetsToTxnRequest, AddOffsetsToTxnResponse] as const;
-    const added = await client.ask(types, 3, { ...ids, groupId: group });
+    const added = await client.ask(ADD_OFFSETS_TO_TXN, 3, { ...ids, groupId: group });
     expect(errorName(added!.errorCode)).toBe('NONE');
     expect(await commit(version, group, ids)).toEqual(['NONE']);
-    await client.ask([EndTxnRequest, EndTxnResponse], 4, { ...ids, committed: false });
+    await client.ask(END_TXN, 4, { ...ids, committed: false });
     await vi.waitFor(async () => expect(await offsetOf(group)).toBe(-1), 5000);
   });
 });

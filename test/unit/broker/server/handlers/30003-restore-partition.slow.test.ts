@@ -12,10 +12,7 @@ import { runTool } from '../../../../support/tool-runner.ts';
 import { createTopics } from '../../../../../src/common/client/admin/topics.ts';
 import { batchOf } from '../../../../support/schema-records.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import {
-  RestorePartitionRequest,
-  RestorePartitionResponse,
-} from '../../../../../src/common/protocol/messages/30003-restore-partition.ts';
+import { RESTORE_PARTITION } from '../../../../../src/common/protocol/messages/30003-restore-partition.ts';
 import { ControlRecordType, encodeControlRecord } from '../../../../../src/common/record/control-records.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { foreignMarker } from '../../../../../src/common/record/transaction-marker.ts';
@@ -98,11 +95,10 @@ test('a broker installs no batch that its replicas could not read, or that a run
 test('version 0 fills a log from offset 0 on, as the commands of earlier releases do', async () => {
   const { run, client } = await start({});
   await run(`topic create jobs ${MARKED}`);
-  const api = { request: RestorePartitionRequest, response: RestorePartitionResponse };
   const leader = (await client.brokers()).get(1)!;
   const send = (...batches: Buffer[]) => {
     const body = { topic: 'jobs', mark: 'mine', logStartOffset: 5, records: Buffer.concat(batches) };
-    return client.send('restore', leader, api, body, { maxVersion: 0 });
+    return client.send('restore', leader, RESTORE_PARTITION, body, { maxVersion: 0 });
   };
   const commit = encodeControlRecord({ type: ControlRecordType.COMMIT, coordinatorEpoch: 0 });
   const filler = new RecordBatchBuilder({ isControlBatch: true })

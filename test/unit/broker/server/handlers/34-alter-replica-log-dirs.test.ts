@@ -1,9 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import {
-  AlterReplicaLogDirsRequest,
-  AlterReplicaLogDirsResponse,
-} from '../../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
+import { ALTER_REPLICA_LOG_DIRS } from '../../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { alterReplicaLogDirs } from '../../../../../src/broker/server/handlers/34-alter-replica-log-dirs.ts';
 import { ask } from './handler-harness.ts';
@@ -19,8 +16,7 @@ describe('AlterReplicaLogDirs', () => {
         },
       },
     } as unknown as BrokerServices;
-    const types = [AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse] as const;
-    const answer = await ask(alterReplicaLogDirs, services, types, version, {
+    const answer = await ask(alterReplicaLogDirs, services, ALTER_REPLICA_LOG_DIRS, version, {
       dirs: [
         { path: '/a', topics: [{ name: 't', partitions: [0, 1] }] },
         { path: '/nowhere', topics: [{ name: '__proto__', partitions: [0] }] },

@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import {
-  DescribeLogDirsRequest,
-  DescribeLogDirsResponse,
+  DESCRIBE_LOG_DIRS,
+  type DescribeLogDirsRequest,
 } from '../../../../../src/common/protocol/messages/35-describe-log-dirs.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
@@ -48,13 +48,7 @@ const services = {
 } as unknown as BrokerServices;
 
 async function request(version: number, body: Input<typeof DescribeLogDirsRequest>) {
-  return (await ask(
-    describeLogDirs,
-    services,
-    [DescribeLogDirsRequest, DescribeLogDirsResponse],
-    version,
-    body,
-  ))!;
+  return (await ask(describeLogDirs, services, DESCRIBE_LOG_DIRS, version, body))!;
 }
 
 describe('DescribeLogDirs', () => {

@@ -1,9 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { metadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
-import {
-  DescribeUserScramCredentialsRequest,
-  DescribeUserScramCredentialsResponse,
-} from '../../../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
+import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
 import { describeUserScramCredentials } from '../../../../../src/broker/server/handlers/50-describe-user-scram-credentials.ts';
 import { ask, imageOf } from './handler-harness.ts';
 
@@ -21,8 +18,13 @@ const image = imageOf(credential('a', 1), credential('a', 2), credential('__prot
 
 async function results(names: string[] | null) {
   const users = names?.map(name => ({ name })) ?? null;
-  const messages = [DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse] as const;
-  const answer = await ask(describeUserScramCredentials, { metadata: () => image }, messages, 0, { users });
+  const answer = await ask(
+    describeUserScramCredentials,
+    { metadata: () => image },
+    DESCRIBE_USER_SCRAM_CREDENTIALS,
+    0,
+    { users },
+  );
   expect(answer!.errorCode).toBe(0);
   return answer!.results.map(({ user, errorCode, credentialInfos }) => [
     user,

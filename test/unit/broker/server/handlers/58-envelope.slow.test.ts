@@ -1,10 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
 import { Errors, errorName } from '../../../../../src/common/protocol/errors.ts';
-import {
-  EnvelopeRequest,
-  EnvelopeResponse,
-} from '../../../../../src/common/protocol/messages/58-envelope.ts';
+import { ENVELOPE } from '../../../../../src/common/protocol/messages/58-envelope.ts';
 import { brokerHandlers } from '../../../../../src/broker/server/handlers/index.ts';
 import { serializePrincipal } from '../../../../../src/broker/access/kafka-principal.ts';
 import { decodeResponse } from '../../../../../src/broker/server/network/request-codec.ts';
@@ -39,16 +36,11 @@ test.each(brokerHandlers.filter(({ forwarded }) => forwarded))(
     const standby = cluster.nodes.find(node => !node.isActiveController)!;
     const sample = sampleRequest(request, maxVersion, ZERO_UUID) as object;
     const body = VOTER_CHANGES.includes(name) ? { ...sample, clusterId: cluster.clusterId } : sample;
-    const { errorCode, responseData } = await askOnce(
-      standby.server.port('CONTROLLER')!,
-      [EnvelopeRequest, EnvelopeResponse],
-      0,
-      {
-        requestData: requestFrame(request, maxVersion, body, 7).subarray(4),
-        requestPrincipal: serializePrincipal({ principal: 'User:admin', isTokenAuthenticated: false }),
-        clientHostAddress: Buffer.from([127, 0, 0, 1]),
-      },
-    );
+    const { errorCode, responseData } = await askOnce(standby.server.port('CONTROLLER')!, ENVELOPE, 0, {
+      requestData: requestFrame(request, maxVersion, body, 7).subarray(4),
+      requestPrincipal: serializePrincipal({ principal: 'User:admin', isTokenAuthenticated: false }),
+      clientHostAddress: Buffer.from([127, 0, 0, 1]),
+    });
     const inside = responseData && errorCodes(decodeResponse(handler, maxVersion, 7, responseData));
     expect([errorName(errorCode), inside]).toEqual(
       VOTER_CHANGES.includes(name) ? ['NONE', [Errors.NOT_LEADER_OR_FOLLOWER]] : ['NOT_CONTROLLER', null],

@@ -4,13 +4,11 @@ import { codecOf } from '../../../../../src/common/protocol/codec.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import { MetadataRequest } from '../../../../../src/common/protocol/messages/03-metadata.ts';
 import {
+  DELETE_TOPICS,
   DeleteTopicsRequest,
   DeleteTopicsResponse,
 } from '../../../../../src/common/protocol/messages/20-delete-topics.ts';
-import {
-  EnvelopeRequest,
-  EnvelopeResponse,
-} from '../../../../../src/common/protocol/messages/58-envelope.ts';
+import { ENVELOPE, EnvelopeRequest } from '../../../../../src/common/protocol/messages/58-envelope.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import { defineControllerHandler } from '../../../../../src/broker/server/handlers/handler.ts';
@@ -25,8 +23,7 @@ let contexts: RequestContext[];
 let handle: () => Promise<Input<typeof DeleteTopicsResponse>>;
 
 const deleteTopics = defineControllerHandler({
-  request: DeleteTopicsRequest,
-  response: DeleteTopicsResponse,
+  ...DELETE_TOPICS,
   authorize: [],
   handle(context) {
     contexts.push(context);
@@ -55,7 +52,7 @@ async function send(fields: Partial<Input<typeof EnvelopeRequest>> = {}) {
     ...fields,
   };
   const services: Partial<ControllerServices> = {};
-  return (await ask(envelope, services, [EnvelopeRequest, EnvelopeResponse] as const, 0, body, {
+  return (await ask(envelope, services, ENVELOPE, 0, body, {
     name: 'CONTROLLER',
     kind: 'controller',
   }))!;

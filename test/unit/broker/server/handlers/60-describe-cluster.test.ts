@@ -3,8 +3,8 @@ import { ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
 import { metadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import {
-  DescribeClusterRequest,
-  DescribeClusterResponse,
+  DESCRIBE_CLUSTER,
+  type DescribeClusterRequest,
 } from '../../../../../src/common/protocol/messages/60-describe-cluster.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import { describeCluster } from '../../../../../src/broker/server/handlers/60-describe-cluster.ts';
@@ -43,8 +43,10 @@ async function request(
     nodeId: 1,
     quorum,
   } as unknown as NodeServices;
-  const messages = [DescribeClusterRequest, DescribeClusterResponse] as const;
-  return (await ask(describeCluster, services, messages, version, body, { name: 'PLAINTEXT', kind }))!;
+  return (await ask(describeCluster, services, DESCRIBE_CLUSTER, version, body, {
+    name: 'PLAINTEXT',
+    kind,
+  }))!;
 }
 
 describe('DescribeCluster', () => {

@@ -1,18 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../../src/common/protocol/messages/00-produce.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  WriteTxnMarkersRequest,
-  WriteTxnMarkersResponse,
-} from '../../../../../src/common/protocol/messages/27-write-txn-markers.ts';
-import {
-  DescribeProducersRequest,
-  DescribeProducersResponse,
-} from '../../../../../src/common/protocol/messages/61-describe-producers.ts';
+import { PRODUCE } from '../../../../../src/common/protocol/messages/00-produce.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
+import { WRITE_TXN_MARKERS } from '../../../../../src/common/protocol/messages/27-write-txn-markers.ts';
+import { DESCRIBE_PRODUCERS } from '../../../../../src/common/protocol/messages/61-describe-producers.ts';
 import { batchOf } from '../../log/log-fixture.ts';
 import { NOW_MS } from '../../../../support/manual-runtime.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
@@ -28,7 +19,7 @@ describe('DescribeProducers', () => {
     broker = await TestBroker.start();
     client = await RawClient.connect(broker.port);
     const topics = [{ name: 'orders', numPartitions: 2, replicationFactor: 1 }];
-    await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+    await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     await vi.waitFor(() => expect(partition(1)?.isLeader).toBe(true));
   });
 
@@ -40,13 +31,13 @@ describe('DescribeProducers', () => {
   const partition = (index: number) => broker.services.replicaManager.partition('orders', index);
 
   const ask = (...topics: { name: string; partitionIndexes: number[] }[]) =>
-    client.ask([DescribeProducersRequest, DescribeProducersResponse], 0, { topics });
+    client.ask(DESCRIBE_PRODUCERS, 0, { topics });
 
   it('tells the producers of a partition, their open transactions and who ended the last one', async () => {
     const idempotent = { producerId: 4, producerEpoch: 2, baseSequence: 0, count: 3, timestamp: NOW_MS };
     const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: batchOf(idempotent) }] }];
     const request = { transactionalId: null, acks: -1, timeoutMs: 5_000, topicData };
-    await client.ask([ProduceRequest, ProduceResponse], 12, request);
+    await client.ask(PRODUCE, 12, request);
     const leader = partition(0)!;
     const verificationGuard = leader.maybeStartTransactionVerification(WIDE, 7, 1, false);
     const open = { producerId: WIDE, producerEpoch: 1, baseSequence: 7, isTransactional: true };
@@ -85,7 +76,7 @@ describe('DescribeProducers', () => {
       topics,
       coordinatorEpoch: 9,
     };
-    await client.ask([WriteTxnMarkersRequest, WriteTxnMarkersResponse], 1, { markers: [marker] });
+    await client.ask(WRITE_TXN_MARKERS, 1, { markers: [marker] });
     const ended = (await ask({ name: 'orders', partitionIndexes: [0] }))!.topics[0]!.partitions[0]!;
     expect(ended.activeProducers[1]).toMatchObject({ coordinatorEpoch: 9, currentTxnStartOffset: -1 });
     expect(ended.activeProducers[1]!.lastSequence).toBe(7);

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import {
-  DescribeTopicPartitionsRequest,
-  DescribeTopicPartitionsResponse,
+  DESCRIBE_TOPIC_PARTITIONS,
+  type DescribeTopicPartitionsRequest,
 } from '../../../../../src/common/protocol/messages/75-describe-topic-partitions.ts';
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
@@ -21,8 +21,7 @@ const image = imageOf(
 
 async function request(body: Input<typeof DescribeTopicPartitionsRequest>, configLimit = 2000) {
   const services = { metadata: () => image, config: { int: () => configLimit } } as unknown as BrokerServices;
-  const messages = [DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse] as const;
-  return (await ask(describeTopicPartitions, services, messages, 0, body))!;
+  return (await ask(describeTopicPartitions, services, DESCRIBE_TOPIC_PARTITIONS, 0, body))!;
 }
 
 type Page = Awaited<ReturnType<typeof request>>;

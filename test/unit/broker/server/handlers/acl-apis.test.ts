@@ -1,25 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import {
-  DescribeAclsRequest,
-  DescribeAclsResponse,
-} from '../../../../../src/common/protocol/messages/29-describe-acls.ts';
-import {
-  CreateAclsRequest,
-  CreateAclsResponse,
-} from '../../../../../src/common/protocol/messages/30-create-acls.ts';
-import {
-  DeleteAclsRequest,
-  DeleteAclsResponse,
-} from '../../../../../src/common/protocol/messages/31-delete-acls.ts';
+import { DESCRIBE_ACLS } from '../../../../../src/common/protocol/messages/29-describe-acls.ts';
+import { CREATE_ACLS } from '../../../../../src/common/protocol/messages/30-create-acls.ts';
+import { DELETE_ACLS } from '../../../../../src/common/protocol/messages/31-delete-acls.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { askOnce } from '../raw-client.ts';
 import { errorCodes } from '../sample-request.ts';
 
-const DESCRIBE = [DescribeAclsRequest, DescribeAclsResponse] as const;
-const CREATE = [CreateAclsRequest, CreateAclsResponse] as const;
-const DELETE = [DeleteAclsRequest, DeleteAclsResponse] as const;
 const VERSIONS = [0, 1, 2, 3];
 
 const acl = {
@@ -52,9 +40,9 @@ describe('without an authorizer', () => {
 
   test.each(VERSIONS)('ACLs are refused with SECURITY_DISABLED at version %i', async version => {
     for (const port of [broker.port, broker.controllerPort]) {
-      const described = await askOnce(port, DESCRIBE, version, all);
-      const created = await askOnce(port, CREATE, version, { creations: [acl, acl] });
-      const deleted = await askOnce(port, DELETE, version, { filters: [all] });
+      const described = await askOnce(port, DESCRIBE_ACLS, version, all);
+      const created = await askOnce(port, CREATE_ACLS, version, { creations: [acl, acl] });
+      const deleted = await askOnce(port, DELETE_ACLS, version, { filters: [all] });
       const codes = [described, created, deleted].flatMap(errorCodes);
       expect(codes).toEqual([1, 2, 3, 4].map(() => Errors.SECURITY_DISABLED));
     }
@@ -77,16 +65,16 @@ describe('with an authorizer', () => {
   });
 
   test.each(VERSIONS)('ACLs are created, listed and deleted at version %i', async version => {
-    const created = await askOnce(broker.port, CREATE, version, { creations: [acl, acl] });
+    const created = await askOnce(broker.port, CREATE_ACLS, version, { creations: [acl, acl] });
     expect(errorCodes(created)).toEqual([0, 0]);
-    const { resources } = await askOnce(broker.port, DESCRIBE, version, all);
+    const { resources } = await askOnce(broker.port, DESCRIBE_ACLS, version, all);
     const { principal, host, operation, permissionType } = acl;
     expect(resources).toMatchObject([
       { resourceType: 2, resourceName: 'orders', acls: [{ principal, host, operation, permissionType }] },
     ]);
-    const { filterResults } = await askOnce(broker.port, DELETE, version, { filters: [all, all] });
+    const { filterResults } = await askOnce(broker.port, DELETE_ACLS, version, { filters: [all, all] });
     expect(filterResults.map(({ matchingAcls }) => matchingAcls.length)).toEqual([1, 1]);
-    expect((await askOnce(broker.port, DESCRIBE, version, all)).resources).toEqual([]);
+    expect((await askOnce(broker.port, DESCRIBE_ACLS, version, all)).resources).toEqual([]);
   });
 
   test('their changes are in the audit log, with who made them', () => {
@@ -106,9 +94,9 @@ describe('with an authorizer', () => {
   });
 
   test('ACLs are there after a restart', async () => {
-    await askOnce(broker.port, CREATE, 3, { creations: [acl] });
+    await askOnce(broker.port, CREATE_ACLS, 3, { creations: [acl] });
     await broker.restart();
-    const { resources } = await askOnce(broker.port, DESCRIBE, 3, all);
+    const { resources } = await askOnce(broker.port, DESCRIBE_ACLS, 3, all);
     expect(resources.map(({ resourceName }) => resourceName)).toEqual(['orders']);
   });
 });

@@ -1,21 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { FetchRequest, FetchResponse } from '../../../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  MetadataRequest,
-  MetadataResponse,
-} from '../../../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  DescribeTopicPartitionsRequest,
-  DescribeTopicPartitionsResponse,
-} from '../../../../../src/common/protocol/messages/75-describe-topic-partitions.ts';
+import { FETCH } from '../../../../../src/common/protocol/messages/01-fetch.ts';
+import { METADATA } from '../../../../../src/common/protocol/messages/03-metadata.ts';
+import { DESCRIBE_TOPIC_PARTITIONS } from '../../../../../src/common/protocol/messages/75-describe-topic-partitions.ts';
+import type { Api } from '../../../../../src/common/protocol/api.ts';
 import { Errors, errorName } from '../../../../../src/common/protocol/errors.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
 import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  CreateAclsRequest,
-  CreateAclsResponse,
+  CREATE_ACLS,
+  type CreateAclsRequest,
 } from '../../../../../src/common/protocol/messages/30-create-acls.ts';
 import type { Input, Message } from '../../../../../src/common/protocol/schema.ts';
 import {
@@ -125,15 +117,9 @@ beforeAll(async () => {
     }
   }
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-  await askOnce(broker.port, [CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+  await askOnce(broker.port, CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   topicId = broker.services.metadata().topics.topic('orders')!.id;
-  const answer = await ask(
-    createAcls,
-    broker.controllerServices,
-    [CreateAclsRequest, CreateAclsResponse],
-    3,
-    { creations },
-  );
+  const answer = await ask(createAcls, broker.controllerServices, CREATE_ACLS, 3, { creations });
   expect(new Set(errorCodes(answer))).toEqual(new Set([Errors.NONE]));
 });
 
@@ -153,8 +139,7 @@ async function answersTo(
   const answers: string[][] = [];
   for (let version = handler.minVersion; version <= handler.maxVersion; version++) {
     const body = sampleRequest(handler.request, version, topicId) as Input<Message>;
-    const messages = [handler.request, handler.response] as const;
-    const answer = await ask(handler, services as object, messages, version, body, listener, principal);
+    const answer = await ask(handler, services as object, handler, version, body, listener, principal);
     // Before version 3 the refusal is an answer without directories.
     if (handler.name === 'DescribeLogDirs' && version < 3) continue;
     // Before version 3 a client asks for tokens of its own, to which it has a right.
@@ -219,30 +204,32 @@ test.each(['AlterPartitionReassignments', 'DescribeUserScramCredentials'])(
 describe('a client that may describe one topic and one group', () => {
   const asked = async <Q extends Message, A extends Message>(
     apiKey: number,
-    messages: readonly [Q, A],
+    api: Api<Q, A>,
     version: number,
     body: Input<Q>,
     principal = 'User:describer',
   ) => {
     const handler = brokerHandlers.find(each => each.apiKey === apiKey)!;
-    return (await ask(handler, broker.services, messages, version, body, undefined, principal))!;
+    return (await ask(handler, broker.services, api, version, body, undefined, principal))!;
   };
 
   beforeAll(async () => {
     const topics = ['orders', 'secret'].map(name => ({ name, numPartitions: 1, replicationFactor: 1 }));
-    await askOnce(broker.port, [CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+    await askOnce(broker.port, CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   });
 
   test('sees no other topic in lists, and is not told whether one that it names is there', async () => {
-    const messages = [MetadataRequest, MetadataResponse] as const;
-    const all = await asked(3, messages, 12, { topics: null });
+    const all = await asked(3, METADATA, 12, { topics: null });
     expect(all.topics.map(({ name }) => name)).toEqual(['orders']);
     const topics = [{ name: 'secret' }, { name: 'missing' }];
-    const named = await asked(3, messages, 12, { topics, allowAutoTopicCreation: true });
+    const named = await asked(3, METADATA, 12, { topics, allowAutoTopicCreation: true });
     const refusal = { errorCode: Errors.TOPIC_AUTHORIZATION_FAILED, partitions: [], isInternal: false };
     expect(named.topics).toMatchObject([refusal, refusal]);
-    const pages = [DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse] as const;
-    const page = await asked(75, pages, 0, { topics: [], responsePartitionLimit: 10, cursor: null });
+    const page = await asked(75, DESCRIBE_TOPIC_PARTITIONS, 0, {
+      topics: [],
+      responsePartitionLimit: 10,
+      cursor: null,
+    });
     expect(page.topics.map(({ name }) => name)).toEqual(['orders']);
   });
 
@@ -253,22 +240,20 @@ describe('a client that may describe one topic and one group', () => {
       includeTopicAuthorizedOperations: true,
       includeClusterAuthorizedOperations: true,
     };
-    const messages = [MetadataRequest, MetadataResponse] as const;
-    const mine = await asked(3, messages, 10, body);
+    const mine = await asked(3, METADATA, 10, body);
     expect(mine.clusterAuthorizedOperations).toBe(DESCRIBE);
     expect(mine.topics[0]!.topicAuthorizedOperations).toBe(DESCRIBE);
-    const others = await asked(3, messages, 10, body, 'User:nobody');
+    const others = await asked(3, METADATA, 10, body, 'User:nobody');
     expect(others.clusterAuthorizedOperations).toBe(0);
   });
 
   test.each([{ replicaId: 2 }, { isRepair: true }])('cannot pass for a broker with %j', async claim => {
     const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }];
     const body = { ...claim, maxWaitMs: 0, minBytes: 0, topics: [{ topic: 'orders', partitions }] };
-    const messages = [FetchRequest, FetchResponse] as const;
-    const full = await asked(1, messages, 12, { ...body, sessionId: 0, sessionEpoch: 0 });
+    const full = await asked(1, FETCH, 12, { ...body, sessionId: 0, sessionEpoch: 0 });
     expect(full.sessionId).toBe(0);
     expect(full.responses[0]!.partitions[0]!.errorCode).toBe(Errors.TOPIC_AUTHORIZATION_FAILED);
-    const next = await asked(1, messages, 12, { ...body, sessionId: 7, sessionEpoch: 1, topics: [] });
+    const next = await asked(1, FETCH, 12, { ...body, sessionId: 7, sessionEpoch: 1, topics: [] });
     expect(next.errorCode).toBe(Errors.FETCH_SESSION_ID_NOT_FOUND);
   });
 });

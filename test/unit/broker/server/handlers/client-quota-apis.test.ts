@@ -1,21 +1,12 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import {
-  DescribeClientQuotasRequest,
-  DescribeClientQuotasResponse,
-} from '../../../../../src/common/protocol/messages/48-describe-client-quotas.ts';
-import {
-  AlterClientQuotasRequest,
-  AlterClientQuotasResponse,
-} from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
+import { DESCRIBE_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/48-describe-client-quotas.ts';
+import { ALTER_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import { describeClientQuotas } from '../../../../../src/broker/server/handlers/48-describe-client-quotas.ts';
 import { alterClientQuotas } from '../../../../../src/broker/server/handlers/49-alter-client-quotas.ts';
 import { ControllerHarness } from '../../controller/support/controller-harness.ts';
 import { ask } from './handler-harness.ts';
-
-const DESCRIBE = [DescribeClientQuotasRequest, DescribeClientQuotasResponse] as const;
-const ALTER = [AlterClientQuotasRequest, AlterClientQuotasResponse] as const;
 
 describe('the APIs of quotas', () => {
   let services: Partial<ControllerServices & BrokerServices>;
@@ -31,7 +22,7 @@ describe('the APIs of quotas', () => {
       { entityType: 'client-id', entityName: null },
       { entityType: 'user', entityName: 'ä' },
     ];
-    const altered = await ask(alterClientQuotas, services, ALTER, version, {
+    const altered = await ask(alterClientQuotas, services, ALTER_CLIENT_QUOTAS, version, {
       entries: [
         { entity, ops: [{ key: 'request_percentage', value: 12.5, remove: false }] },
         { entity: [{ entityType: 'ip', entityName: 'x' }], ops: [] },
@@ -43,14 +34,14 @@ describe('the APIs of quotas', () => {
       { errorCode: 42, entity: [{ entityType: 'ip', entityName: 'x' }] },
     ]);
     const all = { components: [], strict: false };
-    const described = await ask(describeClientQuotas, services, DESCRIBE, version, all);
+    const described = await ask(describeClientQuotas, services, DESCRIBE_CLIENT_QUOTAS, version, all);
     expect(described).toEqual({
       throttleTimeMs: 0,
       errorCode: 0,
       errorMessage: '',
       entries: [{ entity, values: [{ key: 'request_percentage', value: 12.5 }] }],
     });
-    const refused = await ask(describeClientQuotas, services, DESCRIBE, version, {
+    const refused = await ask(describeClientQuotas, services, DESCRIBE_CLIENT_QUOTAS, version, {
       components: [{ entityType: 'group', matchType: 0, match: 'g' }],
       strict: false,
     });
@@ -71,8 +62,8 @@ describe('the APIs of quotas', () => {
       ],
       ops: keys.map(key => ({ key, value: 5, remove: false })),
     }));
-    await ask(alterClientQuotas, services, ALTER, 1, { entries, validateOnly: false });
-    const described = (await ask(describeClientQuotas, services, DESCRIBE, 1, {
+    await ask(alterClientQuotas, services, ALTER_CLIENT_QUOTAS, 1, { entries, validateOnly: false });
+    const described = (await ask(describeClientQuotas, services, DESCRIBE_CLIENT_QUOTAS, 1, {
       components: [],
       strict: false,
     }))!.entries!;
@@ -89,7 +80,10 @@ describe('the APIs of quotas', () => {
     harness.quorum.elect(2);
     const entity = [{ entityType: 'user', entityName: 'u' }];
     const entries = [{ entity, ops: [{ key: 'producer_byte_rate', value: 1, remove: false }] }];
-    const answer = await ask(alterClientQuotas, services, ALTER, version, { entries, validateOnly: false });
+    const answer = await ask(alterClientQuotas, services, ALTER_CLIENT_QUOTAS, version, {
+      entries,
+      validateOnly: false,
+    });
     expect(answer!.entries).toMatchObject([{ errorCode: 41, entity }]);
   });
 });

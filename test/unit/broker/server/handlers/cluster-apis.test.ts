@@ -1,54 +1,19 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
+import type { Api } from '../../../../../src/common/protocol/api.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import {
-  ElectLeadersRequest,
-  ElectLeadersResponse,
-} from '../../../../../src/common/protocol/messages/43-elect-leaders.ts';
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from '../../../../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
-import {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from '../../../../../src/common/protocol/messages/46-list-partition-reassignments.ts';
-import {
-  AlterPartitionRequest,
-  AlterPartitionResponse,
-} from '../../../../../src/common/protocol/messages/56-alter-partition.ts';
-import {
-  UpdateFeaturesRequest,
-  UpdateFeaturesResponse,
-} from '../../../../../src/common/protocol/messages/57-update-features.ts';
-import {
-  BrokerRegistrationRequest,
-  BrokerRegistrationResponse,
-} from '../../../../../src/common/protocol/messages/62-broker-registration.ts';
-import {
-  BrokerHeartbeatRequest,
-  BrokerHeartbeatResponse,
-} from '../../../../../src/common/protocol/messages/63-broker-heartbeat.ts';
-import {
-  UnregisterBrokerRequest,
-  UnregisterBrokerResponse,
-} from '../../../../../src/common/protocol/messages/64-unregister-broker.ts';
-import {
-  AllocateProducerIdsRequest,
-  AllocateProducerIdsResponse,
-} from '../../../../../src/common/protocol/messages/67-allocate-producer-ids.ts';
-import {
-  ControllerRegistrationRequest,
-  ControllerRegistrationResponse,
-} from '../../../../../src/common/protocol/messages/70-controller-registration.ts';
-import {
-  AssignReplicasToDirsRequest,
-  AssignReplicasToDirsResponse,
-} from '../../../../../src/common/protocol/messages/73-assign-replicas-to-dirs.ts';
-import {
-  UnregisterControllerRequest,
-  UnregisterControllerResponse,
-} from '../../../../../src/common/protocol/messages/94-unregister-controller.ts';
+import { ELECT_LEADERS } from '../../../../../src/common/protocol/messages/43-elect-leaders.ts';
+import { ALTER_PARTITION_REASSIGNMENTS } from '../../../../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
+import { LIST_PARTITION_REASSIGNMENTS } from '../../../../../src/common/protocol/messages/46-list-partition-reassignments.ts';
+import { ALTER_PARTITION } from '../../../../../src/common/protocol/messages/56-alter-partition.ts';
+import { UPDATE_FEATURES } from '../../../../../src/common/protocol/messages/57-update-features.ts';
+import { BROKER_REGISTRATION } from '../../../../../src/common/protocol/messages/62-broker-registration.ts';
+import { BROKER_HEARTBEAT } from '../../../../../src/common/protocol/messages/63-broker-heartbeat.ts';
+import { UNREGISTER_BROKER } from '../../../../../src/common/protocol/messages/64-unregister-broker.ts';
+import { ALLOCATE_PRODUCER_IDS } from '../../../../../src/common/protocol/messages/67-allocate-producer-ids.ts';
+import { CONTROLLER_REGISTRATION } from '../../../../../src/common/protocol/messages/70-controller-registration.ts';
+import { ASSIGN_REPLICAS_TO_DIRS } from '../../../../../src/common/protocol/messages/73-assign-replicas-to-dirs.ts';
+import { UNREGISTER_CONTROLLER } from '../../../../../src/common/protocol/messages/94-unregister-controller.ts';
 import type { Input, Message } from '../../../../../src/common/protocol/schema.ts';
 import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import type { Handler } from '../../../../../src/broker/server/network/served-api.ts';
@@ -80,10 +45,10 @@ describe('the APIs between brokers and the controller', () => {
 
   const askFor = <Q extends Message, A extends Message>(
     handler: Handler<ControllerServices>,
-    messages: readonly [Q, A],
+    api: Api<Q, A>,
     version: number,
     body: Input<Q>,
-  ) => ask(handler, services, messages, version, body);
+  ) => ask(handler, services, api, version, body);
 
   beforeEach(async () => {
     harness = await ControllerHarness.started([1, 2, 3]);
@@ -92,18 +57,20 @@ describe('the APIs between brokers and the controller', () => {
   });
 
   it.each(versions(2))('ElectLeaders, version %i', async version => {
-    const pair = [ElectLeadersRequest, ElectLeadersResponse] as const;
     const topicPartitions = [{ topic: 't', partitions: [0, 9] }];
-    const answer = await askFor(electLeaders, pair, version, { topicPartitions, timeoutMs: 1000 });
+    const answer = await askFor(electLeaders, ELECT_LEADERS, version, { topicPartitions, timeoutMs: 1000 });
     expect(answer!.errorCode).toBe(0);
     expect(answer!.replicaElectionResults[0]!.partitionResult.map(each => each.errorCode)).toEqual([
       Errors.ELECTION_NOT_NEEDED,
       Errors.UNKNOWN_TOPIC_OR_PARTITION,
     ]);
-    const all = await askFor(electLeaders, pair, version, { topicPartitions: null, timeoutMs: 1000 });
+    const all = await askFor(electLeaders, ELECT_LEADERS, version, {
+      topicPartitions: null,
+      timeoutMs: 1000,
+    });
     expect(all!.replicaElectionResults).toEqual([{ topic: 't', partitionResult: [] }]);
     harness.quorum.elect(2);
-    const refused = await askFor(electLeaders, pair, version, { topicPartitions, timeoutMs: 1000 });
+    const refused = await askFor(electLeaders, ELECT_LEADERS, version, { topicPartitions, timeoutMs: 1000 });
     expect(refused!.errorCode).toBe(version >= 1 ? Errors.NOT_CONTROLLER : 0);
     expect(refused!.replicaElectionResults[0]!.partitionResult[1]).toMatchObject({
       partitionId: 9,
@@ -112,10 +79,8 @@ describe('the APIs between brokers and the controller', () => {
   });
 
   it.each([0, 1])('AlterPartitionReassignments, version %i, and the list of them', async version => {
-    const pair = [AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse] as const;
-    const listPair = [ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse] as const;
     const move = (replicas: number[] | null) =>
-      askFor(alterPartitionReassignments, pair, version, {
+      askFor(alterPartitionReassignments, ALTER_PARTITION_REASSIGNMENTS, version, {
         timeoutMs: 1000,
         ...from(1, version, { allowReplicationFactorChange: false }),
         topics: [{ name: 't', partitions: [{ partitionIndex: 0, replicas }] }],
@@ -125,7 +90,10 @@ describe('the APIs between brokers and the controller', () => {
       errorCode: 0,
       errorMessage: null,
     });
-    const list = await askFor(listPartitionReassignments, listPair, 0, { topics: null, timeoutMs: 1000 });
+    const list = await askFor(listPartitionReassignments, LIST_PARTITION_REASSIGNMENTS, 0, {
+      topics: null,
+      timeoutMs: 1000,
+    });
     expect(list!.topics[0]!.partitions).toEqual([
       { partitionIndex: 0, replicas: [3, 1, 2], addingReplicas: [3], removingReplicas: [2] },
     ]);
@@ -138,7 +106,6 @@ describe('the APIs between brokers and the controller', () => {
   });
 
   it.each(versions(3))('AlterPartition, version %i', async version => {
-    const pair = [AlterPartitionRequest, AlterPartitionResponse] as const;
     const { leaderEpoch, partitionEpoch } = partitionOf(harness, 't');
     const topicId = harness.controller.image().topics.topic('t')!.id;
     const named = version >= 2 ? { topicId } : { topicName: 't' };
@@ -154,7 +121,7 @@ describe('the APIs between brokers and the controller', () => {
       ...changes,
     });
     const alter = (...partitions: object[]) =>
-      askFor(alterPartition, pair, version, {
+      askFor(alterPartition, ALTER_PARTITION, version, {
         brokerId: 1,
         brokerEpoch: epochOf(harness, 1),
         topics: [{ ...named, partitions: partitions.map(each => partition(each)) }],
@@ -175,9 +142,8 @@ describe('the APIs between brokers and the controller', () => {
   });
 
   it.each(versions(2))('UpdateFeatures, version %i', async version => {
-    const pair = [UpdateFeaturesRequest, UpdateFeaturesResponse] as const;
     const update = (level: number) =>
-      askFor(updateFeatures, pair, version, {
+      askFor(updateFeatures, UPDATE_FEATURES, version, {
         timeoutMs: 1000,
         featureUpdates: [{ feature: 'share.version', maxVersionLevel: level }],
       });
@@ -191,11 +157,10 @@ describe('the APIs between brokers and the controller', () => {
   });
 
   it.each(versions(4))('BrokerRegistration, version %i', async version => {
-    const pair = [BrokerRegistrationRequest, BrokerRegistrationResponse] as const;
     const whole = harness.registration(7);
     const { logDirs, previousBrokerEpoch, isMigratingZkBroker, ...rest } = whole;
     const register = () =>
-      askFor(brokerRegistration, pair, version, {
+      askFor(brokerRegistration, BROKER_REGISTRATION, version, {
         ...rest,
         ...from(1, version, { isMigratingZkBroker }),
         ...from(2, version, { logDirs }),
@@ -211,10 +176,9 @@ describe('the APIs between brokers and the controller', () => {
   });
 
   it.each(versions(2))('BrokerHeartbeat, version %i', async version => {
-    const pair = [BrokerHeartbeatRequest, BrokerHeartbeatResponse] as const;
     const { offlineLogDirs, cordonedLogDirs, ...rest } = heartbeat(2, epochOf(harness, 2));
     const beat = (brokerEpoch: number) =>
-      askFor(brokerHeartbeat, pair, version, {
+      askFor(brokerHeartbeat, BROKER_HEARTBEAT, version, {
         ...rest,
         brokerEpoch,
         ...from(1, version, { offlineLogDirs }),
@@ -231,48 +195,57 @@ describe('the APIs between brokers and the controller', () => {
   });
 
   it('UnregisterBroker, AllocateProducerIds, and registration of controllers', async () => {
-    const unregister = [UnregisterBrokerRequest, UnregisterBrokerResponse] as const;
-    expect(await askFor(unregisterBroker, unregister, 0, { brokerId: 3 })).toMatchObject({
+    expect(await askFor(unregisterBroker, UNREGISTER_BROKER, 0, { brokerId: 3 })).toMatchObject({
       errorCode: 0,
       errorMessage: null,
     });
-    expect(await askFor(unregisterBroker, unregister, 0, { brokerId: 3 })).toMatchObject({
+    expect(await askFor(unregisterBroker, UNREGISTER_BROKER, 0, { brokerId: 3 })).toMatchObject({
       errorCode: Errors.BROKER_ID_NOT_REGISTERED,
       errorMessage: 'broker 3 is not registered',
     });
-    const allocate = [AllocateProducerIdsRequest, AllocateProducerIdsResponse] as const;
     const brokerEpoch = epochOf(harness, 2);
-    expect(await askFor(allocateProducerIds, allocate, 0, { brokerId: 2, brokerEpoch })).toMatchObject({
+    expect(
+      await askFor(allocateProducerIds, ALLOCATE_PRODUCER_IDS, 0, { brokerId: 2, brokerEpoch }),
+    ).toMatchObject({
       errorCode: 0,
       producerIdStart: 0,
       producerIdLen: 1000,
     });
     const { incarnationId, listeners, features } = harness.registration(9);
-    const register = [ControllerRegistrationRequest, ControllerRegistrationResponse] as const;
     const body = { controllerId: 9, incarnationId, listeners, features, zkMigrationReady: false };
-    expect(await askFor(controllerRegistration, register, 0, body)).toMatchObject({ errorCode: 0 });
-    const forget = [UnregisterControllerRequest, UnregisterControllerResponse] as const;
-    expect(await askFor(unregisterController, forget, 0, { controllerId: 9 })).toMatchObject({
+    expect(await askFor(controllerRegistration, CONTROLLER_REGISTRATION, 0, body)).toMatchObject({
       errorCode: 0,
     });
-    expect(await askFor(unregisterController, forget, 0, { controllerId: 8 })).toMatchObject({
+    expect(await askFor(unregisterController, UNREGISTER_CONTROLLER, 0, { controllerId: 9 })).toMatchObject({
+      errorCode: 0,
+    });
+    expect(await askFor(unregisterController, UNREGISTER_CONTROLLER, 0, { controllerId: 8 })).toMatchObject({
       errorCode: Errors.CONTROLLER_ID_NOT_REGISTERED,
     });
   });
 
   it('AssignReplicasToDirs', async () => {
-    const pair = [AssignReplicasToDirsRequest, AssignReplicasToDirsResponse] as const;
     const topicId = harness.controller.image().topics.topic('t')!.id;
     const id = harness.directoryOf(2);
     const directories = [{ id, topics: [{ topicId, partitions: [{ partitionIndex: 0 }] }] }];
     const brokerEpoch = epochOf(harness, 2);
-    expect(await askFor(assignReplicasToDirs, pair, 0, { brokerId: 2, brokerEpoch, directories })).toEqual({
+    expect(
+      await askFor(assignReplicasToDirs, ASSIGN_REPLICAS_TO_DIRS, 0, {
+        brokerId: 2,
+        brokerEpoch,
+        directories,
+      }),
+    ).toEqual({
       throttleTimeMs: 0,
       errorCode: 0,
       directories: [{ id, topics: [{ topicId, partitions: [{ partitionIndex: 0, errorCode: 0 }] }] }],
     });
     expect(
-      await askFor(assignReplicasToDirs, pair, 0, { brokerId: 2, brokerEpoch: 1, directories }),
+      await askFor(assignReplicasToDirs, ASSIGN_REPLICAS_TO_DIRS, 0, {
+        brokerId: 2,
+        brokerEpoch: 1,
+        directories,
+      }),
     ).toMatchObject({ errorCode: Errors.STALE_BROKER_EPOCH, directories: [] });
   });
 });

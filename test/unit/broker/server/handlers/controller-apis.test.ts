@@ -1,33 +1,12 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Errors, errorName } from '../../../../../src/common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../../../src/common/protocol/messages/20-delete-topics.ts';
-import {
-  DescribeConfigsRequest,
-  DescribeConfigsResponse,
-} from '../../../../../src/common/protocol/messages/32-describe-configs.ts';
-import {
-  AlterConfigsRequest,
-  AlterConfigsResponse,
-} from '../../../../../src/common/protocol/messages/33-alter-configs.ts';
-import {
-  CreatePartitionsRequest,
-  CreatePartitionsResponse,
-} from '../../../../../src/common/protocol/messages/37-create-partitions.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import {
-  ListConfigResourcesRequest,
-  ListConfigResourcesResponse,
-} from '../../../../../src/common/protocol/messages/74-list-config-resources.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../../../src/common/protocol/messages/20-delete-topics.ts';
+import { DESCRIBE_CONFIGS } from '../../../../../src/common/protocol/messages/32-describe-configs.ts';
+import { ALTER_CONFIGS } from '../../../../../src/common/protocol/messages/33-alter-configs.ts';
+import { CREATE_PARTITIONS } from '../../../../../src/common/protocol/messages/37-create-partitions.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { LIST_CONFIG_RESOURCES } from '../../../../../src/common/protocol/messages/74-list-config-resources.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import { createTopics } from '../../../../../src/broker/server/handlers/19-create-topics.ts';
@@ -43,14 +22,6 @@ import { DynamicBrokerConfig } from '../../../../../src/common/config/dynamic/dy
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { ControllerHarness } from '../../controller/support/controller-harness.ts';
 import { ask } from './handler-harness.ts';
-
-const CREATE = [CreateTopicsRequest, CreateTopicsResponse] as const;
-const DELETE = [DeleteTopicsRequest, DeleteTopicsResponse] as const;
-const DESCRIBE = [DescribeConfigsRequest, DescribeConfigsResponse] as const;
-const INCREMENTAL = [IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse] as const;
-const LEGACY = [AlterConfigsRequest, AlterConfigsResponse] as const;
-const PARTITIONS = [CreatePartitionsRequest, CreatePartitionsResponse] as const;
-const LIST = [ListConfigResourcesRequest, ListConfigResourcesResponse] as const;
 
 const versions = (last: number): number[] => Array.from({ length: last + 1 }, (_, version) => version);
 
@@ -86,7 +57,7 @@ describe('the APIs of the controller', () => {
       replicationFactor: 1,
       configs: [{ name: 'retention.ms', value: '5' }],
     };
-    return ask(createTopics, broker, CREATE, version, { topics: [topic], timeoutMs: 1000 });
+    return ask(createTopics, broker, CREATE_TOPICS, version, { topics: [topic], timeoutMs: 1000 });
   };
   const describeOne = async (
     version: number,
@@ -94,7 +65,7 @@ describe('the APIs of the controller', () => {
     resourceName: string,
     keys: string[] | null = null,
   ) => {
-    const answer = await ask(describeConfigs, broker, DESCRIBE, version, {
+    const answer = await ask(describeConfigs, broker, DESCRIBE_CONFIGS, version, {
       resources: [{ resourceType, resourceName, configurationKeys: keys }],
       includeSynonyms: version >= 1,
       includeDocumentation: version >= 3,
@@ -111,14 +82,14 @@ describe('the APIs of the controller', () => {
       expect(topic).toMatchObject({ name, errorCode: 0, numPartitions: version >= 5 ? 2 : -1 });
       expect(topic!.configs!.length > 0).toBe(version >= 5);
       expect(topic!.topicId === harness.loader.image().topics.topic(name)!.id).toBe(version >= 7);
-      const added = await ask(createPartitions, broker, PARTITIONS, Math.min(version, 3), {
+      const added = await ask(createPartitions, broker, CREATE_PARTITIONS, Math.min(version, 3), {
         topics: [{ name, count: 3, assignments: null }],
         timeoutMs: 1000,
       });
       expect(added!.results).toEqual([{ name, errorCode: 0, errorMessage: null }]);
       const last = Math.min(version, 6);
       const wanted = last >= 6 ? { topics: [{ name }] } : { topicNames: [name] };
-      const deleted = await ask(deleteTopics, broker, DELETE, last, { ...wanted, timeoutMs: 1000 });
+      const deleted = await ask(deleteTopics, broker, DELETE_TOPICS, last, { ...wanted, timeoutMs: 1000 });
       expect(deleted!.responses).toMatchObject([{ name, errorCode: 0 }]);
       expect(harness.loader.image().topics.size).toBe(0);
     }
@@ -127,7 +98,7 @@ describe('the APIs of the controller', () => {
   it('serve every version of the alterations', async () => {
     await create(7, 'a');
     for (const version of versions(1)) {
-      const answer = await ask(incrementalAlterConfigs, broker, INCREMENTAL, version, {
+      const answer = await ask(incrementalAlterConfigs, broker, INCREMENTAL_ALTER_CONFIGS, version, {
         resources: [
           {
             resourceType: 2,
@@ -142,7 +113,7 @@ describe('the APIs of the controller', () => {
       expect(harness.loader.image().configs.topic('a').get('segment.ms')).toBe(`${version}9`);
     }
     for (const version of versions(2)) {
-      const answer = await ask(alterConfigs, broker, LEGACY, version, {
+      const answer = await ask(alterConfigs, broker, ALTER_CONFIGS, version, {
         resources: [{ resourceType: 2, resourceName: 'a', configs: [{ name: 'segment.bytes', value: 'x' }] }],
       });
       expect(errorName(answer!.responses[0]!.errorCode)).toBe('INVALID_CONFIG');
@@ -152,17 +123,20 @@ describe('the APIs of the controller', () => {
   it('say for each topic or resource that this node is not the controller', async () => {
     harness.quorum.elect(2);
     expect((await create(1, 'a'))!.topics).toMatchObject([{ name: 'a', errorCode: Errors.NOT_CONTROLLER }]);
-    const deleted = await ask(deleteTopics, broker, DELETE, 6, { topics: [{ name: 'a' }], timeoutMs: 1000 });
+    const deleted = await ask(deleteTopics, broker, DELETE_TOPICS, 6, {
+      topics: [{ name: 'a' }],
+      timeoutMs: 1000,
+    });
     expect(deleted!.responses).toMatchObject([{ name: 'a', errorCode: Errors.NOT_CONTROLLER }]);
-    const added = await ask(createPartitions, broker, PARTITIONS, 3, {
+    const added = await ask(createPartitions, broker, CREATE_PARTITIONS, 3, {
       topics: [{ name: 'a', count: 2 }],
       timeoutMs: 1,
     });
     expect(added!.results).toMatchObject([{ name: 'a', errorCode: Errors.NOT_CONTROLLER }]);
     const resources = [{ resourceType: 2, resourceName: 'a', configs: [] }];
-    const altered = await ask(incrementalAlterConfigs, broker, INCREMENTAL, 1, { resources });
+    const altered = await ask(incrementalAlterConfigs, broker, INCREMENTAL_ALTER_CONFIGS, 1, { resources });
     expect(altered!.responses).toMatchObject([{ resourceName: 'a', errorCode: Errors.NOT_CONTROLLER }]);
-    const replaced = await ask(alterConfigs, broker, LEGACY, 2, { resources });
+    const replaced = await ask(alterConfigs, broker, ALTER_CONFIGS, 2, { resources });
     expect(replaced!.responses).toMatchObject([{ resourceName: 'a', errorCode: Errors.NOT_CONTROLLER }]);
   });
 
@@ -171,7 +145,10 @@ describe('the APIs of the controller', () => {
     broker = servicesOf(harness);
     const codes = [];
     for (const version of versions(5)) {
-      const answer = await ask(deleteTopics, broker, DELETE, version, { topicNames: ['a'], timeoutMs: 1000 });
+      const answer = await ask(deleteTopics, broker, DELETE_TOPICS, version, {
+        topicNames: ['a'],
+        timeoutMs: 1000,
+      });
       codes.push(errorName(answer!.responses[0]!.errorCode));
     }
     expect(codes).toEqual([...Array(3).fill('INVALID_REQUEST'), ...Array(3).fill('TOPIC_DELETION_DISABLED')]);
@@ -209,10 +186,10 @@ describe('the APIs of the controller', () => {
         resourceName,
         configs: [{ name: 'log.retention.ms', configOperation: 0, value }],
       });
-      await ask(incrementalAlterConfigs, broker, INCREMENTAL, 1, {
+      await ask(incrementalAlterConfigs, broker, INCREMENTAL_ALTER_CONFIGS, 1, {
         resources: [set('', '10'), set('1', '20')],
       });
-      await ask(alterConfigs, broker, LEGACY, 2, {
+      await ask(alterConfigs, broker, ALTER_CONFIGS, 2, {
         resources: [{ resourceType: 2, resourceName: 'a', configs: [] }],
       });
       const expected = [
@@ -279,14 +256,14 @@ describe('the APIs of the controller', () => {
       resourceName,
       configs: [{ name, configOperation: 0, value }],
     });
-    await ask(incrementalAlterConfigs, broker, INCREMENTAL, 1, {
+    await ask(incrementalAlterConfigs, broker, INCREMENTAL_ALTER_CONFIGS, 1, {
       resources: [set(16, 'm', 'interval.ms', '1000'), set(32, 'g', 'consumer.session.timeout.ms', '46000')],
     });
     const list = async (version: number, resourceTypes: number[]) => {
       const answer = await ask(
         listConfigResources,
         broker,
-        LIST,
+        LIST_CONFIG_RESOURCES,
         version,
         version === 0 ? {} : { resourceTypes },
       );
@@ -295,7 +272,7 @@ describe('the APIs of the controller', () => {
     expect(await list(0, [])).toEqual(['16:m']);
     expect(await list(1, [2, 2])).toEqual(['2:__proto__']);
     expect(await list(1, [])).toEqual(['16:m', '2:__proto__', '32:g', '4:1', '8:1']);
-    const unknown = await ask(listConfigResources, broker, LIST, 1, { resourceTypes: [3] });
+    const unknown = await ask(listConfigResources, broker, LIST_CONFIG_RESOURCES, 1, { resourceTypes: [3] });
     expect(errorName(unknown!.errorCode)).toBe('UNSUPPORTED_VERSION');
   });
 });

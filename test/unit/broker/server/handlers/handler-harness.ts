@@ -3,6 +3,7 @@ import { MetadataImage } from '../../../../../src/broker/metadata/image/metadata
 import type { MetadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
 import { ByteReader } from '../../../../../src/common/base/bytes/byte-reader.ts';
 import { LimitedLogger, MemoryLogger } from '../../../../../src/common/base/logger.ts';
+import type { Api } from '../../../../../src/common/protocol/api.ts';
 import { codecOf } from '../../../../../src/common/protocol/codec.ts';
 import {
   type Infer,
@@ -34,7 +35,7 @@ export const LOCAL_ADDRESS = { host: '10.0.0.200', port: 19092 };
 export async function ask<Services extends AuthorizingNode, Q extends Message, A extends Message>(
   handler: Handler<Services>,
   partialServices: Partial<Services>,
-  [request, response]: readonly [Q, A],
+  { request, response }: Api<Q, A>,
   version: number,
   body: Input<Q>,
   listener: { name: string; kind: ListenerKind } = { name: 'PLAINTEXT', kind: 'broker' },

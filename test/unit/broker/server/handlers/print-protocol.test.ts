@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { MESSAGES } from '../../../../../src/common/protocol/messages/index.ts';
 import { forwarded } from '../../../../../src/broker/server/handlers/handler.ts';
 import { apiVersions } from '../../../../../src/broker/server/handlers/18-api-versions.ts';
 import { createTopics } from '../../../../../src/broker/server/handlers/19-create-topics.ts';
 import { protocolDocument } from '../../../../../src/broker/server/handlers/print-protocol.ts';
+import { KAFKA_APIS } from '../../../../../src/common/protocol/kafka-apis.ts';
 
 const page = join(import.meta.dirname, '../../../../../docs/reference/PROTOCOL.md');
 
@@ -18,7 +18,7 @@ describe('docs/reference/PROTOCOL.md', () => {
     const rows = protocolDocument()
       .split('\n')
       .filter(line => /^\| \d/.test(line));
-    expect(rows).toHaveLength(MESSAGES.length);
+    expect(rows).toHaveLength(KAFKA_APIS.length);
   });
 
   test('tells what is served from what is not yet', () => {

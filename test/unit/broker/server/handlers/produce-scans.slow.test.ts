@@ -4,10 +4,7 @@ import { CompressionType } from '../../../../../src/common/compression/compressi
 import { SCAN_BATCHES_TASK } from '../../../../../src/broker/log/append/batch-offloader.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../../../../src/common/protocol/messages/00-produce.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import {
   RECORD_COUNT_POSITION,
@@ -62,7 +59,7 @@ test('batches of a producer keep their order when workers check some and the eve
   const client = await RawClient.connect(broker.port);
   const configs = [{ name: 'compression.type', value: 'gzip' }];
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, configs }];
-  await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+  await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   await vi.waitFor(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));
 
   // To compress this value with gzip counts as enough work for a worker, however little load there was before.

@@ -1,10 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { apiKeyOf } from '../../../../../src/common/protocol/api.ts';
 import { errorName } from '../../../../../src/common/protocol/errors.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../../../src/common/protocol/messages/18-api-versions.ts';
-import { MESSAGES } from '../../../../../src/common/protocol/messages/index.ts';
+import { KAFKA_APIS } from '../../../../../src/common/protocol/kafka-apis.ts';
+import { API_VERSIONS } from '../../../../../src/common/protocol/messages/18-api-versions.ts';
 import type { Input, Message } from '../../../../../src/common/protocol/schema.ts';
 import type { ListenerKind } from '../../../../../src/broker/server/network/request-context.ts';
 import { brokerHandlers, controllerHandlers } from '../../../../../src/broker/server/handlers/index.ts';
@@ -36,11 +34,12 @@ describe('an API that is not served', () => {
 
   test.each(refused)(
     '%s on a %s listener is answered with %s at each version',
-    async (_name, kind, _error, { request, response, minVersion, maxVersion, refusal }) => {
+    async (_name, kind, _error, handler) => {
+      const { request, minVersion, maxVersion, refusal } = handler;
       const client = await RawClient.connect(portOf(kind));
       for (let version = minVersion; version <= maxVersion; version++) {
         const body = sampleRequest(request, version, TOPIC_ID) as Input<Message>;
-        const answer = await client.ask([request, response], version, body);
+        const answer = await client.ask(handler, version, body);
         const codes = errorCodes(answer);
         expect(codes.length, `version ${version}`).toBeGreaterThan(0);
         expect(new Set(codes)).toEqual(new Set([refusal!.errorCode]));
@@ -51,13 +50,12 @@ describe('an API that is not served', () => {
 
   test.each(KINDS)('leaves no API of the protocol on a %s listener without an answer', kind => {
     const answered = handlersOf(kind).map(({ apiKey }) => apiKey);
-    const expected = MESSAGES.filter(({ request }) => request.listeners.includes(kind));
-    expect(answered.toSorted((a, b) => a - b)).toEqual(expected.map(({ apiKey }) => apiKey));
+    const expected = KAFKA_APIS.filter(({ request }) => request.listeners.includes(kind));
+    expect(answered.toSorted((a, b) => a - b)).toEqual(expected.map(apiKeyOf));
   });
 
   test.each(KINDS)('is not advertised on a %s listener', async kind => {
-    const messages = [ApiVersionsRequest, ApiVersionsResponse] as const;
-    const { apiKeys } = await askOnce(portOf(kind), messages, 5, {
+    const { apiKeys } = await askOnce(portOf(kind), API_VERSIONS, 5, {
       clientSoftwareName: 'test',
       clientSoftwareVersion: '1',
     });

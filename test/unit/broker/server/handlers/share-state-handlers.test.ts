@@ -1,13 +1,7 @@
 import { expect, test } from 'vitest';
 import { Errors, errorName } from '../../../../../src/common/protocol/errors.ts';
-import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  WriteShareGroupStateRequest,
-  WriteShareGroupStateResponse,
-} from '../../../../../src/common/protocol/messages/85-write-share-group-state.ts';
+import { FIND_COORDINATOR } from '../../../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { WRITE_SHARE_GROUP_STATE } from '../../../../../src/common/protocol/messages/85-write-share-group-state.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { findCoordinator } from '../../../../../src/broker/server/handlers/10-find-coordinator.ts';
 import { writeShareGroupState } from '../../../../../src/broker/server/handlers/85-write-share-group-state.ts';
@@ -28,8 +22,7 @@ test('FindCoordinator has the topic of share groups made, and then finds the coo
     topicCreationFailure: () => undefined,
   } as unknown as BrokerServices;
   const find = async (key: string, version = 6) => {
-    const types = [FindCoordinatorRequest, FindCoordinatorResponse] as const;
-    const answer = await ask(findCoordinator, services, types, version, {
+    const answer = await ask(findCoordinator, services, FIND_COORDINATOR, version, {
       keyType: 2,
       coordinatorKeys: [key],
     });
@@ -57,10 +50,9 @@ test('a write has a result for each partition, and none where the request says n
   const write = async (version: number, groupId: string, ids: readonly number[]) => {
     const data = { stateEpoch: 0, leaderEpoch: 0, startOffset: 0, stateBatches: [] };
     const partitions = ids.map(id => ({ partition: id, ...data }));
-    const types = [WriteShareGroupStateRequest, WriteShareGroupStateResponse] as const;
     const body = { groupId, topics: [{ topicId: TOPIC_ID, partitions }] };
     const [answer] = await Promise.all([
-      ask(writeShareGroupState, services, types, version, body),
+      ask(writeShareGroupState, services, WRITE_SHARE_GROUP_STATE, version, body),
       harness.clock.settle(),
     ]);
     return answer!.results.flatMap(each => each.partitions.map(({ errorCode }) => errorName(errorCode)));

@@ -1,29 +1,18 @@
 import { describe, expect, it } from 'vitest';
+import type { Api } from '../../../../../src/common/protocol/api.ts';
 import { Errors, errorName } from '../../../../../src/common/protocol/errors.ts';
+import { FIND_COORDINATOR } from '../../../../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
-  FindCoordinatorRequest,
-  FindCoordinatorResponse,
-} from '../../../../../src/common/protocol/messages/10-find-coordinator.ts';
-import {
-  InitProducerIdRequest,
-  InitProducerIdResponse,
+  INIT_PRODUCER_ID,
+  type InitProducerIdRequest,
 } from '../../../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { ADD_PARTITIONS_TO_TXN } from '../../../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
+import { ADD_OFFSETS_TO_TXN } from '../../../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
+import { END_TXN } from '../../../../../src/common/protocol/messages/26-end-txn.ts';
+import { DESCRIBE_TRANSACTIONS } from '../../../../../src/common/protocol/messages/65-describe-transactions.ts';
 import {
-  AddPartitionsToTxnRequest,
-  AddPartitionsToTxnResponse,
-} from '../../../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
-import {
-  AddOffsetsToTxnRequest,
-  AddOffsetsToTxnResponse,
-} from '../../../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../../../src/common/protocol/messages/26-end-txn.ts';
-import {
-  DescribeTransactionsRequest,
-  DescribeTransactionsResponse,
-} from '../../../../../src/common/protocol/messages/65-describe-transactions.ts';
-import {
-  ListTransactionsRequest,
-  ListTransactionsResponse,
+  LIST_TRANSACTIONS,
+  type ListTransactionsRequest,
 } from '../../../../../src/common/protocol/messages/66-list-transactions.ts';
 import type { Infer, Input, Message } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
@@ -66,7 +55,7 @@ class Server {
 
   async ask<Q extends Message, A extends Message>(
     handler: Handler<BrokerServices>,
-    api: readonly [Q, A],
+    api: Api<Q, A>,
     version: number,
     body: Input<Q>,
   ): Promise<Infer<A>> {
@@ -85,16 +74,11 @@ class Server {
   }
 
   async init(version: number, body: Partial<Input<typeof InitProducerIdRequest>> = {}): Promise<string> {
-    const answer = await this.ask(
-      initProducerIdHandler,
-      [InitProducerIdRequest, InitProducerIdResponse],
-      version,
-      {
-        transactionalId: 'x',
-        transactionTimeoutMs: 60_000,
-        ...body,
-      },
-    );
+    const answer = await this.ask(initProducerIdHandler, INIT_PRODUCER_ID, version, {
+      transactionalId: 'x',
+      transactionTimeoutMs: 60_000,
+      ...body,
+    });
     return answer.errorCode === 0
       ? `${answer.producerId}/${answer.producerEpoch}`
       : errorName(answer.errorCode);
@@ -116,12 +100,7 @@ class Server {
             v3AndBelowTopics: topics,
           }
         : { transactions: [{ ...who, verifyOnly, topics }] };
-    const answer = await this.ask(
-      addPartitionsToTxn,
-      [AddPartitionsToTxnRequest, AddPartitionsToTxnResponse],
-      version,
-      body,
-    );
+    const answer = await this.ask(addPartitionsToTxn, ADD_PARTITIONS_TO_TXN, version, body);
     expect(answer.errorCode).toBe(0);
     return version < 4 ? answer.resultsByTopicV3AndBelow : answer.resultsByTransaction[0]!.topicResults;
   }
@@ -141,14 +120,12 @@ class Server {
 }
 
 describe('FindCoordinator for transactional ids', () => {
-  const API = [FindCoordinatorRequest, FindCoordinatorResponse] as const;
-
   it('has the topic made when it is first asked, and then finds the leader', async () => {
     const server = await Server.start();
     for (const version of [1, 3, 4, 6]) {
       const body = version < 4 ? { key: 'x', keyType: 1 } : { coordinatorKeys: ['x'], keyType: 1 };
       server.image = IMAGE;
-      const before = await server.ask(findCoordinator, API, version, body);
+      const before = await server.ask(findCoordinator, FIND_COORDINATOR, version, body);
       expect(server.created).toContain('__transaction_state');
       expect((version < 4 ? before : before.coordinators[0]!).errorCode).toBe(
         Errors.COORDINATOR_NOT_AVAILABLE,
@@ -159,7 +136,7 @@ describe('FindCoordinator for transactional ids', () => {
         topic('__transaction_state', STATE_ID),
         partition(STATE_ID, 0, { replicas: [2, 1] }),
       );
-      const after = await server.ask(findCoordinator, API, version, body);
+      const after = await server.ask(findCoordinator, FIND_COORDINATOR, version, body);
       expect(version < 4 ? after : after.coordinators[0]).toMatchObject({ errorCode: 0, nodeId: 2 });
     }
   });
@@ -284,14 +261,9 @@ describe('AddPartitionsToTxn', () => {
       verifyOnly: false,
       topics: [{ name: 't', partitions: [0] }],
     });
-    const answer = await server.ask(
-      addPartitionsToTxn,
-      [AddPartitionsToTxnRequest, AddPartitionsToTxnResponse],
-      5,
-      {
-        transactions: [transaction('x', 1000), transaction('y', 1), transaction('nobody', 3)],
-      },
-    );
+    const answer = await server.ask(addPartitionsToTxn, ADD_PARTITIONS_TO_TXN, 5, {
+      transactions: [transaction('x', 1000), transaction('y', 1), transaction('nobody', 3)],
+    });
     expect(
       answer.resultsByTransaction.map(each => [
         each.transactionalId,
@@ -311,17 +283,12 @@ describe('AddOffsetsToTxn', () => {
       const server = await Server.start();
       await server.init(1);
       const add = async (producerEpoch: number, transactionalId = 'x') => {
-        const answer = await server.ask(
-          addOffsetsToTxn,
-          [AddOffsetsToTxnRequest, AddOffsetsToTxnResponse],
-          version,
-          {
-            transactionalId,
-            producerId: 1000,
-            producerEpoch,
-            groupId: 'four',
-          },
-        );
+        const answer = await server.ask(addOffsetsToTxn, ADD_OFFSETS_TO_TXN, version, {
+          transactionalId,
+          producerId: 1000,
+          producerEpoch,
+          groupId: 'four',
+        });
         return errorName(answer.errorCode);
       };
       expect(await add(0)).toBe('NONE');
@@ -340,7 +307,7 @@ describe('EndTxn', () => {
         await server.init(1);
         await server.add(version < 5 ? 3 : 5, [{ name: 't', partitions: [0] }]);
         const end = (producerEpoch: number) =>
-          server.ask(endTxn, [EndTxnRequest, EndTxnResponse], version, {
+          server.ask(endTxn, END_TXN, version, {
             transactionalId: 'x',
             producerId: 1000,
             producerEpoch,
@@ -365,12 +332,9 @@ describe('DescribeTransactions and ListTransactions', () => {
     const server = await Server.start();
     await server.init(1);
     await server.add(3, [{ name: 't', partitions: [0, 2] }]);
-    const described = await server.ask(
-      describeTransactions,
-      [DescribeTransactionsRequest, DescribeTransactionsResponse],
-      0,
-      { transactionalIds: ['x', 'nobody', ''] },
-    );
+    const described = await server.ask(describeTransactions, DESCRIBE_TRANSACTIONS, 0, {
+      transactionalIds: ['x', 'nobody', ''],
+    });
     expect(described.transactionStates).toMatchObject([
       { transactionalId: 'x', transactionState: 'Ongoing', topics: [{ topic: 't', partitions: [0, 2] }] },
       { transactionalId: 'nobody', errorCode: Errors.TRANSACTIONAL_ID_NOT_FOUND, producerId: 0 },
@@ -378,8 +342,7 @@ describe('DescribeTransactions and ListTransactions', () => {
     ]);
     for (let version = 0; version <= 2; version++) {
       const list = async (body: Input<typeof ListTransactionsRequest>) => {
-        const api = [ListTransactionsRequest, ListTransactionsResponse] as const;
-        const answer = await server.ask(listTransactions, api, version, body);
+        const answer = await server.ask(listTransactions, LIST_TRANSACTIONS, version, body);
         return answer.errorCode === 0 ? answer.transactionStates.length : errorName(answer.errorCode);
       };
       expect(await list({ stateFilters: ['Ongoing'] })).toBe(1);

@@ -2,13 +2,15 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { memoryPool } from '../../../../../src/common/base/bytes/counted-memory.ts';
 import { LimitedLogger, MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../../../src/common/protocol/messages/01-fetch.ts';
+import { PRODUCE, ProduceRequest } from '../../../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH, FetchRequest, FetchResponse } from '../../../../../src/common/protocol/messages/01-fetch.ts';
 import {
+  HEARTBEAT,
   HeartbeatRequest,
   HeartbeatResponse,
 } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
 import {
+  API_VERSIONS,
   ApiVersionsRequest,
   ApiVersionsResponse,
 } from '../../../../../src/common/protocol/messages/18-api-versions.ts';
@@ -40,27 +42,23 @@ let onApiVersions: () => { errorCode: number };
 let onProduce: (context: RequestContext) => Promise<undefined> | undefined;
 
 const heartbeat = defineHandler({
-  request: HeartbeatRequest,
-  response: HeartbeatResponse,
+  ...HEARTBEAT,
   overlap: { reason: 'these tests need many requests in flight', laneOf: ({ groupId }) => groupId.length },
   authorize: [],
   handle: context => new Promise((resolve, reject) => waiting.push({ context, resolve, reject })),
 });
 const fetch = defineHandler({
-  request: FetchRequest,
-  response: FetchResponse,
+  ...FETCH,
   authorize: [],
   handle: context => new Promise((resolve, reject) => fetches.push({ context, resolve, reject })),
 });
 const apiVersions = defineHandler({
-  request: ApiVersionsRequest,
-  response: ApiVersionsResponse,
+  ...API_VERSIONS,
   authorize: [],
   handle: () => onApiVersions(),
 });
 const produce = defineHandler({
-  request: ProduceRequest,
-  response: ProduceResponse,
+  ...PRODUCE,
   authorize: [],
   handle: context => onProduce(context),
 });

@@ -1,11 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { HEARTBEAT } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
 import {
-  HeartbeatRequest,
-  HeartbeatResponse,
-} from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
-import {
+  INIT_PRODUCER_ID,
   InitProducerIdRequest,
-  InitProducerIdResponse,
 } from '../../../../../src/common/protocol/messages/22-init-producer-id.ts';
 import { defineHandler } from '../../../../../src/broker/server/handlers/handler.ts';
 import type { Handler } from '../../../../../src/broker/server/network/served-api.ts';
@@ -15,8 +12,7 @@ import { apiVersions } from '../../../../../src/broker/server/handlers/18-api-ve
 import { brokerHandlers, controllerHandlers } from '../../../../../src/broker/server/handlers/index.ts';
 
 const heartbeat = defineHandler({
-  request: HeartbeatRequest,
-  response: HeartbeatResponse,
+  ...HEARTBEAT,
   authorize: ['Read Group'],
   handle: () => ({}),
 });
@@ -35,8 +31,7 @@ describe('the table of handlers', () => {
 
   test('a version that may still change is not served', () => {
     const handler = defineHandler({
-      request: InitProducerIdRequest,
-      response: InitProducerIdResponse,
+      ...INIT_PRODUCER_ID,
       authorize: [],
       handle: () => ({}),
     });

@@ -6,12 +6,9 @@ import { HandlerTable } from '../../../../../src/broker/server/network/handler-t
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';
 import { SocketServer } from '../../../../../src/broker/server/network/socket-server.ts';
 import { LimitedLogger, MemoryLogger } from '../../../../../src/common/base/logger.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  HeartbeatRequest,
-  HeartbeatResponse,
-} from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
+import { PRODUCE, ProduceRequest } from '../../../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH, FetchRequest } from '../../../../../src/common/protocol/messages/01-fetch.ts';
+import { HEARTBEAT, HeartbeatRequest } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { FakeSocket, requestFrame } from '../fake-network.ts';
 
@@ -64,22 +61,19 @@ async function startServer(limitKib: number) {
       );
   const table = new HandlerTable([
     defineHandler({
-      request: ProduceRequest,
-      response: ProduceResponse,
+      ...PRODUCE,
       authorize: [],
       overlap: { reason: 'producers send several requests at a time' },
       handle: wait('produce'),
     }),
     defineHandler({
-      request: FetchRequest,
-      response: FetchResponse,
+      ...FETCH,
       authorize: [],
       isExempt: (_context, { replicaId }) => replicaId >= 0,
       handle: wait('fetch'),
     }),
     defineHandler({
-      request: HeartbeatRequest,
-      response: HeartbeatResponse,
+      ...HEARTBEAT,
       authorize: [],
       handle: wait('heartbeat'),
     }),

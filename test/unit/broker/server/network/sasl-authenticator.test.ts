@@ -6,15 +6,14 @@ import {
   metadataRecord,
 } from '../../../../../src/broker/metadata/records/metadata-record.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
+import { HEARTBEAT, HeartbeatRequest } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
 import {
-  HeartbeatRequest,
-  HeartbeatResponse,
-} from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
-import {
+  SASL_HANDSHAKE,
   SaslHandshakeRequest,
   SaslHandshakeResponse,
 } from '../../../../../src/common/protocol/messages/17-sasl-handshake.ts';
 import {
+  API_VERSIONS,
   ApiVersionsRequest,
   ApiVersionsResponse,
 } from '../../../../../src/common/protocol/messages/18-api-versions.ts';
@@ -48,8 +47,7 @@ let listener: SaslListener;
 let served: string[];
 
 const heartbeat = defineHandler({
-  request: HeartbeatRequest,
-  response: HeartbeatResponse,
+  ...HEARTBEAT,
   authorize: [],
   handle({ principal }) {
     served.push(principal);
@@ -57,8 +55,7 @@ const heartbeat = defineHandler({
   },
 });
 const apiVersions = defineHandler({
-  request: ApiVersionsRequest,
-  response: ApiVersionsResponse,
+  ...API_VERSIONS,
   authorize: [],
   handle: () => ({ errorCode: 0 }),
 });
@@ -166,11 +163,11 @@ describe('a connection that has to log in', () => {
   });
 
   test.each([
-    ['ApiVersions', ApiVersionsRequest, ApiVersionsResponse, {}],
-    ['a second SaslHandshake', SaslHandshakeRequest, SaslHandshakeResponse, { mechanism: 'PLAIN' }],
+    ['ApiVersions', API_VERSIONS, {}],
+    ['a second SaslHandshake', SASL_HANDSHAKE, { mechanism: 'PLAIN' }],
   ] as const)(
     'hears ILLEGAL_SASL_STATE for %s in the middle of the login, and is closed',
-    async (_what, request, response, body) => {
+    async (_what, { request, response }, body) => {
       shakeHands();
       socket.receive(requestFrame(request, 1, body));
       authenticate('\0alice\0secret');

@@ -1,11 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
-import { FetchRequest, FetchResponse } from '../../../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  HeartbeatRequest,
-  HeartbeatResponse,
-} from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
-import { VoteRequest, VoteResponse } from '../../../../../src/common/protocol/messages/52-vote.ts';
+import { FETCH, FetchRequest } from '../../../../../src/common/protocol/messages/01-fetch.ts';
+import { HEARTBEAT, HeartbeatRequest } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
+import { VOTE, VoteRequest } from '../../../../../src/common/protocol/messages/52-vote.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import { defineControllerHandler, defineHandler } from '../../../../../src/broker/server/handlers/handler.ts';
@@ -29,21 +26,18 @@ let server: SocketServer;
 let answers: ((value: object) => void)[];
 
 const heartbeat = defineHandler({
-  request: HeartbeatRequest,
-  response: HeartbeatResponse,
+  ...HEARTBEAT,
   authorize: [],
   handle: () => new Promise<object>(resolve => answers.push(resolve)),
 });
 const fetch = defineHandler({
-  request: FetchRequest,
-  response: FetchResponse,
+  ...FETCH,
   authorize: [],
   isExempt: (_context, { replicaId }) => replicaId >= 0,
   handle: () => ({}),
 });
 const vote = defineControllerHandler({
-  request: VoteRequest,
-  response: VoteResponse,
+  ...VOTE,
   authorize: ['ClusterAction Cluster'],
   handle: () => ({}),
 });

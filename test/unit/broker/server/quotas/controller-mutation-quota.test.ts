@@ -1,18 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { errorName } from '../../../../../src/common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../../../src/common/protocol/messages/20-delete-topics.ts';
-import {
-  CreatePartitionsRequest,
-  CreatePartitionsResponse,
-} from '../../../../../src/common/protocol/messages/37-create-partitions.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DELETE_TOPICS } from '../../../../../src/common/protocol/messages/20-delete-topics.ts';
+import { CREATE_PARTITIONS } from '../../../../../src/common/protocol/messages/37-create-partitions.ts';
 import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
 import { createTopics } from '../../../../../src/broker/server/handlers/19-create-topics.ts';
 import { deleteTopics } from '../../../../../src/broker/server/handlers/20-delete-topics.ts';
@@ -46,23 +37,20 @@ describe('the quota of changes to partitions', () => {
       numPartitions,
       replicationFactor: 1,
     }));
-    const messages = [CreateTopicsRequest, CreateTopicsResponse] as const;
     const body = { topics: wanted, timeoutMs: 1_000, validateOnly };
-    const answer = await ask(createTopics, services, messages, version, body);
+    const answer = await ask(createTopics, services, CREATE_TOPICS, version, body);
     return [answer!.topics.map(({ errorCode }) => errorName(errorCode)), answer!.throttleTimeMs];
   }
 
   async function remove(version: number, ...topicNames: string[]) {
-    const messages = [DeleteTopicsRequest, DeleteTopicsResponse] as const;
     const wanted = version >= 6 ? { topics: topicNames.map(name => ({ name })) } : { topicNames };
-    const answer = await ask(deleteTopics, services, messages, version, { ...wanted, timeoutMs: 1_000 });
+    const answer = await ask(deleteTopics, services, DELETE_TOPICS, version, { ...wanted, timeoutMs: 1_000 });
     return [answer!.responses.map(({ errorCode }) => errorName(errorCode)), answer!.throttleTimeMs];
   }
 
   async function grow(version: number, name: string, count: number) {
-    const messages = [CreatePartitionsRequest, CreatePartitionsResponse] as const;
     const body = { topics: [{ name, count, assignments: null }], timeoutMs: 1_000 };
-    const answer = await ask(createPartitions, services, messages, version, body);
+    const answer = await ask(createPartitions, services, CREATE_PARTITIONS, version, body);
     return [answer!.results.map(({ errorCode }) => errorName(errorCode)), answer!.throttleTimeMs];
   }
 

@@ -1,17 +1,8 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  DescribeClientQuotasRequest,
-  DescribeClientQuotasResponse,
-} from '../../../../../src/common/protocol/messages/48-describe-client-quotas.ts';
-import {
-  AlterClientQuotasRequest,
-  AlterClientQuotasResponse,
-} from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
+import { DESCRIBE_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/48-describe-client-quotas.ts';
+import { ALTER_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import { TestCluster } from '../../../../support/test-cluster.ts';
 import { RawClient } from '../raw-client.ts';
 
@@ -27,12 +18,7 @@ afterAll(async () => {
 
 function create(client: RawClient, version: number, name: string) {
   const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
-  return client.ask(
-    [CreateTopicsRequest, CreateTopicsResponse],
-    version,
-    { topics, timeoutMs: 5_000 },
-    'maker',
-  );
+  return client.ask(CREATE_TOPICS, version, { topics, timeoutMs: 5_000 }, 'maker');
 }
 
 it('a controller elsewhere counts a client by its name, and the broker it asks mutes it', async () => {
@@ -40,7 +26,7 @@ it('a controller elsewhere counts a client by its name, and the broker it asks m
   const admin = await RawClient.connect(first!.port);
   const entity = [{ entityType: 'client-id', entityName: 'maker' }];
   const ops = [{ key: 'controller_mutation_rate', value: 0.01, remove: false }];
-  const altered = await admin.ask([AlterClientQuotasRequest, AlterClientQuotasResponse], 1, {
+  const altered = await admin.ask(ALTER_CLIENT_QUOTAS, 1, {
     entries: [{ entity, ops }],
     validateOnly: false,
   });
@@ -50,7 +36,7 @@ it('a controller elsewhere counts a client by its name, and the broker it asks m
     const client = await RawClient.connect(port);
     const shown = async () => {
       const body = { components: [], strict: false };
-      const answer = await client.ask([DescribeClientQuotasRequest, DescribeClientQuotasResponse], 1, body);
+      const answer = await client.ask(DESCRIBE_CLIENT_QUOTAS, 1, body);
       return answer!.entries!.map(({ values }) => values);
     };
     await expect
@@ -74,8 +60,7 @@ it('a controller elsewhere counts a client by its name, and the broker it asks m
   for (const client of [other, old]) void create(client, 7, 'd').then(() => (isAnswered = true));
   const topics = [{ name: 'e', numPartitions: 1, replicationFactor: 1 }];
   const others = await RawClient.connect(second!.port);
-  const messages = [CreateTopicsRequest, CreateTopicsResponse] as const;
-  const free = await others.ask(messages, 7, { topics, timeoutMs: 5_000 }, 'somebody else');
+  const free = await others.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 }, 'somebody else');
   expect(free).toMatchObject({ throttleTimeMs: 0, topics: [{ errorCode: 0 }] });
   expect(isAnswered).toBe(false);
   for (const client of [admin, one, other, old, others]) client.close();

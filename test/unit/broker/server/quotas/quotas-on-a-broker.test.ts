@@ -2,26 +2,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import type { ClientQuotaKey } from '../../../../../src/common/config/keys/quota-keys.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../../../src/common/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  ApiVersionsRequest,
-  ApiVersionsResponse,
-} from '../../../../../src/common/protocol/messages/18-api-versions.ts';
-import {
-  CreateTopicsRequest,
-  CreateTopicsResponse,
-} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
-import {
-  AlterClientQuotasRequest,
-  AlterClientQuotasResponse,
-} from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
+import { PRODUCE } from '../../../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH } from '../../../../../src/common/protocol/messages/01-fetch.ts';
+import { API_VERSIONS } from '../../../../../src/common/protocol/messages/18-api-versions.ts';
+import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
+import { ALTER_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { RawClient } from '../raw-client.ts';
 
-const PRODUCE = [ProduceRequest, ProduceResponse] as const;
-const FETCH = [FetchRequest, FetchResponse] as const;
 const VALUE_BYTES = 1_000;
 
 let broker: TestBroker;
@@ -32,7 +21,7 @@ beforeAll(async () => {
   broker = await TestBroker.start({ logger });
   admin = await RawClient.connect(broker.port);
   const topics = [{ name: 't', numPartitions: 1, replicationFactor: 1 }];
-  await admin.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5_000 });
+  await admin.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 });
   expect((await produce(admin, 'setup', 3))!.responses[0]!.partitionResponses[0]!.errorCode).toBe(0);
 });
 
@@ -43,7 +32,7 @@ afterAll(async () => {
 
 /** A quota of a client id: no test meets that of another. Null removes it. */
 async function limit(clientId: string, key: ClientQuotaKey, value: number | null): Promise<void> {
-  const answer = await admin.ask([AlterClientQuotasRequest, AlterClientQuotasResponse], 1, {
+  const answer = await admin.ask(ALTER_CLIENT_QUOTAS, 1, {
     entries: [
       {
         entity: [{ entityType: 'client-id', entityName: clientId }],
@@ -155,7 +144,7 @@ describe('quotas on a broker', () => {
     await limit('v', 'producer_byte_rate', 1);
     await limit('v', 'consumer_byte_rate', 1);
     const client = await RawClient.connect(broker.port);
-    const answer = await client.ask([ApiVersionsRequest, ApiVersionsResponse], 2, {}, 'v');
+    const answer = await client.ask(API_VERSIONS, 2, {}, 'v');
     expect(answer!.throttleTimeMs).toBe(0);
     client.close();
   });
@@ -163,7 +152,7 @@ describe('quotas on a broker', () => {
   it('of request time hold back who takes too much of it', async () => {
     await limit('busy', 'request_percentage', 0.000_001);
     const client = await RawClient.connect(broker.port);
-    const answer = await client.ask([ApiVersionsRequest, ApiVersionsResponse], 2, {}, 'busy');
+    const answer = await client.ask(API_VERSIONS, 2, {}, 'busy');
     expect(answer!.throttleTimeMs).toBeGreaterThan(0);
     expect(answer!.throttleTimeMs).toBeLessThanOrEqual(1_000);
     client.close();
@@ -174,7 +163,7 @@ describe('quotas on a broker', () => {
     const client = await RawClient.connect(broker.port);
     const create = (name: string) => {
       const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
-      return client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5_000 }, 'm');
+      return client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 }, 'm');
     };
     expect(await create('first')).toMatchObject({ throttleTimeMs: 0, topics: [{ errorCode: 0 }] });
     const refused = await create('second');
@@ -205,8 +194,7 @@ describe('quotas on a broker', () => {
   it('of new connections close those of an address that makes too many', async () => {
     const connection = [{ entityType: 'ip', entityName: '127.0.0.1' }];
     const ops = [{ key: 'connection_creation_rate', value: 1, remove: false }];
-    const messages = [AlterClientQuotasRequest, AlterClientQuotasResponse] as const;
-    const altered = await admin.ask(messages, 1, {
+    const altered = await admin.ask(ALTER_CLIENT_QUOTAS, 1, {
       entries: [{ entity: connection, ops }],
       validateOnly: false,
     });

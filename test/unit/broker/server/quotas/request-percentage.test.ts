@@ -3,16 +3,11 @@ import { LimitedLogger, MemoryLogger } from '../../../../../src/common/base/logg
 import { MetadataDelta } from '../../../../../src/broker/metadata/image/metadata-delta.ts';
 import { MetadataImage } from '../../../../../src/broker/metadata/image/metadata-image.ts';
 import { metadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
+import type { Api } from '../../../../../src/common/protocol/api.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  HeartbeatRequest,
-  HeartbeatResponse,
-} from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
-import {
-  BrokerHeartbeatRequest,
-  BrokerHeartbeatResponse,
-} from '../../../../../src/common/protocol/messages/63-broker-heartbeat.ts';
+import { FETCH } from '../../../../../src/common/protocol/messages/01-fetch.ts';
+import { HEARTBEAT } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
+import { BROKER_HEARTBEAT } from '../../../../../src/common/protocol/messages/63-broker-heartbeat.ts';
 import type { Input, Message } from '../../../../../src/common/protocol/schema.ts';
 import { defineNodeHandler } from '../../../../../src/broker/server/handlers/handler.ts';
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
@@ -40,20 +35,17 @@ describe('the quota of request time', () => {
     return { throttleTimeMs };
   };
   const heartbeat = defineNodeHandler({
-    request: HeartbeatRequest,
-    response: HeartbeatResponse,
+    ...HEARTBEAT,
     authorize: ['Read Group'],
     handle,
   });
   const brokerHeartbeat = defineNodeHandler({
-    request: BrokerHeartbeatRequest,
-    response: BrokerHeartbeatResponse,
+    ...BROKER_HEARTBEAT,
     authorize: ['ClusterAction Cluster'],
     handle,
   });
   const fetch = defineNodeHandler({
-    request: FetchRequest,
-    response: FetchResponse,
+    ...FETCH,
     authorize: ['Read Topic', 'ClusterAction Cluster'],
     isExempt: (context, request) => fetchHandler.isExempt(context, request, { authorizer: undefined }),
     handle,
@@ -69,7 +61,7 @@ describe('the quota of request time', () => {
 
   /** Throttle time as answered, and as the connection is muted. */
   async function send<Q extends Message, A extends Message>(
-    [request, response]: readonly [Q, A],
+    { request, response }: Api<Q, A>,
     version: number,
     body: Input<Q>,
   ): Promise<[number, number]> {
@@ -89,7 +81,7 @@ describe('the quota of request time', () => {
     };
     return [answer.throttleTimeMs, routed.context.throttleMs];
   }
-  const beat = (version = 4) => send([HeartbeatRequest, HeartbeatResponse], version, {});
+  const beat = (version = 4) => send(HEARTBEAT, version, {});
 
   beforeEach(() => {
     runtime = new ManualRuntime();
@@ -144,13 +136,13 @@ describe('the quota of request time', () => {
 
   it('leaves out what the cluster does for itself: its own requests and replication', async () => {
     limit(0.001);
-    const own = await send([BrokerHeartbeatRequest, BrokerHeartbeatResponse], 0, {});
+    const own = await send(BROKER_HEARTBEAT, 0, {});
     expect(own).toEqual([0, 0]);
     const follower = { maxWaitMs: 0, minBytes: 0, topics: [] };
-    expect(await send([FetchRequest, FetchResponse], 12, { ...follower, replicaId: 2 })).toEqual([0, 0]);
+    expect(await send(FETCH, 12, { ...follower, replicaId: 2 })).toEqual([0, 0]);
     const state = { replicaState: { replicaId: 2 } };
-    expect(await send([FetchRequest, FetchResponse], 15, { ...follower, ...state })).toEqual([0, 0]);
+    expect(await send(FETCH, 15, { ...follower, ...state })).toEqual([0, 0]);
     expect([...quotas.usages()]).toEqual([]);
-    expect(await send([FetchRequest, FetchResponse], 12, follower)).toEqual([1_000, 1_000]);
+    expect(await send(FETCH, 12, follower)).toEqual([1_000, 1_000]);
   });
 });

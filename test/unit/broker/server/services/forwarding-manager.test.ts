@@ -1,10 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { MalformedError } from '../../../../../src/common/base/bytes/byte-reader.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import {
-  DeleteTopicsRequest,
-  DeleteTopicsResponse,
-} from '../../../../../src/common/protocol/messages/20-delete-topics.ts';
+import { DELETE_TOPICS } from '../../../../../src/common/protocol/messages/20-delete-topics.ts';
 import type { EnvelopeRequest } from '../../../../../src/common/protocol/messages/58-envelope.ts';
 import type {
   BrokerToControllerChannel,
@@ -27,8 +24,7 @@ let decide: () => Promise<typeof ANSWER>;
 let decided: RequestContext[];
 
 const handler = defineControllerHandler({
-  request: DeleteTopicsRequest,
-  response: DeleteTopicsResponse,
+  ...DELETE_TOPICS,
   authorize: [],
   handle(context) {
     decided.push(context);

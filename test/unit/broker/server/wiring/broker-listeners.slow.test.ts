@@ -6,21 +6,14 @@ import { connect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ConfigResourceType } from '../../../../../src/broker/metadata/config-resource.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import {
-  MetadataRequest,
-  MetadataResponse,
-} from '../../../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { METADATA } from '../../../../../src/common/protocol/messages/03-metadata.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { WireClient } from '../../../../interop/kafka-comparison/wire-client.ts';
 import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
 import { TestCluster, type TestNode, until } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
 import { askOnce, RawClient } from '../raw-client.ts';
 
-const METADATA = [MetadataRequest, MetadataResponse] as const;
 const MAP = 'listener.security.protocol.map';
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const LOGINS = {
@@ -49,12 +42,7 @@ describe.each([
       value,
     }));
     const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: String(node.id), configs }];
-    const { responses } = await askOnce(
-      node.port,
-      [IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse],
-      1,
-      { resources },
-    );
+    const { responses } = await askOnce(node.port, INCREMENTAL_ALTER_CONFIGS, 1, { resources });
     const { errorCode, errorMessage } = responses[0]!;
     expect(errorCode).toBe(errorMessage === null ? Errors.NONE : Errors.INVALID_REQUEST);
     return errorMessage;

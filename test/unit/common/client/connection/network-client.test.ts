@@ -4,22 +4,18 @@ import { ByteWriter } from '../../../../../src/common/base/bytes/byte-writer.ts'
 import { MemoryLogger, silentLogger } from '../../../../../src/common/base/logger.ts';
 import { ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
 import {
-  type Api,
   ConnectionRefusedError,
   NetworkClient,
 } from '../../../../../src/common/client/connection/network-client.ts';
 import { codecOf } from '../../../../../src/common/protocol/codec.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../../../src/common/protocol/messages/01-fetch.ts';
-import {
-  HeartbeatRequest,
-  HeartbeatResponse,
-} from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
+import { FETCH, FetchResponse } from '../../../../../src/common/protocol/messages/01-fetch.ts';
+import { HEARTBEAT, HeartbeatResponse } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
 import {
   ApiVersionsRequest,
   ApiVersionsResponse,
 } from '../../../../../src/common/protocol/messages/18-api-versions.ts';
-import { VoteRequest, VoteResponse } from '../../../../../src/common/protocol/messages/52-vote.ts';
+import { VOTE } from '../../../../../src/common/protocol/messages/52-vote.ts';
 import { RequestHeader } from '../../../../../src/common/protocol/records/data.ts';
 import { type Input, inVersions, type Message } from '../../../../../src/common/protocol/schema.ts';
 import type { Runtime, Socket } from '../../../../../src/common/runtime/runtime.ts';
@@ -28,15 +24,6 @@ import { freePort } from '../../../../support/free-ports.ts';
 import { FakeSocket, framed } from '../../../broker/server/fake-network.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 
-const HEARTBEAT: Api<typeof HeartbeatRequest, typeof HeartbeatResponse> = {
-  request: HeartbeatRequest,
-  response: HeartbeatResponse,
-};
-const FETCH: Api<typeof FetchRequest, typeof FetchResponse> = {
-  request: FetchRequest,
-  response: FetchResponse,
-};
-const VOTE: Api<typeof VoteRequest, typeof VoteResponse> = { request: VoteRequest, response: VoteResponse };
 const ADDRESS = { host: 'peer', port: 9093 };
 const ALL_VERSIONS = [
   { apiKey: 1, minVersion: 4, maxVersion: 18 },
@@ -340,9 +327,8 @@ describe('a connection that fails', () => {
       maxFrameBytes: 1024,
     });
     for (const host of ['127.0.0.1', 'localhost']) {
-      const api = { request: HeartbeatRequest, response: HeartbeatResponse };
       const to = { host, port: await freePort() };
-      const error = await failure(client.send(to, api, {}, { timeoutMs: 10_000 }));
+      const error = await failure(client.send(to, HEARTBEAT, {}, { timeoutMs: 10_000 }));
       expect(error).toBeInstanceOf(ConnectionRefusedError);
       expect(error.code).toBe(Errors.NETWORK_EXCEPTION);
     }

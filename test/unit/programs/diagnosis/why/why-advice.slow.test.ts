@@ -6,13 +6,10 @@ import {
   type ClusterOptions,
   createCluster,
 } from '../../../../../src/cluster/create-cluster.ts';
+import { METADATA } from '../../../../../src/common/protocol/messages/03-metadata.ts';
 import {
-  MetadataRequest,
-  MetadataResponse,
-} from '../../../../../src/common/protocol/messages/03-metadata.ts';
-import {
-  ConsumerGroupHeartbeatRequest,
-  ConsumerGroupHeartbeatResponse,
+  CONSUMER_GROUP_HEARTBEAT,
+  type ConsumerGroupHeartbeatRequest,
 } from '../../../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { askCoordinator } from '../../../../../src/common/client/cluster/coordinator.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
@@ -241,8 +238,7 @@ function joinSilently(groupId: string, memberId: string, topic: string, pollInte
 function heartbeat(
   body: { groupId: string; memberId: string; memberEpoch: number } & Partial<ConsumerGroupHeartbeatRequest>,
 ) {
-  const api = { request: ConsumerGroupHeartbeatRequest, response: ConsumerGroupHeartbeatResponse };
-  return askCoordinator(client, body.groupId, 'send a heartbeat', api, body, topLevel);
+  return askCoordinator(client, body.groupId, 'send a heartbeat', CONSUMER_GROUP_HEARTBEAT, body, topLevel);
 }
 
 describe('why lag', () => {
@@ -432,7 +428,7 @@ test('why topic: the setting ends the creation on demand', async () => {
   const asking = new ClusterClient(client.runtime, silentLogger, strict.brokers);
   onTestFinished(() => asking.close());
   const body = { topics: [{ name: 'surprise' }], allowAutoTopicCreation: true };
-  await asking.ask('ask', { request: MetadataRequest, response: MetadataResponse }, body, topLevel);
+  await asking.ask('ask', METADATA, body, topLevel);
   await odradek('topic create afterwards', strict);
   expect((await odradek('topic list', strict)).stdout).not.toContain('surprise');
 });

@@ -1,8 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import {
-  CreateAclsRequest,
-  CreateAclsResponse,
-} from '../../../../../../src/common/protocol/messages/30-create-acls.ts';
+import { CREATE_ACLS } from '../../../../../../src/common/protocol/messages/30-create-acls.ts';
 import { NodeRuntime } from '../../../../../../src/common/runtime/node/node-runtime.ts';
 import {
   AclOperationCode,
@@ -50,7 +47,7 @@ describe('odradek acl why', () => {
       { principal: 'User:shop', operation: AclOperationCode.WRITE, permissionType: AclPermission.ALLOW },
       { principal: 'User:guest', operation: AclOperationCode.ALL, permissionType: AclPermission.DENY },
     ].map(each => ({ ...acl, resourceName: 'or', ...each }));
-    const answer = await askOnce(broker.port, [CreateAclsRequest, CreateAclsResponse], 3, { creations });
+    const answer = await askOnce(broker.port, CREATE_ACLS, 3, { creations });
     expect(answer.results.map(({ errorCode }) => errorCode)).toEqual([0, 0]);
   });
 

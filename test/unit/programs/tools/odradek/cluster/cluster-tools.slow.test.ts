@@ -36,10 +36,7 @@ import {
   throttleChanges,
 } from '../../../../../../src/common/client/reassignment/move-throttles.ts';
 import { ReassignmentExecutor } from '../../../../../../src/common/client/reassignment/reassignment-executor.ts';
-import {
-  AlterReplicaLogDirsRequest,
-  AlterReplicaLogDirsResponse,
-} from '../../../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
+import { ALTER_REPLICA_LOG_DIRS } from '../../../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
 import { Errors } from '../../../../../../src/common/protocol/errors.ts';
 
 const runtime = new NodeRuntime();
@@ -465,10 +462,13 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     await fill(kafka, admin, 'orders', [[1]]);
     const broker = (await describeCluster(tool)).brokers.find(({ id }) => id === 2)!;
     const { path } = (await describeLogDirs(tool, broker))[0]!;
-    const api = { request: AlterReplicaLogDirsRequest, response: AlterReplicaLogDirsResponse };
     const dirs = [{ path, topics: [{ name: 'orders', partitions: [0] }] }];
     await expect
-      .poll(async () => (await tool.send('move', broker, api, { dirs })).results[0]!.partitions[0]!.errorCode)
+      .poll(
+        async () =>
+          (await tool.send('move', broker, ALTER_REPLICA_LOG_DIRS, { dirs })).results[0]!.partitions[0]!
+            .errorCode,
+      )
       .toBe(Errors.REPLICA_NOT_AVAILABLE);
     const change = { topic: 'orders', partition: 0, from: [1], to: [2], bytes: 0 };
     await new ReassignmentExecutor(tool, { ...LIMITS, onProgress() {}, onNotice() {} }).execute([
