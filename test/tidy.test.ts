@@ -336,6 +336,7 @@ describe('sources', () => {
     const parts =
       /[\w)?!]\.(local|cutter|roller)\b(?!\.retention)|[{,] (local|cutter|roller)\b[^=;]*\} = [\w.]*log\b/;
     expect(found(outside, parts)).toEqual([]);
+    expect(found(outside, /[lL]og[?!]?\.(compaction|checkpoints|lifeCycle)\b(?!\.lag)/)).toEqual([]);
     expect(found(outside, /\b(LocalLog|LogState|LogCutter|LogRoller)\b/)).toEqual([]);
   });
 

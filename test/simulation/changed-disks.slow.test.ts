@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { prepareCodecs } from '../../src/common/compression/codecs.ts';
 import { loadKafkaConfig } from '../../src/common/config/loader/config-loader.ts';
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
+import { localLogOf } from '../support/local-log-of.ts';
 import { History } from './checkers/history.ts';
 import { Probe } from './checkers/probe.ts';
 import { testNode, testWorld } from './test-world.ts';
@@ -326,7 +327,7 @@ describe('a replica that may lack records is not elected as complete', { timeout
 
   test.each(['/a,/b', '/b'])('if its disk has failed, and the next start has %s', async logDirs => {
     const site = await spread();
-    site.act(() => site.replica(0)!.log!.local.dir.fail(new Error('EIO')));
+    site.act(() => localLogOf(site.replica(0)!.log!).dir.fail(new Error('EIO')));
     await site.until(() => site.leaders[0] === -1);
     await site.stop();
     site.storage.removeTreeSync('/a');

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { invariant } from '../../src/common/base/assert.ts';
 import { Errors } from '../../src/common/protocol/errors.ts';
+import { localLogOf } from '../support/local-log-of.ts';
 import { HandoverTrial } from './handover-trial.ts';
 import { mutants } from './mutants/index.ts';
 import { SICKNESSES, type SicknessKind } from './sick-broker.ts';
@@ -184,7 +185,7 @@ describe('a replica with a broken invariant', { timeout: 120_000 }, () => {
     const victim = victimOf(trial, 'follower');
     const index = role === 'leader' ? victim.id - 1 : victim.id % 3;
     const { log } = victim.server!.services!.replicaManager.partition('watched', index)!;
-    log!.local.assignEpochStartOffset = () => invariant(false, 'TEST', 'broken in an append');
+    localLogOf(log!).assignEpochStartOffset = () => invariant(false, 'TEST', 'broken in an append');
     const lacking = () => [0, 1, 2].filter(each => !trial.partitions[each]!.isr.includes(victim.id));
     // The simulator stops at every logged violation, and this one is intended.
     await expect(trial.run(2_000)).rejects.toThrow('broken in an append');

@@ -51,7 +51,7 @@ export function beginLongAbsence(world: World, random: SimRandom, steps: Scenari
   const comeBack = sendAway(world, random, steps, absence);
   steps.soon(() => {
     const leader = world.nodes.find(node => node !== follower && leads(node, where));
-    if (leader === undefined || (logOn(leader, where)?.local.removals.endOffset ?? 0) <= end) return false;
+    if (leader === undefined || (logOn(leader, where)?.removals.endOffset ?? 0) <= end) return false;
     const successor = random.chance(0.3) ? successorOf(world, leader, where) : undefined;
     if (successor !== undefined) moveLeader(world, steps, where, successor);
     steps.later(random.scaled(10, 500), () => {
@@ -88,7 +88,7 @@ export function beginFalseRemoval(world: World, random: SimRandom, steps: Scenar
     const log = leads(leader, where) ? logOn(leader, where) : undefined;
     if (log === undefined || Number(log.highWatermark) < Number(end) + 10) return false;
     world.sometimes('a false alarm was raised about removals');
-    log.local.removals.onRemoved(log.highWatermark);
+    log.removals.onRemoved(log.highWatermark);
     comeBack();
     troubleCopy(world, random, steps, absence);
     return true;
@@ -133,7 +133,8 @@ function troubleCopy(
     const copy = log && follower.server?.services?.logManager.replacements.of(log);
     const leader = world.nodes.find(node => node.isUp && leads(node, where));
     if (copy === undefined || copy.sizeInBytes === 0 || leader === undefined) return false;
-    if (trouble === 'crashAtSwap' && (log!.local.cleanerCheckpoint !== 0 || copy.local.isDirty)) return false;
+    if (trouble === 'crashAtSwap' && (log!.compaction.cleanerCheckpoint !== 0 || copy.checkpoints.isDirty))
+      return false;
     world.note(
       `${follower.process.name} copies ${where.topic}-${where.partition} anew, and meets: ${trouble}`,
     );

@@ -50,7 +50,7 @@ export class MovedBatch {
   private movesOn(node: ClusterNode): Move[] {
     const moves: Move[] = [];
     for (const { name, log, isLeader } of node.server!.services!.replicaManager.partitions()) {
-      if (log === undefined || isLeader || log.local.isDiskSlow) continue;
+      if (log === undefined || isLeader || log.disk.isDiskSlow) continue;
       if (name.startsWith(`${RETAINED_TOPIC}-`)) continue;
       // Retention and a tier bring further readers and deletions.
       if (log.config.cleanupPolicy.has('delete') || log.logStartOffset > 0) continue;

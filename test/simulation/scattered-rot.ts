@@ -114,7 +114,7 @@ export class ScatteredRot {
       // A closed segment of a leader may be between its check and its upload, where S2 does not hold.
       const segment = log.isTiered && isLeader ? log.segments.active : log.segments.floor(offset);
       const { path } = (segment ?? log.segments.first!).log;
-      if (!node.disk.paths().includes(path) || log.local.isDiskSlow) continue;
+      if (!node.disk.paths().includes(path) || log.disk.isDiskSlow) continue;
       const batch = batchesIn(node.disk, path).find(each => each.lastOffset >= offset);
       if (batch === undefined || batch.nextOffset >= committed) continue;
       const baseOffset = Number(batch.baseOffset);

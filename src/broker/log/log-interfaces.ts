@@ -65,3 +65,30 @@ export type LogDurability = Pick<
 
 /** The two ways in which `tiered/` moves the local start of a log. */
 export type LocalStart = Pick<LogCutter, 'deleteLocalSegments' | 'skipTo'>;
+
+// The interfaces below serve only the folders of `log/` that work on whole logs.
+
+/** The progress of `cleaner/` in a log, and the manifest in which it announces the segments that it replaces. */
+export type LogCompaction = Pick<LocalLog, 'cleanerCheckpoint' | 'changesDone' | 'manifest'>;
+
+/** How much of a log is durable, how much of that `directories/` has recorded, and the pause until both agree. */
+export type LogCheckpoints = Pick<
+  LocalLog,
+  | 'recoveryPoint'
+  | 'checkpointedRecoveryPoint'
+  | 'checkpointedStartOffset'
+  | 'syncStart'
+  | 'isSyncingStart'
+  | 'owesSync'
+  | 'isDirty'
+  | 'lastFlushTimeMs'
+  | 'manifest'
+  | 'pauseAppends'
+  | 'untilStored'
+>;
+
+/** The ways in which `directories/` takes a log out of service. */
+export type LogLifeCycle = Pick<
+  LocalLog,
+  'isClosing' | 'closeNow' | 'closeFiles' | 'markOffline' | 'moveAside' | 'retireTo'
+>;

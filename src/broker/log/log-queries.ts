@@ -12,7 +12,7 @@ import {
 } from './read/log-offset-lookup.ts';
 import { type ReadSteps, runInTurns } from './segment/read-steps.ts';
 import { SegmentGoneError } from './segment/segment-indexes.ts';
-import type { AbortedTxn } from './segment/transaction-index.ts';
+import type { AbortedTxn, TransactionIndex } from './segment/transaction-index.ts';
 
 /** Reads one log for clients and followers: records, offsets by timestamp, aborted transactions. */
 export class LogQueries {
@@ -111,5 +111,13 @@ export class LogQueries {
     } catch (error) {
       throw local.dir.storageError(error);
     }
+  }
+
+  /** See {@link withTransactionIndex}. */
+  withTransactionIndex<T>(
+    segment: LogSegment,
+    steps: (index: TransactionIndex) => ReadSteps<T>,
+  ): ReadSteps<T | undefined> {
+    return withTransactionIndex(this.local, segment, steps);
   }
 }

@@ -15,10 +15,13 @@ import type { LoadedLog } from './recovery/log-loader.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from './read/log-offset-lookup.ts';
 import type {
   LocalStart,
+  LogCheckpoints,
+  LogCompaction,
   LogCompleteness,
   LogDirectoryErrors,
   LogDisk,
   LogDurability,
+  LogLifeCycle,
   LogReaders,
   LogRepairs,
   LogStart,
@@ -91,10 +94,14 @@ export class UnifiedLog {
   readonly durability: LogDurability;
   readonly localStart: LocalStart;
 
-  // The parts, for the code in `log/`.
-  readonly local: LocalLog;
+  // For the code in `log/`.
+  readonly compaction: LogCompaction;
+  readonly checkpoints: LogCheckpoints;
+  readonly lifeCycle: LogLifeCycle;
   readonly roller: LogRoller;
   readonly cutter: LogCutter;
+
+  private readonly local: LocalLog;
   private readonly appender: LogAppender;
 
   constructor(environment: UnifiedLogEnvironment, dir: LogDirectoryState, loaded: LoadedLog) {
@@ -113,6 +120,7 @@ export class UnifiedLog {
     this.manifest = local.manifest;
     this.dir = dir;
     this.disk = this.writes = this.readers = this.completeness = this.repairs = this.durability = local;
+    this.compaction = this.checkpoints = this.lifeCycle = local;
     this.start = this.localStart = this.cutter;
     this.appender = new LogAppender(local, this.roller, this.cutter);
     this.queries = new LogQueries(local);

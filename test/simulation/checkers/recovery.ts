@@ -3,6 +3,7 @@ import { offsetByTimestamp } from '../../../src/broker/log/read/log-offset-looku
 import { runNow } from '../../../src/broker/log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
+import { localLogOf } from '../../support/local-log-of.ts';
 import { turnReads } from '../../support/turn-reads.ts';
 import type { WorldView } from '../simulation-types.ts';
 import { Findings, type Violation } from './checker.ts';
@@ -140,7 +141,7 @@ function checkLog(
     const expected = records.find(
       ({ offset, timestamp }) => timestamp >= target && offset >= log.logStartOffset,
     );
-    const answer = runNow(offsetByTimestamp(log.local, target, log.logEndOffset))?.offset;
+    const answer = runNow(offsetByTimestamp(localLogOf(log), target, log.logEndOffset))?.offset;
     if (answer !== expected?.offset)
       findings.add(
         'S3',

@@ -1,6 +1,7 @@
 import type { BrokerLogManager } from '../../../src/broker/server/services/broker-log-manager.ts';
 import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
 import { max64, type Offset } from '../../../src/common/base/int64.ts';
+import { localLogOf } from '../../support/local-log-of.ts';
 import { isTemporary, missingFrom, validBatches } from '../../support/valid-batches.ts';
 import type { SimNode, WorldView } from '../simulation-types.ts';
 
@@ -68,7 +69,7 @@ export class ValidBatchProbe {
     const mayLose = world.options.lossAllowed || world.options.uncleanElection;
     for (const log of logManager.corruption.logs) {
       if (corruptLogs.has(log) || log.corruption.all.length === 0) continue;
-      if (!isWaiting(log) && (mayLose || log.local.mayBeCompacted)) continue;
+      if (!isWaiting(log) && (mayLose || localLogOf(log).mayBeCompacted)) continue;
       const endOffset = isWaiting(log) ? Infinity : log.highWatermark;
       corruptLogs.set(log, { segments: this.segmentsUnder(log.directory), endOffset });
     }
@@ -88,7 +89,7 @@ export class ValidBatchProbe {
     for (const old of this.repairing) {
       const log = logManager.getLog(old.topicPartition);
       // Only the copy of a repair raises the count. A follower's copy from its leader begins at 0.
-      if (log === undefined || log.local.removals.count <= old.local.removals.count) continue;
+      if (log === undefined || log.removals.count <= old.removals.count) continue;
       const kept = new Set(offsetsOf(this.node, log));
       const isCompactedAway = (offset: Offset): boolean =>
         this.world.nodes.some(node => {

@@ -148,7 +148,7 @@ const TIERED_READER_THINK_MS = 1_500;
 function lookForCompaction(world: WorldView): void {
   for (const { server } of world.nodes) {
     for (const { log } of server?.services?.replicaManager.partitions() ?? []) {
-      if ((log?.local.cleanerCheckpoint ?? 0) > 0) world.sometimes('a log was compacted');
+      if ((log?.compaction.cleanerCheckpoint ?? 0) > 0) world.sometimes('a log was compacted');
     }
   }
 }

@@ -24,7 +24,7 @@ export interface CleanableRange {
  */
 export function cleanableRange(log: UnifiedLog, nowMs: number): CleanableRange {
   const { segments, config, logStartOffset } = log;
-  const checkpoint = log.local.cleanerCheckpoint ?? logStartOffset;
+  const checkpoint = log.compaction.cleanerCheckpoint ?? logStartOffset;
   const isUsable = checkpoint >= logStartOffset && checkpoint <= log.logEndOffset;
   const firstDirtyOffset = isUsable ? checkpoint : logStartOffset;
   const { active } = segments;

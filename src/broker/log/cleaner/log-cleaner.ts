@@ -143,7 +143,7 @@ export class LogCleaner {
     try {
       return cleanableRange(log, this.environment.runtime.clock.wallMs());
     } catch (error) {
-      const storageError = log.local.dir.storageError(error);
+      const storageError = log.dir.storageError(error);
       // An error in one log must not stop the compaction of others.
       if (!(storageError instanceof KafkaError)) this.fail(log, storageError);
       return undefined;
@@ -155,10 +155,10 @@ export class LogCleaner {
     const range = this.isWanted(log) && allowsCompaction(log.config) ? this.rangeOf(log) : undefined;
     if (range === undefined || range.cleanableBytes === 0) return;
     let isNoted: Promise<boolean> | undefined;
-    if (log.local.cleanerCheckpoint === undefined) {
+    if (log.compaction.cleanerCheckpoint === undefined) {
       // Compaction leaves gaps between segments. An entry in the checkpoint tells recovery that they are not lost
       // records.
-      log.local.cleanerCheckpoint = range.firstDirtyOffset;
+      log.compaction.cleanerCheckpoint = range.firstDirtyOffset;
       isNoted = this.logs.writeCheckpoint(log.logDirectory);
     }
     const memory = this.idleMemories.pop() ?? new MapMemory();
@@ -171,7 +171,7 @@ export class LogCleaner {
     const finished = Promise.resolve(isNoted)
       .then(isWritten => {
         if (isWritten !== false) return cleaning.run();
-        log.local.cleanerCheckpoint = undefined;
+        log.compaction.cleanerCheckpoint = undefined;
         throw new CleaningAbortedError('the cleaner checkpoint cannot be written');
       })
       .then(
@@ -190,7 +190,7 @@ export class LogCleaner {
 
   private finish(log: UnifiedLog, range: CleanableRange, summary: CleaningSummary, startMs: number): void {
     const { endOffset, ...counts } = summary;
-    log.local.cleanerCheckpoint = endOffset;
+    log.compaction.cleanerCheckpoint = endOffset;
     void this.logs.writeCheckpoint(log.logDirectory);
     this.logger.info('a log was compacted', {
       log: log.directory,

@@ -1,6 +1,5 @@
 import { add64, diff64, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import { CLEANED_SUFFIX } from '../format/log-file-names.ts';
-import { withTransactionIndex } from '../read/aborted-transactions.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
 import { compareOffsetSums, emptyOffsetSum } from '../segment/offset-sum.ts';
 import { type ReadSteps, runInTurns } from '../segment/read-steps.ts';
@@ -158,8 +157,8 @@ export class LogCleaning {
 
   /** Runs one step in a worker, then waits if the rate limit requires it. */
   private async step(input: CleanerStep): Promise<Exclude<CleanerStepResult, { kind: 'failed' }>> {
-    const { runtime } = this.log.local.environment;
-    const changes = this.log.local.changesDone();
+    const { runtime } = this.log.environment;
+    const changes = this.log.compaction.changesDone();
     if (changes !== undefined) await changes.then(() => this.check());
     const startMs = runtime.clock.monotonicMs();
     const result = (await runtime.executor.run(CLEANER_TASK, input)) as CleanerStepResult;
@@ -172,7 +171,7 @@ export class LogCleaning {
       const corrupt = this.log.segments.all.find(each => each.log.path === path);
       if (corrupt !== undefined) this.log.corruption.suspect(corrupt, position, 'cleaner');
       if (code === undefined || HARMLESS_CODES.has(code)) throw new CleaningAbortedError(message);
-      throw this.log.local.dir.storageError(Object.assign(new Error(message), { code }));
+      throw this.log.dir.storageError(Object.assign(new Error(message), { code }));
     }
     if (result.kind !== 'done') {
       await this.tools.throttle.pass(result.bytes, startMs);
@@ -192,7 +191,7 @@ export class LogCleaning {
     return {
       memory: memory.take(slots * OFFSET_MAP_ENTRY_BYTES),
       slots,
-      secret: drawSecret(this.log.local.environment.runtime.random),
+      secret: drawSecret(this.log.environment.runtime.random),
       firstOffset: firstDirtyOffset,
       entries: 0,
       entriesMax: Math.min(Math.floor(slots * loadFactor), slots - 1),
@@ -237,7 +236,7 @@ export class LogCleaning {
   private async lastBatches({ secret }: OffsetMapState): Promise<OffsetMapState> {
     const producers = [...this.log.producerState.activeProducers.values()];
     const batches = LastBatches.withRoomFor(producers.length, secret);
-    await this.log.local.environment.runtime.turns.background.each(
+    await this.log.environment.runtime.turns.background.each(
       producers,
       ({ producerId, producerEpoch, lastBatch }) =>
         batches.add({ producerId, producerEpoch, lastOffset: lastBatch?.lastOffset }),
@@ -256,7 +255,7 @@ export class LogCleaning {
       // A corrupt entry must not keep the pass in its place.
       return max64(end, add64(from, 1));
     }
-    const end = await this.lookUp(segment, withTransactionIndex(log.local, segment, findEnd));
+    const end = await this.lookUp(segment, log.queries.withTransactionIndex(segment, findEnd));
     const aborted = await log.queries.collectAbortedTxns(from, end).finally(() => this.check());
     this.transactions = withAborted(this.transactions, aborted);
     return end;
@@ -268,7 +267,7 @@ export class LogCleaning {
       if (result !== undefined) return result;
     } catch (error) {
       this.check();
-      if (!segment.deleted) throw this.log.local.dir.storageError(error);
+      if (!segment.deleted) throw this.log.dir.storageError(error);
     }
     throw new CleaningAbortedError('a segment was changed or deleted while it was compacted');
   }
@@ -307,7 +306,7 @@ export class LogCleaning {
 
   private async cleanGroup(group: readonly LogSegment[], tables: Tables): Promise<void> {
     const { log } = this;
-    const { manifest } = log.local;
+    const { manifest } = log.compaction;
     if (group.length === 1 && group[0]!.writtenBytes === 0) return;
     let target: StepTarget = {
       directory: log.directory,
@@ -321,7 +320,7 @@ export class LogCleaning {
     try {
       for (const segment of group) target = await this.copy(segment, tables, target);
       await this.step({ kind: 'finish', target });
-      if (this.removedEnd > 0) await log.local.removals.announce(this.removedEnd);
+      if (this.removedEnd > 0) await log.removals.announce(this.removedEnd);
       manifest.hasGaps = true;
       manifest.replacing = [...new Set([...manifest.replacing, ...group.map(each => each.baseOffset)])];
       if (!(await manifest.write())) throw new CleaningAbortedError('the manifest cannot be written');
@@ -340,7 +339,7 @@ export class LogCleaning {
   private async copy(segment: LogSegment, tables: Tables, before: StepTarget): Promise<StepTarget> {
     const { log } = this;
     const endOffset = this.range.firstUncleanableOffset;
-    const nowMs = this.log.local.environment.runtime.clock.wallMs();
+    const nowMs = this.log.environment.runtime.clock.wallMs();
     const { deleteRetentionMs } = log.config;
     const recorded = segment.offsetSum;
     let sourceSum = emptyOffsetSum();
@@ -376,7 +375,7 @@ export class LogCleaning {
       throw new CleaningAbortedError('a follower has begun to fetch that needs tombstones or markers');
     if (!log.cutter.replaceSegments(group, target.baseOffset, filesOf(target)))
       throw new CleaningAbortedError('segments were deleted while they were compacted');
-    if (removedEnd > 0) log.local.removals.onRemoved(removedEnd);
+    if (removedEnd > 0) log.removals.onRemoved(removedEnd);
     for (const segment of group) this.bytesBefore += segment.writtenBytes;
     this.bytesAfter += target.logBytes;
   }
@@ -384,13 +383,13 @@ export class LogCleaning {
   /** Removes the `.cleaned` files of an incomplete group, unless the whole directory is gone. */
   private removeCleaned({ baseOffset }: StepTarget): void {
     const { log } = this;
-    const { environment } = log.local;
+    const { environment } = log;
     if (log.isOffline || log.life === -1) return;
     try {
       const segment = new LogSegment(environment, log.directory, baseOffset, NEW_SEGMENT_FILES, 0, 0);
       for (const { path } of segment.files) environment.disk.removeFileSync(path + CLEANED_SUFFIX);
     } catch (error) {
-      throw log.local.dir.storageError(error);
+      throw log.dir.storageError(error);
     }
   }
 }

@@ -43,8 +43,8 @@ export async function writeCleanStop(
   logs: readonly UnifiedLog[],
 ): Promise<void> {
   const entries = logs.flatMap(
-    ({ topicId, topicPartition, logStartOffset, highWatermark, logEndOffset, local }) => {
-      const isExact = local.isHighWatermarkExact && highWatermark < logEndOffset;
+    ({ topicId, topicPartition, logStartOffset, highWatermark, logEndOffset, completeness }) => {
+      const isExact = completeness.isHighWatermarkExact && highWatermark < logEndOffset;
       const fields = [topicPartition.partition, logStartOffset, highWatermark, logEndOffset, Number(isExact)];
       return topicId === undefined ? [] : `${topicId} ${fields.join(' ')}`;
     },

@@ -107,14 +107,14 @@ export class FutureLogs {
     const { disk } = this.environment;
     const path = `${target.path}/${logDirectoryName(topicPartition)}`;
     const swap = (): UnifiedLog => {
-      future.local.removals.copyNow(current.local.removals);
-      future.local.closeNow();
+      future.removals.copyNow(current.removals);
+      future.lifeCycle.closeNow();
       disk.renameSync(future.directory, path);
       disk.syncDirectorySync(target.path);
       const moved = reopenSuccessor(this.environment, current, future, target.state);
       moved.producerState.takeOver(current.producerState);
-      moved.local.removals.takeOver(current.local.removals);
-      moved.local.cleanerCheckpoint = current.local.cleanerCheckpoint;
+      moved.removals.takeOver(current.removals);
+      moved.compaction.cleanerCheckpoint = current.compaction.cleanerCheckpoint;
       takeOver(moved, current);
       return moved;
     };
@@ -130,7 +130,7 @@ export class FutureLogs {
   private setAside(log: UnifiedLog, directory: LogDirectory): void {
     const path = `${directory.path}/${deleteDirectoryName(log.topicPartition, uniqueId(this.environment))}`;
     try {
-      log.local.moveAside(path);
+      log.lifeCycle.moveAside(path);
     } catch (error) {
       // The old directory has just gone offline. If it comes back, the newer of the two logs is kept.
       if (!(error instanceof KafkaError)) throw error;

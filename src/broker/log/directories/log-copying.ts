@@ -61,19 +61,19 @@ export function reopenSuccessor(
     remoteStart: successor.logEndOffset === current.logEndOffset && environment.hasTier ? 'given' : undefined,
   });
   const log = new UnifiedLog(environment, state, loaded);
-  log.local.lossEpochs = current.local.lossEpochs;
+  log.completeness.lossEpochs = current.completeness.lossEpochs;
   return log;
 }
 
 /** Gives `log` the rest of the state that `from` has only in memory. Both have the same history and the same end. */
 export function takeOver(log: UnifiedLog, from: UnifiedLog): void {
   for (const { epoch, startOffset } of from.epochEntries) {
-    if (epoch > (log.latestEpoch ?? -1)) log.local.assignEpochStartOffset(epoch, startOffset);
+    if (epoch > (log.latestEpoch ?? -1)) log.assignEpochStartOffset(epoch, startOffset);
   }
-  log.local.isHighWatermarkExact = from.local.isHighWatermarkExact;
-  log.local.lacksCommittedRecords = from.local.lacksCommittedRecords;
+  log.completeness.isHighWatermarkExact = from.completeness.isHighWatermarkExact;
+  log.completeness.lacksCommittedRecords = from.completeness.lacksCommittedRecords;
   log.updateHighWatermark(from.highWatermark);
-  if (from.local.readLimit !== undefined) log.local.readLimit?.takeOver(from.local.readLimit);
+  if (from.readers.readLimit !== undefined) log.readers.readLimit?.takeOver(from.readers.readLimit);
 }
 
 /** Appends records to `successor`, which will replace `current`. Resolves with the byte count once they are written. */
@@ -86,7 +86,7 @@ export async function appendCopied(
   const records = Buffer.concat(parts);
   await new Promise<void>((resolve, reject) => {
     const info = successor.appendAsFollower(records);
-    successor.local.writeStaged();
+    successor.writes.writeStaged();
     info.onWritten(error => (error === undefined ? resolve() : reject(error)));
   });
   // The successor has no high watermark, and would otherwise keep all its ended transactions in memory.
@@ -109,8 +109,8 @@ export function copyRestNow(current: UnifiedLog, successor: UnifiedLog): boolean
     }
     const before = successor.logEndOffset;
     successor.appendAsFollower(Buffer.concat(parts));
-    successor.local.finishAppends();
+    successor.writes.finishAppends();
     if (successor.logEndOffset === before) return false;
   }
-  return current.stagedEndOffset === successor.logEndOffset && !successor.local.isDiskSlow;
+  return current.stagedEndOffset === successor.logEndOffset && !successor.disk.isDiskSlow;
 }

@@ -76,6 +76,6 @@ export function describeLog(log: UnifiedLog, registry: LogRegistry, withHolds = 
 function heldBytes(log: UnifiedLog, { deletion, from, upTo }: HeldRecords): number {
   if (deletion === 'tombstones') return -1;
   if (deletion === 'retention' && from === WHOLE_LOG && !log.config.cleanupPolicy.has('delete')) return 0;
-  const first = deletion === 'compaction' ? max64(from, log.local.cleanerCheckpoint ?? 0) : from;
+  const first = deletion === 'compaction' ? max64(from, log.compaction.cleanerCheckpoint ?? 0) : from;
   return log.segments.overlapping(first, upTo).reduce((sum, { writtenBytes }) => sum + writtenBytes, 0);
 }

@@ -99,7 +99,7 @@ export class LogDirectories {
 
   private onFailed(path: string, error: Error): void {
     this.logger.error('a log directory is offline', { logDir: path, error });
-    for (const log of this.registry.allIn(path)) log.local.markOffline();
+    for (const log of this.registry.allIn(path)) log.lifeCycle.markOffline();
     this.options.onLogDirFailure?.(path, error, this.online.length);
   }
 

@@ -104,21 +104,21 @@ export async function loadLogDirectory(
       continue;
     }
     const log = new UnifiedLog(environment, directory.state, content);
-    log.local.checkpointedRecoveryPoint = options.recoveryPoint;
-    log.local.checkpointedStartOffset = logStartOffsets.get(key);
+    log.checkpoints.checkpointedRecoveryPoint = options.recoveryPoint;
+    log.checkpoints.checkpointedStartOffset = logStartOffsets.get(key);
     // The next checkpoint will omit this log. The removal of its earlier segments must be on disk by then.
-    if (!log.isTiered && log.local.checkpointedStartOffset === log.segments.first!.baseOffset)
-      void log.local.syncStart();
+    if (!log.isTiered && log.checkpoints.checkpointedStartOffset === log.segments.first!.baseOffset)
+      void log.checkpoints.syncStart();
     log.updateHighWatermark(highWatermarks.get(key) ?? 0);
-    log.local.lacksCommittedRecords = (highWatermarks.get(key) ?? 0) > log.logEndOffset;
-    for (const epoch of lossEpochs.get(key) ?? []) log.local.noteLoss(epoch);
-    log.local.isHighWatermarkExact =
+    log.completeness.lacksCommittedRecords = (highWatermarks.get(key) ?? 0) > log.logEndOffset;
+    for (const epoch of lossEpochs.get(key) ?? []) log.completeness.noteLoss(epoch);
+    log.completeness.isHighWatermarkExact =
       kind === 'current' && directory.exactHighWatermarks.get(key) === log.highWatermark;
     const { cleanedUpTo } = content;
     // Records at the end of the log are not compacted, even if the checkpoint is higher than the log's end.
     if (kind === 'current' && cleanedUpTo !== undefined)
-      log.local.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
-    if (log.local.owesSync) unsynced.push(log);
+      log.compaction.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
+    if (log.checkpoints.owesSync) unsynced.push(log);
     found.onLog(log);
     loaded.push(log);
     if (isOver()) await runtime.turns.loads.next();
@@ -127,8 +127,8 @@ export async function loadLogDirectory(
   while (unsynced.length > 0) await Promise.all(unsynced.splice(0, FLUSHES_AT_ONCE).map(log => log.flush()));
   // A flush waits for held appends, so on a full disk an earlier hold would keep the broker from starting.
   for (const log of loaded) {
-    const lowered = log.local.manifest.truncateTo(log.logEndOffset);
-    if (lowered !== undefined) log.local.pauseAppends(lowered);
+    const lowered = log.checkpoints.manifest.truncateTo(log.logEndOffset);
+    if (lowered !== undefined) log.checkpoints.pauseAppends(lowered);
   }
   logger.info('logs loaded', {
     logDir: directory.path,

@@ -190,14 +190,15 @@ export class LogDirectory {
   writeRecoveryPoints(): Promise<void> {
     const lowered: (readonly [log: UnifiedLog, offset: Offset])[] = [];
     const addEntries = (log: UnifiedLog, add: AddOffset): void => {
-      const { topicPartition, recoveryPoint } = log.local;
+      const { topicPartition } = log;
+      const { recoveryPoint } = log.checkpoints;
       // Until the write is confirmed, a crash can leave either recovery point on disk. Remember the higher one.
-      if (recoveryPoint < log.local.checkpointedRecoveryPoint) lowered.push([log, recoveryPoint]);
-      else log.local.checkpointedRecoveryPoint = recoveryPoint;
+      if (recoveryPoint < log.checkpoints.checkpointedRecoveryPoint) lowered.push([log, recoveryPoint]);
+      else log.checkpoints.checkpointedRecoveryPoint = recoveryPoint;
       add(topicPartition, recoveryPoint);
     };
     return this.write(this.recoveryPoints, addEntries, () => {
-      for (const [log, offset] of lowered) log.local.checkpointedRecoveryPoint = offset;
+      for (const [log, offset] of lowered) log.checkpoints.checkpointedRecoveryPoint = offset;
     });
   }
 
@@ -206,13 +207,17 @@ export class LogDirectory {
     const written: (readonly [log: UnifiedLog, offset: Offset])[] = [];
     const addEntries = (log: UnifiedLog, add: AddOffset): void => {
       const { logStartOffset } = log;
-      if (log.isTiered || log.local.isSyncingStart || logStartOffset !== log.segments.first!.baseOffset) {
+      if (
+        log.isTiered ||
+        log.checkpoints.isSyncingStart ||
+        logStartOffset !== log.segments.first!.baseOffset
+      ) {
         written.push([log, logStartOffset]);
         add(log.topicPartition, logStartOffset);
-      } else log.local.checkpointedStartOffset = undefined;
+      } else log.checkpoints.checkpointedStartOffset = undefined;
     };
     return this.write(this.logStartOffsets, addEntries, () => {
-      for (const [log, offset] of written) log.local.checkpointedStartOffset = offset;
+      for (const [log, offset] of written) log.checkpoints.checkpointedStartOffset = offset;
     });
   }
 
@@ -221,14 +226,14 @@ export class LogDirectory {
     await Promise.all([
       this.write(this.highWatermarks, (log, add) => add(log.topicPartition, log.highWatermark)),
       this.write(this.lossEpochs, (log, add) => {
-        for (const epoch of log.local.lossEpochs) add(log.topicPartition, Number(epoch));
+        for (const epoch of log.completeness.lossEpochs) add(log.topicPartition, Number(epoch));
       }),
     ]);
   }
 
   writeCleanerOffsets(): Promise<void> {
     return this.write(this.cleanerOffsets, (log, add) => {
-      const { cleanerCheckpoint } = log.local;
+      const { cleanerCheckpoint } = log.compaction;
       if (cleanerCheckpoint !== undefined) add(log.topicPartition, cleanerCheckpoint);
     });
   }
@@ -263,7 +268,7 @@ export class LogDirectory {
   writeCleanShutdownMarker(brokerEpoch: BrokerEpoch, logs: readonly UnifiedLog[]): Promise<void> {
     if (this.hasUnrecoveredLog) return Promise.resolve();
     const exact = logs
-      .filter(log => log.local.isHighWatermarkExact && log.highWatermark < log.logEndOffset)
+      .filter(log => log.completeness.isHighWatermarkExact && log.highWatermark < log.logEndOffset)
       .map(log => `"${topicPartitionKey(log.topicPartition)}":${log.highWatermark}`);
     const list = exact.length === 0 ? '' : `,"exactHighWatermarks":{${exact.join()}}`;
     const content = Buffer.from(`{"version":0,"brokerEpoch":${brokerEpoch}${list}}`);

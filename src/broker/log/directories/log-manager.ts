@@ -275,9 +275,9 @@ export class LogManager {
         const write = () => this.checkpointOf('writeRecoveryPoints', directory.path);
         const lowered = this.registry
           .checkpointedIn(directory.path)
-          .filter(({ local }) => local.checkpointedRecoveryPoint > local.recoveryPoint);
+          .filter(({ checkpoints }) => checkpoints.checkpointedRecoveryPoint > checkpoints.recoveryPoint);
         if (lowered.length > 0 && !(await write()))
-          for (const { local } of lowered) local.pauseAppends(local.untilStored(write));
+          for (const { checkpoints } of lowered) checkpoints.pauseAppends(checkpoints.untilStored(write));
       } catch (error) {
         this.logger.error('a log directory cannot be loaded', { logDir: directory.path, error });
         directory.state.fail(error as Error);
@@ -321,8 +321,8 @@ export class LogManager {
 
   /** A log may not roll for days, and until then nothing would show the loss of a closed segment. */
   private async writeOwedManifests(): Promise<void> {
-    for (const { local } of [...this.allLogs])
-      if (local.manifest.isOwed && !local.isClosing) await local.manifest.write();
+    for (const { manifest, lifeCycle } of [...this.allLogs])
+      if (manifest.isOwed && !lifeCycle.isClosing) await manifest.write();
   }
 
   /** Applies changed values of {@link LogManagerOptions} now, instead of at the next periodic check. */
@@ -424,9 +424,9 @@ export class LogManager {
       // The checkpoints may still have entries of a deleted partition with the same name. Remove them before any
       // append.
       if (directory.checkpointsName(topicPartition))
-        log.local.pauseAppends(this.directories.writeCheckpoints(directory));
-      const lowered = log.local.manifest.truncateTo(log.logEndOffset);
-      if (lowered !== undefined) log.local.pauseAppends(lowered);
+        log.checkpoints.pauseAppends(this.directories.writeCheckpoints(directory));
+      const lowered = log.checkpoints.manifest.truncateTo(log.logEndOffset);
+      if (lowered !== undefined) log.checkpoints.pauseAppends(lowered);
       if (!isNew && topicId !== undefined) log.assignTopicId(topicId);
       log.updateConfig(loaded.config);
       this.register(directory, log);
@@ -481,7 +481,7 @@ export class LogManager {
         log,
         log.isFuture ? 'a move is cancelled' : 'the replica is removed from this broker',
       );
-    log.local.retireTo(path);
+    log.lifeCycle.retireTo(path);
     if (stray) this.keptIn(directory).add(path);
     else void this.removeLater(path, log.config.fileDeleteDelayMs, directory, { isTopicDeleted });
     // Remove the entries of this partition from the checkpoints, so that a new partition of the same name does not get
@@ -510,7 +510,7 @@ export class LogManager {
 
   private removeReplaced(log: UnifiedLog, directory: LogDirectory, reason: string, delayMs: number) {
     this.reportDeletion(log, reason);
-    return this.removeLater(log.directory, delayMs, directory, { before: () => log.local.closeFiles() });
+    return this.removeLater(log.directory, delayMs, directory, { before: () => log.lifeCycle.closeFiles() });
   }
 
   /** Resolves when the directory is gone, or has failed. It never settles if the broker stops first. */
@@ -687,8 +687,8 @@ export class LogManager {
     for (const log of [...this.registry.current]) {
       if (isOver()) await background.next();
       if (this.stopped) return;
-      const waitedMs = this.runtime.clock.monotonicMs() - log.local.lastFlushTimeMs;
-      if (log.isOffline || !log.local.isDirty || waitedMs < log.config.flushMs) continue;
+      const waitedMs = this.runtime.clock.monotonicMs() - log.checkpoints.lastFlushTimeMs;
+      if (log.isOffline || !log.checkpoints.isDirty || waitedMs < log.config.flushMs) continue;
       await log.flush().catch(() => {});
     }
   }

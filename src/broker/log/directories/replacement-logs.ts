@@ -140,11 +140,11 @@ export class ReplacementLogs {
     // Writes that are under way cannot create files in a directory that has another name.
     const path = `${logDir}/${deleteDirectoryName(log.topicPartition, uniqueId(this.environment))}`;
     if (state.isOffline) {
-      log.local.markOffline();
+      log.lifeCycle.markOffline();
       return;
     }
     try {
-      log.local.retireTo(path);
+      log.lifeCycle.retireTo(path);
     } catch (error) {
       // The log directory has just gone offline.
       if (error instanceof KafkaError) return;
@@ -162,7 +162,7 @@ export class ReplacementLogs {
     await this.replacements.get(current)?.flush();
     await current.settled();
     if (this.owner.isCleaning(current)) return false;
-    current.local.cleanerCheckpoint = 0;
+    current.compaction.cleanerCheckpoint = 0;
     try {
       await directory.writeCleanerOffsets();
     } catch (error) {
@@ -178,7 +178,7 @@ export class ReplacementLogs {
   promote(current: UnifiedLog, { isRepair = false } = {}): UnifiedLog {
     const replacement = this.replacements.get(current)!;
     invariant(
-      replacement.logEndOffset >= current.stagedEndOffset && current.local.cleanerCheckpoint === 0,
+      replacement.logEndOffset >= current.stagedEndOffset && current.compaction.cleanerCheckpoint === 0,
       'R14',
       () =>
         `the copy of ${current.directory} ends at ${replacement.logEndOffset}, the log at ${current.stagedEndOffset}`,
@@ -192,24 +192,24 @@ export class ReplacementLogs {
     const retired = isRepair ? deleteDirectoryName(topicPartition, id) : old;
     if (isRepair) {
       // The batches show neither the epochs nor the producers whose records are gone.
-      replacement.local.leaderEpochCache.clear();
+      replacement.epochs.clear();
       for (const { epoch, startOffset } of current.epochEntries)
-        replacement.local.leaderEpochCache.assign(epoch, startOffset);
+        replacement.epochs.assign(epoch, startOffset);
       replacement.producerState.recall(current.producerState.activeProducers);
     }
     const swap = (): UnifiedLog => {
-      replacement.local.closeNow();
-      current.local.moveAside(`${directory.path}/${aside}`);
+      replacement.lifeCycle.closeNow();
+      current.lifeCycle.moveAside(`${directory.path}/${aside}`);
       disk.renameSync(replacement.directory, path);
       disk.syncDirectorySync(directory.path);
       moveSetAside(this.environment, current.directory, path);
-      if (retired !== aside) current.local.moveAside(`${directory.path}/${retired}`);
+      if (retired !== aside) current.lifeCycle.moveAside(`${directory.path}/${retired}`);
       return reopenSuccessor(this.environment, current, replacement, directory.state);
     };
     const log = directory.state.onDisk(() => directory.state.onLoop(replacement.directory, swap));
     log.producerState.takeOver(replacement.producerState);
-    log.local.removals.takeOver(replacement.local.removals);
-    log.local.cleanerCheckpoint = 0;
+    log.removals.takeOver(replacement.removals);
+    log.compaction.cleanerCheckpoint = 0;
     if (isRepair) takeOver(log, current);
     else log.updateHighWatermark(max64(replacement.highWatermark, current.highWatermark));
     this.replacements.delete(current);
@@ -229,7 +229,7 @@ export class ReplacementLogs {
         });
     } else {
       running.delete(current);
-      current.local.closeFiles();
+      current.lifeCycle.closeFiles();
       this.owner.keptIn(directory).add(current.directory);
     }
     void this.directories.writeCheckpoints(directory);

@@ -14,6 +14,7 @@ import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../../src/common/record/stored-batch.ts';
 import type { Partition } from '../../../../src/broker/replication/partition/partition.ts';
 import { brokerConfig } from '../../../support/broker-config.ts';
+import { localLogOf } from '../../../support/local-log-of.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
 import { batchOf, LOG_CONFIG, openManager } from '../log/log-fixture.ts';
@@ -45,7 +46,7 @@ export class Replica {
     this.isLeader = true;
     this.leaderEpoch = epoch;
     this.leaderEpochStartOffset = this.log.logEndOffset;
-    this.log.local.assignEpochStartOffset(epoch, this.log.logEndOffset);
+    localLogOf(this.log).assignEpochStartOffset(epoch, this.log.logEndOffset);
     return this;
   }
 

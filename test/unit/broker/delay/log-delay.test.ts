@@ -127,7 +127,7 @@ describe('a log with a delay', () => {
     append(before);
     const opened = await restarted(before, 7_000);
     commit(opened);
-    await opened.log.local.readLimit!.refresh();
+    await opened.log.readers.readLimit!.refresh();
     expect(opened.log.upperBound('highWatermark')).toBe(1);
     expect(await at(opened, 3_000)).toBe(1);
     expect(await at(opened, 3_000 + LATE_MS)).toBe(2);
@@ -213,7 +213,7 @@ describe('a change of the delay', () => {
     for (let count = 0; count < 60; count++) append(opened, { timestamp: NOW_MS + HOUR_MS - count });
     setDelay(opened, 1_000);
     append(opened);
-    await opened.log.local.readLimit!.refresh();
+    await opened.log.readers.readLimit!.refresh();
     expect(opened.log.upperBound('highWatermark')).toBe(60);
     expect(await at(opened, 1_000)).toBe(60);
     expect(await at(opened, 1_000 + LATE_MS)).toBe(61);
@@ -231,7 +231,7 @@ describe('a change of the delay', () => {
     setDelay(opened, 4_300);
     expect(await at(opened, 5_000 + LATE_MS)).toBe(2);
     let wakes = 0;
-    opened.log.local.listener = { onReadable: () => void wakes++ };
+    opened.log.readers.listener = { onReadable: () => void wakes++ };
     setDelay(opened, 0);
     expect([opened.log.upperBound('highWatermark'), wakes]).toEqual([3, 1]);
   });
@@ -266,7 +266,7 @@ describe('waiting records', () => {
       log.roll();
     }
     await at(opened, 14_000);
-    expect([log.local.cleanerCheckpoint, await values()]).toEqual([1, ['old', 'new']]);
+    expect([log.compaction.cleanerCheckpoint, await values()]).toEqual([1, ['old', 'new']]);
     await at(opened, 20_000);
     expect(await values()).toEqual(['new']);
     setDelay(opened, HOUR_MS);
@@ -355,7 +355,7 @@ describe('a tiered log with a delay', () => {
     tier.beforeRequest = () => Promise.reject(new KafkaError(Errors.KAFKA_STORAGE_ERROR));
     const next = await restarted(opened, 0, options);
     commit(next);
-    await expect(next.log.local.readLimit!.refresh()).rejects.toMatchObject({
+    await expect(next.log.readers.readLimit!.refresh()).rejects.toMatchObject({
       code: Errors.OFFSET_NOT_AVAILABLE,
     });
     expect(next.log.knownVisibleEnd).toBeUndefined();

@@ -3,6 +3,7 @@ import type { BrokerLogManagerOptions } from '../../../../src/broker/server/serv
 import type { Offset } from '../../../../src/common/base/int64.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
+import { localLogOf } from '../../../support/local-log-of.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import {
   batchOf,
@@ -201,7 +202,7 @@ describe('a disk that is filled to the end', () => {
 
   it('leaves an empty log the epoch of its leader', async () => {
     const { log, runtime } = await openLog();
-    log.local.assignEpochStartOffset(3, 0);
+    localLogOf(log).assignEpochStartOffset(3, 0);
     runtime.disk.fault = operation => (operation === 'write' ? { code: 'ENOSPC' } : undefined);
     let code = 0;
     log.appendAsLeader(batchOf(), 3).onWritten(error => (code = error?.code ?? 0));
@@ -289,7 +290,7 @@ describe('log.dirs.min.free.bytes', () => {
     }
     expect(appends).toBeLessThan(30);
     expect(looks() - looksBefore).toBeLessThan(5);
-    expect(() => log.local.checkSpace()).toThrow(
+    expect(() => log.disk.checkSpace()).toThrow(
       expect.objectContaining({ code: Errors.KAFKA_STORAGE_ERROR }),
     );
     expect(runtime.disk.spaceSync('/data').usableBytes).toBeGreaterThan(2 * MIB - 300);
@@ -298,6 +299,6 @@ describe('log.dirs.min.free.bytes', () => {
     runtime.turn();
     runtime.disk.capacityBytes = runtime.disk.usedBytes + 4 * MIB;
     await runtime.pass(1_000);
-    expect(() => log.local.checkSpace()).not.toThrow();
+    expect(() => log.disk.checkSpace()).not.toThrow();
   });
 });

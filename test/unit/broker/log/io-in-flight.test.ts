@@ -96,7 +96,7 @@ describe('a partition that is deleted', () => {
     manager.asyncDelete(TP);
     const again = createAgain();
     void append(again, 'new', 5);
-    flushes.push(again.local.persistEpochs());
+    flushes.push(again.repairs.persistEpochs());
     await runtime.settle();
     disk.release();
     await Promise.all(flushes);

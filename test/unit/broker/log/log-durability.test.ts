@@ -58,11 +58,11 @@ describe('durability', () => {
     const { log, runtime } = await openLog();
     for (let i = 0; i < 4; i++) log.appendAsLeader(batchOf(), 0);
     runtime.turn();
-    expect(log.local.recoveryPoint).toBe(0);
+    expect(log.checkpoints.recoveryPoint).toBe(0);
     const flushed = log.flush();
     await runtime.settle();
     await flushed;
-    expect(log.local.recoveryPoint).toBe(4);
+    expect(log.checkpoints.recoveryPoint).toBe(4);
     log.appendAsLeader(batchOf(), 0);
     const second = log.flush();
     await Promise.resolve();
@@ -70,11 +70,11 @@ describe('durability', () => {
     log.appendAsLeader(batchOf(), 0);
     await runtime.settle();
     await second;
-    expect(log.local.recoveryPoint <= 3).toBe(true);
+    expect(log.checkpoints.recoveryPoint <= 3).toBe(true);
     runtime.die();
     runtime.disk.crash('lose');
     expect(Number((await openLog({}, runtime)).log.logEndOffset)).toBeGreaterThanOrEqual(
-      Number(log.local.recoveryPoint),
+      Number(log.checkpoints.recoveryPoint),
     );
   });
 

@@ -158,7 +158,7 @@ const flush = command('flush', async (model, { opened }) => {
   const flushed = opened.log.flush();
   await opened.runtime.settle();
   await flushed;
-  expect(opened.log.local.recoveryPoint).toBe(model.endOffset);
+  expect(opened.log.checkpoints.recoveryPoint).toBe(model.endOffset);
 });
 
 const reopen = (clean: boolean) =>

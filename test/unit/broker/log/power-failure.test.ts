@@ -35,7 +35,7 @@ async function flush({ log, runtime }: OpenedLog): Promise<void> {
 
 function append(log: UnifiedLog, count: number): void {
   for (let i = 0; i < count; i++) log.appendAsLeader(batchOf({ timestamp: NOW_MS }), 0);
-  log.local.writeStaged();
+  log.writes.writeStaged();
 }
 
 function abort(log: UnifiedLog): void {
@@ -71,9 +71,9 @@ describe('a log whose first segments were removed (R8)', () => {
     const { log, runtime } = await openLog();
     append(log, 2);
     log.truncateFullyAndStartAt(10);
-    expect(log.local.recoveryPoint).toBe(0);
+    expect(log.checkpoints.recoveryPoint).toBe(0);
     await runtime.settle();
-    expect(log.local.recoveryPoint).toBe(10);
+    expect(log.checkpoints.recoveryPoint).toBe(10);
   });
 
   it('keeps its recovery point if the new start cannot be synced', async () => {
@@ -82,7 +82,7 @@ describe('a log whose first segments were removed (R8)', () => {
     runtime.disk.fault = operation => (operation === 'syncDirectory' ? { code: 'EIO' } : undefined);
     log.truncateFullyAndStartAt(10);
     await runtime.settle();
-    expect([log.isOffline, log.local.recoveryPoint]).toEqual([true, 0]);
+    expect([log.isOffline, log.checkpoints.recoveryPoint]).toEqual([true, 0]);
   });
 
   it.each([false, true])('keeps its start when the checkpoint follows; slow directory: %s', async isSlow => {
@@ -236,7 +236,7 @@ describe('a compacted log has no hole (S4)', () => {
       opened.log.appendAsFollower(batchAt(offset));
       if (offset === 5) opened.log.roll();
     }
-    opened.log.local.writeStaged();
+    opened.log.writes.writeStaged();
     expect(await offsetsOf((await afterCrash(opened, 'keep', COMPACTED)).log)).toEqual(offsets);
   });
 

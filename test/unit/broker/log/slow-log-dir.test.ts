@@ -37,7 +37,7 @@ describe('a log directory on a slow disk', () => {
         fast.updateHighWatermark(fast.logEndOffset);
       }
       expect(disk.contentOf('/fast/replication-offset-checkpoint').toString()).toMatch(/fast 0 \d\d\n/);
-      expect(fast.local.recoveryPoint).toBeGreaterThan(30);
+      expect(fast.checkpoints.recoveryPoint).toBeGreaterThan(30);
       expect(answered.slow.length).toBeLessThan(40);
       expect(new Set(disk.hanging.map(path => path.split('/')[1]))).toEqual(new Set(['slow']));
       expect(disk.hanging.length).toBeLessThan(disk.parallelOperations);

@@ -32,7 +32,7 @@ describe('UnifiedLog', () => {
     ]);
     expect([log.stagedEndOffset, log.logEndOffset]).toEqual([5, 0]);
     const order: string[] = [];
-    log.local.listener = { onLogEndOffsetAdvanced: () => order.push(`end ${log.logEndOffset}`) };
+    log.readers.listener = { onLogEndOffsetAdvanced: () => order.push(`end ${log.logEndOffset}`) };
     first.onWritten(() => order.push('first'));
     second.onWritten(() => order.push('second'));
     runtime.turn();

@@ -142,7 +142,7 @@ describe('a topic with a delay', () => {
   it('deletes nothing after a search that outlasts the request, which holds up no other partition', async () => {
     const { cluster, leader } = await started(undefined, 2);
     const { log } = leader;
-    const delay = log.local.readLimit!;
+    const delay = log.readers.readLimit!;
     const refresh = delay.refresh.bind(delay);
     // A search in the tier can take this long.
     delay.refresh = () => sleep(cluster.clock.timers, 2_000).then(refresh);

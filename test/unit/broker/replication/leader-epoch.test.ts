@@ -92,7 +92,7 @@ describe('the high watermark of a replica', () => {
   it('is exact once it has committed the records of earlier leaders, until it follows another leader', async () => {
     const cluster = new TestCluster([1, 2]);
     await cluster.start({ replicas: [1, 2] });
-    const exact = () => [1, 2].map(id => cluster.broker(id).log.local.isHighWatermarkExact);
+    const exact = () => [1, 2].map(id => cluster.broker(id).log.completeness.isHighWatermarkExact);
     expect(exact()).toEqual([true, false]);
     cluster.isLinked = () => false;
     cluster.broker(1).append(batch());

@@ -6,7 +6,7 @@ const FILE = '/data/loss-epoch-checkpoint';
 
 let cluster: TestCluster;
 
-const lossEpochs = () => [1, 2].map(id => cluster.broker(id).log.local.lossEpochs);
+const lossEpochs = () => [1, 2].map(id => cluster.broker(id).log.completeness.lossEpochs);
 
 function electUncleanly(leader: number): Promise<void> {
   cluster.partitions = [{ ...cluster.partitions[0]!, leaderRecoveryState: LeaderRecoveryState.RECOVERING }];
@@ -56,7 +56,7 @@ describe('the leader epochs that may have begun with lost records', () => {
     await cluster.elect(2, [2]);
     cluster.isLinked = () => true;
     await cluster.run(3_000);
-    expect(cluster.broker(1).log.local.lossEpochs).toEqual([2]);
+    expect(cluster.broker(1).log.completeness.lossEpochs).toEqual([2]);
   });
 
   it.each([
@@ -64,7 +64,7 @@ describe('the leader epochs that may have begun with lost records', () => {
     [2, []],
   ])('include a start below the high watermark only on the leader: %i leads', async (leader, expected) => {
     await restartWith('/data/replication-offset-checkpoint', '0\n1\nt 0 77\n', leader);
-    expect(cluster.broker(1).log.local.lossEpochs).toEqual(expected);
+    expect(cluster.broker(1).log.completeness.lossEpochs).toEqual(expected);
   });
 
   it('count as none if their file is corrupt', async () => {

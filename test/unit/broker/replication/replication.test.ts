@@ -339,7 +339,7 @@ describe('a change of the leader', () => {
     await cluster.elect(1);
     const lost = cluster.broker(1).append(batch(7), 1);
     const { log } = cluster.broker(1);
-    log.local.writeStaged();
+    log.writes.writeStaged();
     expect([log.logEndOffset, log.stagedEndOffset]).toEqual([3, 10]);
     cluster.isLinked = () => true;
     await cluster.elect(2);
@@ -361,17 +361,17 @@ describe('a change of the leader', () => {
     await cluster.clock.pass(500);
     const { log } = cluster.broker(1);
     log.appendAsLeader(batch(7), 0);
-    log.local.leaderEpochCache.clear();
-    log.local.leaderEpochCache.assign(0, 0);
-    log.local.leaderEpochCache.assign(1, 3);
+    log.epochs.clear();
+    log.epochs.assign(0, 0);
+    log.epochs.assign(1, 3);
     const before = cluster.fetches;
     await cluster.run(10_000);
     expect(cluster.fetches - before).toBeLessThan(60);
     const denied = logger.entries.filter(({ fields }) => String(fields?.error).includes('denies'));
     expect(denied.map(({ level }) => level)).toContain('error');
     // It is no longer so: the replica goes on.
-    log.local.leaderEpochCache.clear();
-    log.local.leaderEpochCache.assign(0, 0);
+    log.epochs.clear();
+    log.epochs.assign(0, 0);
     await cluster.elect(1);
     await cluster.run(3_000);
     cluster.expectSameLogs(1, 2);

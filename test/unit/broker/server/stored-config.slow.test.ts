@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { snippetWith } from '../../../support/document-snippets.ts';
+import { localLogOf } from '../../../support/local-log-of.ts';
 import { segmentFiles } from '../../../support/log-directory-files.ts';
 import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
 import { machineWith } from '../../common/config/config-of-text.ts';
@@ -144,7 +145,7 @@ describe('values that are stored for a topic', () => {
     await restartWith(node, CLEANUP);
     await retentionHasRun(node);
     expect(logOf(node, 'orders').logStartOffset).toBe(0);
-    await until('the log is compacted', () => (logOf(node, 'orders').local.cleanerCheckpoint ?? 0) > 0);
+    await until('the log is compacted', () => (logOf(node, 'orders').compaction.cleanerCheckpoint ?? 0) > 0);
   });
 
   test('suspend retention and compaction while one cannot be read', async () => {
@@ -155,9 +156,15 @@ describe('values that are stored for a topic', () => {
     await storeConfigs(node, { topic: 'orders' }, { 'retention.ms': 'forever', 'segment.ms': '1d' });
     await restartWith(node, { ...CLEANUP, ...METRICS });
     await retentionHasRun(node);
-    await until('the cleaner has run', () => (logOf(node, 'compacted').local.cleanerCheckpoint ?? 0) > 0);
+    await until(
+      'the cleaner has run',
+      () => (logOf(node, 'compacted').compaction.cleanerCheckpoint ?? 0) > 0,
+    );
     await sleep(50);
-    expect(logOf(node, 'orders').local).toMatchObject({ logStartOffset: 0, cleanerCheckpoint: undefined });
+    expect(localLogOf(logOf(node, 'orders'))).toMatchObject({
+      logStartOffset: 0,
+      cleanerCheckpoint: undefined,
+    });
     expect(complaintsOf(node).join('\n')).toMatch(/neither expired nor compacted.*"topic":"orders".*forever/);
     expect(await metricsOf(node)).toContain('odradek_log_cleanup_suspended{topic="orders"} 1');
     const { stdout } = await odradek(node, 'why', 'config', 'cleanup.policy', '--topic', 'orders');

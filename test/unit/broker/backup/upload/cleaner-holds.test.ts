@@ -32,7 +32,7 @@ describe('during a slow upload', () => {
     await site.pass(1);
     site.log.updateConfig({ ...site.log.config, minCleanableDirtyRatio: 0 });
     await site.pass(3);
-    site.log.local.cleanerCheckpoint = 3;
+    site.log.compaction.cleanerCheckpoint = 3;
     await site.pass(3);
     expect(await site.values()).toEqual(['xxxxxxxxxx', null, 'last']);
     release();
@@ -110,7 +110,7 @@ test('a deleted key stays deleted if the log was cleaned under settings that it 
   await site.pass(3);
   expect(await site.values()).toEqual(['kept', 'later']);
   site.log.updateConfig({ ...site.log.config, cleanupPolicy: new Set(['delete']), deleteRetentionMs: 1e9 });
-  site.log.local.cleanerCheckpoint = undefined;
+  site.log.compaction.cleanerCheckpoint = undefined;
   Object.assign(site.hosted, { isLeader: true, leaderEpoch: 1 });
   await site.pass(30);
   expect(await site.backedUp()).toEqual({ b: 'kept', c: 'later' });

@@ -102,7 +102,7 @@ describe('a check', () => {
 
   test('blames the recorded leader epochs if several batches contradict them', async () => {
     const { log, runtime } = await filledLog(8, 10, {}, COLD);
-    log.local.leaderEpochCache.assign(3, 8);
+    log.epochs.assign(3, 8);
     await expect(offsetsFrom(log, 8)).rejects.toMatchObject({ code: Errors.KAFKA_STORAGE_ERROR });
     await pass(runtime, 200);
     expect(log.corruption.all).toEqual([]);

@@ -147,7 +147,7 @@ describe('an unsynced segment that has gone with its roll mark', () => {
   async function crashed(isGone: boolean, options = {}): Promise<Replica> {
     const replica = await filled();
     for (let count = 0; count < 15; count++) replica.log.appendAsLeader(batchOf({ count: 2, text: 'v0' }), 2);
-    replica.log.local.writeStaged();
+    replica.log.writes.writeStaged();
     return replica.restart('kill', () => isGone && remove(replica, /050\./), undefined, options);
   }
 

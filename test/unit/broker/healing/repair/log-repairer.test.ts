@@ -51,7 +51,7 @@ describe('a corrupt batch', () => {
     const [own, other] = await pair();
     own.flip(10);
     const corrupt = own.bytes;
-    own.log.local.replaceLogFile = () => {
+    own.log.repairs.replaceLogFile = () => {
       throw new InvariantError('repair', 'injected');
     };
     await own.repairFrom(other.source);

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
+import { localLogOf } from '../../../../support/local-log-of.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import {
   COMPACT,
@@ -158,7 +159,7 @@ describe('the copy reaches beyond the corrupt batch, and the answers stay,', () 
     const { own, answers } = await repaired(history, offset, cleanings);
     expect([own.reasons, lastOf(await readCommitted(own.log))]).toEqual(['', answers]);
     expect(own.log.lastStableOffset).toBe(own.log.logEndOffset);
-    if (cleanings[1] > 1) expect(own.log.local.removals.endOffset).toBeGreaterThan(offset);
+    if (cleanings[1] > 1) expect(own.log.removals.endOffset).toBeGreaterThan(offset);
   });
 });
 
@@ -235,7 +236,7 @@ test('a flipped bit stays without a source', async () => {
 test('a leader is repaired from an older backup, and keeps its later records and its epoch', async () => {
   const [own, backup] = await Promise.all([replicaOf(THINNED, 2), replicaOf(THINNED, 0)]);
   own.append([put(['a', '2'])], 1);
-  own.log.local.assignEpochStartOffset(2, own.log.logEndOffset);
+  localLogOf(own.log).assignEpochStartOffset(2, own.log.logEndOffset);
   const stateOf = async ({ log }: Replica) => [lastOf(await readCommitted(log)), [...log.epochEntries]];
   const before = await stateOf(own);
   own.flip(2, 62);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { localLogOf } from '../../../../support/local-log-of.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { COMPACT, keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
 import { LOG_DIR } from '../../log/log-fixture.ts';
@@ -99,8 +100,8 @@ test('the oldest segment is copied back after a crash at any step of the startup
   for (let steps = 0, left = -1; left < 0; steps++) {
     const before = await filled(false);
     const { disk } = before.runtime;
-    before.log.local.manifest.replacing = [0];
-    await before.until(before.log.local.manifest.write());
+    localLogOf(before.log).manifest.replacing = [0];
+    await before.until(before.log.manifest.write());
     left = steps;
     const lose = (): void => {
       for (const path of before.filesLike(/000\./)) disk.removeFileSync(path);
@@ -116,8 +117,8 @@ test('the oldest segment is copied back after a crash at any step of the startup
 test('a log stays closed until the disk has room to record the loss of its oldest segment', async () => {
   const before = await filled(false);
   const { disk } = before.runtime;
-  before.log.local.manifest.replacing = [0];
-  await before.until(before.log.local.manifest.write());
+  localLogOf(before.log).manifest.replacing = [0];
+  await before.until(before.log.manifest.write());
   const start = before.restart('kill', () => {
     for (const path of before.filesLike(/000\./)) disk.removeFileSync(path);
     fillDisk(before, /manifest/);
@@ -190,7 +191,7 @@ test('a copy from Apache Kafka revives no deleted key if the cleaner checkpoint 
   before.append([keyedBatch([['x', null]]), keyedBatch([['a', '1']])]);
   before.log.roll();
   // The checkpoint is about newer files, in which the value was compacted away.
-  before.log.local.cleanerCheckpoint = 2;
+  before.log.compaction.cleanerCheckpoint = 2;
   const own = await before.restart('stop', () => {
     for (const path of [...before.filesLike(/manifest/), CLEANER_CHECKPOINT]) disk.removeFileSync(path);
   });
@@ -282,7 +283,7 @@ test.each([0, 1])(
 
 test('a corrupt removal checkpoint counts as removals up to the end of the log', async () => {
   const before = await filled();
-  await before.until(before.log.local.removals.store(3, 0));
+  await before.until(before.log.removals.store(3, 0));
   const own = await before.restart('kill', () =>
     before.runtime.disk.setContent(before.filesLike(/removal-/)[0]!, Buffer.from('?')),
   );
@@ -314,12 +315,12 @@ test('a copy from before the first manifest is compacted from its start', async 
   const own = await before.restart('stop', () => {
     for (const path of before.filesLike(/manifest|00[2468]\./)) before.runtime.disk.removeFileSync(path);
   });
-  expect(own.log.local.cleanerCheckpoint).toBe(0);
+  expect(own.log.compaction.cleanerCheckpoint).toBe(0);
 });
 
 test.each(['stop', 'kill'] as const)('the cleaner checkpoint outlasts a %s', async stop => {
   const own = await (await (await filled()).restart(stop)).restart(stop);
-  expect(own.log.local.cleanerCheckpoint).toBe(8);
+  expect(own.log.compaction.cleanerCheckpoint).toBe(8);
 });
 
 test('the loss is not accepted while a source is away', async () => {

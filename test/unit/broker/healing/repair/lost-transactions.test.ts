@@ -31,7 +31,7 @@ async function without(files: RegExp, flipped?: number): Promise<Replica> {
   return before.restart('stop', change, undefined, ONLY);
 }
 
-const committedEnd = ({ log }: Replica) => log.local.endOfRead(0, 'txnCommitted');
+const committedEnd = ({ log }: Replica) => log.readers.endOfRead(0, 'txnCommitted');
 
 describe.each([
   ['a middle segment', /003\./, undefined, 1],

@@ -14,6 +14,7 @@ import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
+import { localLogOf } from '../../../../support/local-log-of.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { CLEANER_CONFIG } from '../../log/cleaner/cleaner-fixture.ts';
 import { bytesOf, closeManager, DIRECTORY, type OpenedLog, openLog } from '../../log/log-fixture.ts';
@@ -111,7 +112,7 @@ export class Replica {
   /** Appends and commits the batches. */
   append(batches: readonly Buffer[], epoch = 0): void {
     const { log } = this;
-    log.local.assignEpochStartOffset(epoch, log.stagedEndOffset);
+    localLogOf(log).assignEpochStartOffset(epoch, log.stagedEndOffset);
     for (const batch of batches) {
       const copy = Buffer.from(batch);
       copy.writeBigInt64BE(BigInt(log.stagedEndOffset), 0);
@@ -188,7 +189,7 @@ export class Replica {
   get source(): RepairSource {
     const read = async (offset: Offset) => {
       const { log } = this;
-      const known = { highWatermark: log.highWatermark, removals: removalsOf(log.local) };
+      const known = { highWatermark: log.highWatermark, removals: removalsOf(localLogOf(log)) };
       try {
         return { ...known, records: Buffer.from(await bytesOf(log.read(offset, 500, 'logEnd', true))) };
       } catch (error) {

@@ -119,7 +119,7 @@ describe('a process that ends in the middle of a compaction', () => {
         expect(lastOf(foundOnce)).toEqual(lastOf(before));
         for (let i = 0; i < 6; i++) await runtime.pass(1000);
         expect(lastOf(await readKeyed(once.log))).toEqual(lastOf(before));
-        expect(once.log.local.cleanerCheckpoint).toBe(once.log.segments.active.baseOffset);
+        expect(once.log.compaction.cleanerCheckpoint).toBe(once.log.segments.active.baseOffset);
         expect(leftovers(runtime)).toEqual([]);
         if (!isDead) {
           expect(step).toBeGreaterThan(50);

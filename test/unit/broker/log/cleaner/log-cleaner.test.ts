@@ -59,7 +59,7 @@ describe('LogCleaner', () => {
     );
     expect(after.length).toBeLessThan(20);
     expect(log.sizeInBytes).toBeLessThan(bytes / 2);
-    expect(log.local.cleanerCheckpoint).toBe(baseOffset);
+    expect(log.compaction.cleanerCheckpoint).toBe(baseOffset);
     expect(checkpointEntries(opened.runtime.disk.contentOf(CHECKPOINT))).toEqual([`orders 0 ${baseOffset}`]);
     // Files go after a delay.
     expect(logFiles(opened).filter(name => name.endsWith('.deleted')).length).toBeGreaterThan(10);
@@ -87,16 +87,16 @@ describe('LogCleaner', () => {
     const opened = await openCompacted();
     fill(opened, 40, 8);
     await clean(opened);
-    const checkpoint = opened.log.local.cleanerCheckpoint;
+    const checkpoint = opened.log.compaction.cleanerCheckpoint;
     const before = await readKeyed(opened.log);
     await closeManager(opened);
     const again = await openCompacted({}, opened.runtime);
-    expect(again.log.local.cleanerCheckpoint).toBe(checkpoint);
+    expect(again.log.compaction.cleanerCheckpoint).toBe(checkpoint);
     expect(await readKeyed(again.log)).toEqual(before);
     fill(again, 40, 9, 'new');
     const last = lastOf(await readKeyed(again.log));
     await clean(again);
-    expect(again.log.local.cleanerCheckpoint).toBe(again.log.segments.active.baseOffset);
+    expect(again.log.compaction.cleanerCheckpoint).toBe(again.log.segments.active.baseOffset);
     expect(lastOf(await readKeyed(again.log))).toEqual(last);
   });
 
@@ -125,19 +125,19 @@ describe('LogCleaner', () => {
     fill(kept, 20, 2);
     await clean(kept);
     expect((await readKeyed(kept.log)).length).toBe(40);
-    expect(kept.log.local.cleanerCheckpoint).toBeUndefined();
+    expect(kept.log.compaction.cleanerCheckpoint).toBeUndefined();
 
     const opened = await openCompacted({ minCleanableDirtyRatio: 0.5 });
     fill(opened, 40, 40);
     await clean(opened);
-    const checkpoint = opened.log.local.cleanerCheckpoint!;
+    const checkpoint = opened.log.compaction.cleanerCheckpoint!;
     expect(checkpoint).toBeGreaterThan(0);
     fill(opened, 8, 40);
     await clean(opened);
-    expect(opened.log.local.cleanerCheckpoint).toBe(checkpoint);
+    expect(opened.log.compaction.cleanerCheckpoint).toBe(checkpoint);
     fill(opened, 40, 40);
     await clean(opened);
-    expect(opened.log.local.cleanerCheckpoint).toBeGreaterThan(checkpoint as number);
+    expect(opened.log.compaction.cleanerCheckpoint).toBeGreaterThan(checkpoint as number);
   });
 
   it('leaves records alone that are younger than min.compaction.lag.ms', async () => {
@@ -194,7 +194,7 @@ describe('LogCleaner', () => {
     const open = log.lastStableOffset;
     fill(opened, 30, 2);
     await clean(opened);
-    expect(log.local.cleanerCheckpoint).toBeLessThanOrEqual(open as number);
+    expect(log.compaction.cleanerCheckpoint).toBeLessThanOrEqual(open as number);
     expect((await readKeyed(log, open)).length).toBe(61);
     log.appendAsLeader(markerOf(9, 0, true), 0, { origin: 'coordinator' });
     runtime.turn();
@@ -280,7 +280,7 @@ describe('LogCleaner', () => {
     const last = lastOf(await readKeyed(opened.log));
     const { baseOffset } = opened.log.segments.active;
     for (let i = 0; i < 5; i++) await clean(opened);
-    expect(opened.log.local.cleanerCheckpoint).toBe(baseOffset);
+    expect(opened.log.compaction.cleanerCheckpoint).toBe(baseOffset);
     const ends = logger.entries.filter(({ level }) => level === 'info').map(({ fields }) => fields['upTo']);
     expect(new Set(ends).size).toBeGreaterThan(4);
     const after = await readKeyed(opened.log);
@@ -294,7 +294,7 @@ describe('LogCleaner', () => {
     fill(opened, 600, 2);
     const { runtime, log } = opened;
     const startMs = runtime.nowMs;
-    while ((log.local.cleanerCheckpoint ?? 0) === 0 && runtime.nowMs < startMs + 120_000)
+    while ((log.compaction.cleanerCheckpoint ?? 0) === 0 && runtime.nowMs < startMs + 120_000)
       await runtime.pass(500);
     // 200 KB are read twice.
     expect(runtime.nowMs - startMs).toBeGreaterThan(20_000);
@@ -309,11 +309,11 @@ describe('LogCleaner', () => {
     const { runtime, log, manager } = opened;
     fill(opened, 600, 2);
     for (let i = 0; i < 60; i++) await runtime.pass(1000);
-    expect(log.local.cleanerCheckpoint).toBe(0);
+    expect(log.compaction.cleanerCheckpoint).toBe(0);
     cleaner.maxBytesPerSecond = Number.MAX_VALUE;
     manager.onConfigChanged();
     for (let i = 0; i < 4; i++) await runtime.pass(100);
-    expect(log.local.cleanerCheckpoint).toBeGreaterThan(0);
+    expect(log.compaction.cleanerCheckpoint).toBeGreaterThan(0);
   });
 
   it('begins at once when it gets threads, and need not wait for its next look', async () => {
@@ -323,11 +323,11 @@ describe('LogCleaner', () => {
     });
     fill(opened, 40, 8);
     await opened.runtime.pass(1000);
-    expect(opened.log.local.cleanerCheckpoint).toBeUndefined();
+    expect(opened.log.compaction.cleanerCheckpoint).toBeUndefined();
     cleaner.threads = 1;
     opened.manager.onConfigChanged();
     for (let i = 0; i < 4; i++) await opened.runtime.pass(100);
-    expect(opened.log.local.cleanerCheckpoint).toBeGreaterThan(0);
+    expect(opened.log.compaction.cleanerCheckpoint).toBeGreaterThan(0);
   });
 
   it('leaves a log with a corrupt segment as it is, says so once, and goes on with others', async () => {
@@ -345,11 +345,11 @@ describe('LogCleaner', () => {
     await clean(opened);
     expect(logFiles(opened)).toEqual(paths);
     expect(opened.runtime.disk.contentOf(segment)).toEqual(content);
-    expect(opened.log.local.cleanerCheckpoint).toBe(0);
+    expect(opened.log.compaction.cleanerCheckpoint).toBe(0);
     const errors = logger.entries.filter(({ level }) => level === 'error');
     expect(errors).toHaveLength(1);
     expect(errors[0]!.fields).toMatchObject({ healing: 'damage', foundBy: 'cleaner', kind: 'checksum' });
-    expect(other.local.cleanerCheckpoint).toBeGreaterThan(0);
+    expect(other.compaction.cleanerCheckpoint).toBeGreaterThan(0);
     expect(opened.log.isOffline).toBe(false);
   });
 
@@ -364,7 +364,7 @@ describe('LogCleaner', () => {
       last += 12 + content.readInt32BE(last + 8);
     opened.runtime.disk.corrupt(segment, last + 7, Buffer.of(content[last + 7]! + 1));
     await clean(opened);
-    expect(opened.log.local.cleanerCheckpoint).toBe(0);
+    expect(opened.log.compaction.cleanerCheckpoint).toBe(0);
     expect(JSON.stringify(logger.entries)).toMatch(
       /orders-0.*is corrupt at .*contradicts the batches around it/,
     );
@@ -383,7 +383,7 @@ describe('LogCleaner', () => {
     expect(logFiles(opened).filter(name => /cleaned|swap/.test(name))).toEqual([]);
     disk.fault = undefined;
     await clean(opened);
-    expect(opened.log.local.cleanerCheckpoint).toBe(opened.log.segments.active.baseOffset);
+    expect(opened.log.compaction.cleanerCheckpoint).toBe(opened.log.segments.active.baseOffset);
   });
 
   it('takes the log directory offline when the disk fails (S8)', async () => {
@@ -403,11 +403,11 @@ describe('LogCleaner', () => {
     log.truncateTo(100);
     log.updateHighWatermark(100);
     for (let i = 0; i < 60; i++) await runtime.pass(1000);
-    const checkpoint = log.local.cleanerCheckpoint as number;
+    const checkpoint = log.compaction.cleanerCheckpoint as number;
     expect(checkpoint).toBeGreaterThan(0);
     expect(checkpoint).toBeLessThanOrEqual(100);
     log.truncateTo(10);
-    expect(log.local.cleanerCheckpoint).toBe(10);
+    expect(log.compaction.cleanerCheckpoint).toBe(10);
     await runtime.settle();
     expect(checkpointEntries(runtime.disk.contentOf(CHECKPOINT))).toEqual(['orders 0 10']);
   });
@@ -420,11 +420,11 @@ describe('LogCleaner', () => {
     manager.asyncDelete(TP);
     const log = manager.getOrCreateLog(TP);
     for (let i = 0; i < 30; i++) await runtime.pass(1000);
-    expect(log.local.cleanerCheckpoint).toBeUndefined();
+    expect(log.compaction.cleanerCheckpoint).toBeUndefined();
     expect(logFiles(opened).filter(name => /cleaned|swap/.test(name))).toEqual([]);
     fill({ ...opened, log }, 40, 8);
     for (let i = 0; i < 30; i++) await runtime.pass(1000);
-    expect(log.local.cleanerCheckpoint).toBe(log.segments.active.baseOffset);
+    expect(log.compaction.cleanerCheckpoint).toBe(log.segments.active.baseOffset);
   });
 
   it('leaves a log alone while it is copied to another log directory', async () => {
@@ -434,10 +434,10 @@ describe('LogCleaner', () => {
     fill(opened, 40, 8);
     manager.futures.create(log, logDirs.find(each => each !== log.logDirectory)!);
     await clean(opened);
-    expect(log.local.cleanerCheckpoint).toBeUndefined();
+    expect(log.compaction.cleanerCheckpoint).toBeUndefined();
     manager.asyncDelete(TP, { isFuture: true });
     await clean(opened);
-    expect(log.local.cleanerCheckpoint).toBe(log.segments.active.baseOffset);
+    expect(log.compaction.cleanerCheckpoint).toBe(log.segments.active.baseOffset);
   });
 
   it('gives up when the log begins to be copied to another log directory', async () => {
@@ -452,7 +452,7 @@ describe('LogCleaner', () => {
     // Without the copy it would be done after 120 s.
     for (let i = 0; i < 150; i++) await runtime.pass(1000);
     expect(log.sizeInBytes).toBe(bytes);
-    expect(log.local.cleanerCheckpoint).toBe(0);
+    expect(log.compaction.cleanerCheckpoint).toBe(0);
   });
 
   it('begins at the start of the log when DeleteRecords has passed its checkpoint', async () => {
@@ -465,7 +465,7 @@ describe('LogCleaner', () => {
     log.deleteOldSegments();
     const last = lastOf(await readKeyed(log, 100));
     await clean(opened);
-    expect(log.local.cleanerCheckpoint).toBe(log.segments.active.baseOffset);
+    expect(log.compaction.cleanerCheckpoint).toBe(log.segments.active.baseOffset);
     expect(lastOf(await readKeyed(log, 100))).toEqual(last);
   });
 

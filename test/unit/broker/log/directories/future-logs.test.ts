@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { localLogOf } from '../../../../support/local-log-of.ts';
 import { checkpointEntries } from '../../../../support/log-directory-files.ts';
 import type { LogManager } from '../../../../../src/broker/log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
@@ -22,10 +23,10 @@ async function filled(runtime = new ManualRuntime()) {
 
 /** All of `log` in `future`. */
 async function copy(log: UnifiedLog, future: UnifiedLog): Promise<void> {
-  future.local.syncNamesNow();
+  localLogOf(future).syncNamesNow();
   while (future.logEndOffset < log.logEndOffset) {
     future.appendAsFollower(await bytesOf(log.read(future.logEndOffset, 1_000, 'logEnd', true)));
-    future.local.writeStaged();
+    future.writes.writeStaged();
   }
 }
 
@@ -81,7 +82,7 @@ describe('a log that moves to another log directory', () => {
     const { runtime, manager, log } = await filled();
     const future = manager.futures.create(log, '/other');
     await copy(log, future);
-    const { recoveryPoint } = promote(manager, log, future).local;
+    const { recoveryPoint } = localLogOf(promote(manager, log, future));
     expect(recoveryPoint).toBe(5);
     runtime.die();
     runtime.disk.crash('lose');
@@ -102,24 +103,24 @@ describe('a log that moves to another log directory', () => {
       for (let i = 0; i < 60; i++)
         appendKeyed({ runtime, manager, log: to }, [[`k${i % 3}`, 'v'.repeat(100)]]);
     };
-    log.local.syncNamesNow();
+    localLogOf(log).syncNamesNow();
     fill(log);
     manager.startCleanup();
     await runtime.pass(2_000);
     const compacted = await readKeyed(log);
     expect(compacted.length).toBeLessThan(40);
-    const checkpoint = log.local.cleanerCheckpoint!;
+    const checkpoint = log.compaction.cleanerCheckpoint!;
     fill(log);
     const future = manager.futures.create(log, '/other');
     await runtime.pass(10_000);
-    expect(log.local.cleanerCheckpoint).toBe(checkpoint);
+    expect(log.compaction.cleanerCheckpoint).toBe(checkpoint);
     const before = await readKeyed(log);
     await copy(log, future);
     const moved = promote(manager, log, future);
-    expect(moved.local.cleanerCheckpoint).toBe(checkpoint);
+    expect(moved.compaction.cleanerCheckpoint).toBe(checkpoint);
     expect(await readKeyed(moved)).toEqual(before);
     await runtime.pass(2_000);
-    expect(moved.local.cleanerCheckpoint).not.toBe(checkpoint);
+    expect(moved.compaction.cleanerCheckpoint).not.toBe(checkpoint);
     expect((await readKeyed(moved)).length).toBeLessThan(before.length);
     await manager.shutdown();
   });
@@ -172,7 +173,7 @@ describe('a file that was set aside', () => {
     const left = disk.paths().flatMap(path => /^\/data\/orders-0\.\w{32}(.*)/.exec(path)?.[1] ?? []);
     const held = ['held-stray/partition.metadata', 'held-stray/set-aside-0-1.bytes'];
     expect(left).toEqual(count === 0 ? [] : held);
-    expect(log.local.dir.isOffline).toBe(false);
+    expect(log.dir.isOffline).toBe(false);
   });
 
   it('stays if it is in a new copy that is given up', async () => {
@@ -191,7 +192,7 @@ describe('a file that was set aside', () => {
     await copy(log, replacement);
     for (const { directory } of [log, replacement])
       disk.replaceFileSync(`${directory}/set-aside-0-1.bytes`, Buffer.from(directory));
-    log.local.cleanerCheckpoint = 0;
+    log.compaction.cleanerCheckpoint = 0;
     manager.replacements.promote(log);
     expect(disk.paths().filter(path => path.startsWith('/data/orders-0/set-aside'))).toHaveLength(2);
   });

@@ -60,7 +60,7 @@ describe('a compaction that has begun', () => {
     const { log, runtime } = opened;
     fill(opened, 200);
     await runtime.pass(1000);
-    expect(log.local.cleanerCheckpoint).toBe(0);
+    expect(log.compaction.cleanerCheckpoint).toBe(0);
     log.updateConfig({ ...log.config, ...change });
     for (let i = 0; i < 10; i++) await runtime.pass(1000);
     expect(await readKeyed(log)).toHaveLength(200);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { localLogOf } from '../../../../support/local-log-of.ts';
 import { checkpointEntries } from '../../../../support/log-directory-files.ts';
 import { MemoryLogger, silentLogger } from '../../../../../src/common/base/logger.ts';
 import { LogManager } from '../../../../../src/broker/log/directories/log-manager.ts';
@@ -124,7 +125,7 @@ describe('LogManager', () => {
     runtime.disk.counts.clear();
     for (let partition = 0; partition < 300; partition++) {
       const log = manager.getOrCreateLog({ topic: 'many', partition }, ID);
-      log.local.assignEpochStartOffset(0, 0);
+      localLogOf(log).assignEpochStartOffset(0, 0);
     }
     const sum = () => [...runtime.disk.counts.values()].reduce((total, count) => total + count, 0);
     expect(sum() / 300).toBeLessThan(4);

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
+import { localLogOf } from '../../../../support/local-log-of.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { batchOf, DIRECTORY, LOG_CONFIG, openManager, TP } from '../log-fixture.ts';
 
@@ -19,7 +20,7 @@ describe('the topic id of a new log', () => {
     const { log, disk, reopen } = await logWithRecord(durability);
     if (durability === 'page-cache') await log.flush();
     disk.crash('lose');
-    expect((await reopen())!.local).toMatchObject({
+    expect(localLogOf((await reopen())!)).toMatchObject({
       topicId: TOPIC_ID,
       logEndOffset: 1,
       hasLostTopicId: false,
@@ -60,7 +61,7 @@ describe('the topic id of a new log', () => {
     const { disk, reopen } = await logWithRecord('page-cache');
     disk.setContent(`${DIRECTORY}/partition.metadata`, Buffer.alloc(0));
     disk.crash('keep');
-    expect((await reopen())!.local).toMatchObject({
+    expect(localLogOf((await reopen())!)).toMatchObject({
       topicId: undefined,
       logEndOffset: 1,
       hasLostTopicId: true,

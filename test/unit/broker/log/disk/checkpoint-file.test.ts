@@ -14,7 +14,7 @@ test.each([
   const before = await Replica.open(COMPACT);
   before.append(Array.from({ length: 40 }, (_, slot) => keyedBatch([[`k${slot}`, 'v']])));
   before.log.maybeIncrementLogStartOffset(12, 'test');
-  before.log.local.cleanerCheckpoint = 13;
+  before.log.compaction.cleanerCheckpoint = 13;
   const { disk } = before.runtime;
   const path = `${LOG_DIR}/${name}`;
   const own = await before.restart('stop', () =>
@@ -22,7 +22,7 @@ test.each([
   );
   expect(own.logger.messages('warn')).toEqual(['a checkpoint is corrupt and is treated as empty']);
   expect(await readAll(own.log, 12)).toHaveLength(28);
-  expect(own.log.local.cleanerCheckpoint ?? 0).toBeLessThanOrEqual(13);
+  expect(own.log.compaction.cleanerCheckpoint ?? 0).toBeLessThanOrEqual(13);
 });
 
 test('no flipped bit changes the offset of a partition unnoticed', async () => {

@@ -185,11 +185,11 @@ describe('the event loop does not touch a slow log directory', () => {
     const log = create();
     await slowDown();
     log.appendAsLeader(batchOf(), 0);
-    log.local.finishAppends();
+    log.writes.finishAppends();
     expect([log.logEndOffset, onLoop]).toEqual([0, []]);
     await runtime.settle();
     log.appendAsLeader(batchOf(), 0);
-    log.local.finishAppends(true);
+    log.writes.finishAppends(true);
     expect(log.logEndOffset).toBe(2);
   });
 
@@ -289,7 +289,7 @@ describe('changes that a slow disk has not carried out yet', () => {
     await commit(log, numbered(3));
     disk.capacityBytes = disk.usedBytes;
     await commit(log, numbered(1));
-    expect([log.logEndOffset, log.local.hasNoRoom]).toEqual([3, true]);
+    expect([log.logEndOffset, log.disk.hasNoRoom]).toEqual([3, true]);
     disk.capacityBytes = Number.POSITIVE_INFINITY;
     await pass(2_000);
     await commit(log, numbered(4));

@@ -140,7 +140,7 @@ describe('the snapshot of many producers', () => {
   it('is written after the roll, with the state at the roll', async () => {
     const { log, runtime } = await rolled();
     log.appendAsLeader(batchFrom(4999, { baseSequence: 1 }), 0);
-    while (log.local.recoveryPoint === 0) await runtime.settle();
+    while (log.checkpoints.recoveryPoint === 0) await runtime.settle();
     const entries = ProducerSnapshotFile.parse(runtime.disk.contentOf(log.producerState.snapshotPath(5000)));
     expect([entries.length, entries.at(-1)!.lastSequence]).toEqual([5000, 0]);
   });
@@ -148,7 +148,7 @@ describe('the snapshot of many producers', () => {
   it('is dropped if the log is truncated meanwhile', async () => {
     const { log, runtime } = await rolled();
     log.truncateTo(4999);
-    while (log.local.recoveryPoint === 0) await runtime.settle();
+    while (log.checkpoints.recoveryPoint === 0) await runtime.settle();
     expect(log.producerState.snapshotOffsets).toEqual([]);
   });
 });

@@ -68,10 +68,10 @@ describe('uncommitted batches are undone without a replay', () => {
   it('but not those that were written before a duplicate', async () => {
     const { log, runtime } = await openLog({ durability: 'fsync' });
     for (const sequence of [0, 1, 0]) send(log, sequence);
-    log.local.writeStaged();
+    log.writes.writeStaged();
     runtime.disk.capacityBytes = runtime.disk.usedBytes;
     send(log, 2);
-    log.local.writeStaged();
+    log.writes.writeStaged();
     await runtime.settle();
     expect([
       log.logEndOffset,

@@ -85,7 +85,7 @@ test('a tiered log starts where it did before the removal, also after a kill', a
   before.log.maybeIncrementLogStartOffset(2, 'the tier has no older segment');
   const facts = { keptStart: 1, keptEnd: 2 };
   const first = await before.restart('stop', () => addFacts(before, facts), undefined, options);
-  await first.until(first.log.local.manifest.write());
+  await first.until(first.log.manifest.write());
   const own = await first.restart('kill', undefined, undefined, options);
   expect([first.log.logStartOffset, own.log.logStartOffset]).toEqual([1, 1]);
 });

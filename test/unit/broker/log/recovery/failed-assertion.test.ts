@@ -12,7 +12,7 @@ test('a recovery that is about to cut synced records leaves the log unopened, an
   const replica = await Replica.open();
   replica.append([batch(), batch(), batch()]);
   await replica.until(replica.log.flush());
-  await replica.until(replica.log.local.manifest.write());
+  await replica.until(replica.log.manifest.write());
   replica.flip(1, 30);
   const before = replica.bytes;
   const { disk } = replica.runtime;

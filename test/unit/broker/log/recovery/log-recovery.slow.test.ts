@@ -182,7 +182,7 @@ describe('recovery', () => {
     );
     const opened = await openLog({ segmentBytes: 20_000 }, runtime);
     expect(opened.log.logEndOffset).toBe(200);
-    expect(opened.log.local.recoveryPoint).toBe(200);
+    expect(opened.log.checkpoints.recoveryPoint).toBe(200);
     for (let i = 100; i < 110; i++) opened.log.appendAsLeader(idempotent(i, { valueBytes: 500 }), 0);
     runtime.turn();
     runtime.die();

@@ -12,7 +12,7 @@ async function shortened() {
   for (let offset = 0; offset < 6; offset++) {
     if (offset === 2 || offset === 4) whole.log.roll();
     whole.log.appendAsLeader(batchOf(), 0);
-    whole.log.local.writeStaged();
+    whole.log.writes.writeStaged();
   }
   const disk = whole.runtime.disk.clone();
   disk.setContent(FIRST, disk.contentOf(FIRST).subarray(0, batchOf().length));

@@ -64,6 +64,6 @@ test('the cleaner does not let aborted records replace committed ones because an
   });
   own.opened.manager.startCleanup();
   await own.pass(60_000);
-  expect(own.log.local.cleanerCheckpoint).toBe(30);
+  expect(own.log.compaction.cleanerCheckpoint).toBe(30);
   expect(lastOf(await readCommitted(own.log))).toEqual(answers);
 });

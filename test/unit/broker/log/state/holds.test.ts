@@ -126,9 +126,9 @@ describe('the report of the holds', () => {
     hold('retention', WHOLE_LOG);
     cleanableRange(log, NOW_MS);
     await afterRetention();
-    log.local.cleanerCheckpoint = 3;
+    log.compaction.cleanerCheckpoint = 3;
     expect(await reported()).toMatchObject([{ deletion: 'compaction', bytes: log.sizeInBytes / 4 }]);
-    log.local.cleanerCheckpoint = 4;
+    log.compaction.cleanerCheckpoint = 4;
     expect(await reported()).toEqual([]);
   });
 

@@ -39,7 +39,7 @@ async function compact(opened: OpenedLog): Promise<void> {
   appendKeyed(opened, [['last', 'x']]);
   log.roll();
   for (let i = 0; i < 5; i++) await runtime.pass(1000);
-  expect(log.local.cleanerCheckpoint).toBe(log.logEndOffset);
+  expect(log.compaction.cleanerCheckpoint).toBe(log.logEndOffset);
 }
 
 const NAMED = { topic: 'orders', partition: 0, firstOffset: '1', lastOffset: '3' };

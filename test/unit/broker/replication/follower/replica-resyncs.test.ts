@@ -102,7 +102,7 @@ class Absence {
     await this.leave();
     await this.cluster.clock.pass(WAIT_MS);
     await this.compact();
-    expect(this.leader.log.local.removals.endOffset).toBeGreaterThan(Number(this.away.log.logEndOffset));
+    expect(this.leader.log.removals.endOffset).toBeGreaterThan(Number(this.away.log.logEndOffset));
     return this;
   }
 
@@ -152,7 +152,7 @@ describe('a replica that was away', () => {
     await absence.expectHealed();
     expect(absence.resyncs).toBe(0);
     await absence.compact();
-    expect(absence.leader.log.local.removals.endOffset).toBeGreaterThan(0);
+    expect(absence.leader.log.removals.endOffset).toBeGreaterThan(0);
   });
 
   it.each<[string, (absence: Absence) => Promise<unknown>]>([
@@ -172,7 +172,7 @@ describe('a replica that was away', () => {
     await absence.cluster.clock.pass(WAIT_MS);
     await absence.cluster.elect(2);
     await absence.compact();
-    expect(absence.leader.log.local.removals.endOffset).toBeGreaterThan(0);
+    expect(absence.leader.log.removals.endOffset).toBeGreaterThan(0);
   });
 
   it('is copied anew if the leader has removed tombstones and markers', async () => {
@@ -180,7 +180,7 @@ describe('a replica that was away', () => {
     await absence.expectHealed();
     expect([absence.resyncs, absence.leftovers().filter(path => path.includes('-delete'))]).toEqual([1, []]);
     await absence.restart(absence.away, 'lose');
-    expect(absence.away.log.local.removals.endOffset).toBe(absence.leader.log.local.removals.endOffset);
+    expect(absence.away.log.removals.endOffset).toBe(absence.leader.log.removals.endOffset);
   });
 
   it('serves a deleted key and an aborted record with healing.resync.enable=false', async () => {

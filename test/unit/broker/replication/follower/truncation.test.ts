@@ -66,7 +66,7 @@ describe('a follower without leader epochs', () => {
     former.append(batch());
     await cluster.run(600);
     expect([former.log.logEndOffset, cluster.broker(2).log.logEndOffset]).toEqual([2, 1]);
-    former.log.local.leaderEpochCache.clear();
+    former.log.epochs.clear();
     await cluster.elect(2, [2]);
     return cluster;
   }

@@ -322,7 +322,7 @@ describe('AlterReplicaLogDirs', () => {
       records.writeBigInt64BE(BigInt(offset));
       records.writeInt32BE(epoch, 12);
       log.appendAsFollower(records);
-      log.local.writeStaged();
+      log.writes.writeStaged();
     };
     appendAt(2, 0, batch(4, 20, { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true }));
     for (let i = 0; i < recordsAbove; i++) appendAt(6 + i, 0, batch(1));

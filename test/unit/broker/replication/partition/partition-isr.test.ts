@@ -368,7 +368,7 @@ describe('the cleaner of a leader', () => {
     await append();
     await append();
     await fetch(2, 2);
-    log.local.removals.onRemoved(2);
+    log.removals.onRemoved(2);
     await fetch(3, 1);
     expect(partition.removalLimit(log)).toBe(0);
     await fetch(3, 2);

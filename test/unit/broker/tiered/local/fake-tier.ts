@@ -47,8 +47,7 @@ export class FakeTier {
     const { partition } = log.topicPartition;
     const all = this.segments.filter(segment => segment.partition === partition);
     const isOwn = ({ lastOffset, partitionLeaderEpoch }: RecordBatch): boolean =>
-      lastOffset < log.logEndOffset &&
-      log.local.leaderEpochCache.epochForOffset(lastOffset) === partitionLeaderEpoch;
+      lastOffset < log.logEndOffset && log.epochs.epochForOffset(lastOffset) === partitionLeaderEpoch;
     const own = this.isLoaded ? all.filter(({ batches }) => isOwn(batches.at(-1)!)) : [];
     const batches = [
       ...new Map(own.flatMap(each => each.batches).map(each => [each.baseOffset, each])).values(),

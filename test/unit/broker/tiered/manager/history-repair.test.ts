@@ -152,7 +152,7 @@ describe('an only replica', () => {
     await cluster.rounds(3);
     const { log, disk } = cluster.broker(1);
     await log.flush();
-    await log.local.manifest.write();
+    await log.manifest.write();
     const paths = disk.paths().filter(path => files.test(path));
     await restartAfter(cluster, 1, Object.fromEntries(paths.map(path => [path, undefined])));
     await cluster.rounds(3);
