@@ -441,6 +441,10 @@ describe('all files', () => {
     expect(found(unbuilt, /['"`/]dist\/|bin\/odradek\.mjs/)).toEqual([]);
   });
 
+  test('wait through support/until.ts, not through the helpers of vi, which give up after one second', () => {
+    expect(found(tests, /\bvi\.wait(For|Until)\b/)).toEqual([]);
+  });
+
   test('have nothing left to do', () => {
     // Put together so that this line is not one of them.
     const marks = new RegExp(

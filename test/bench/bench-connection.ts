@@ -7,10 +7,11 @@ import { OFFSET_FETCH } from '../../src/common/protocol/messages/09-offset-fetch
 import { API_VERSIONS } from '../../src/common/protocol/messages/18-api-versions.ts';
 import type { Infer, Input, Message } from '../../src/common/protocol/schema.ts';
 import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
+import { until } from '../support/until.ts';
 
 const FIND_COORDINATOR_VERSION = 4;
 const PATIENCE_MS = 120_000;
-const LOOK_EVERY_MS = 5;
+const PATIENCE = { timeout: PATIENCE_MS, interval: 5 };
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
 
 const runtime = new NodeRuntime();
@@ -59,43 +60,40 @@ export function check(what: string, errorCode: number): void {
   if (errorCode !== Errors.NONE) throw new Error(`${what} was answered with error ${errorCode}`);
 }
 
-/** Repeats `attempt` until it returns something else than `undefined`. */
-async function until<T>(what: string, attempt: () => Promise<T | undefined>): Promise<T> {
-  const deadline = performance.now() + PATIENCE_MS;
-  while (performance.now() < deadline) {
-    const result = await attempt();
-    if (result !== undefined) return result;
-    await new Promise(resolve => setTimeout(resolve, LOOK_EVERY_MS));
-  }
-  throw new Error(`${what} takes longer than ${PATIENCE_MS / 1000} s`);
-}
-
 /** Has `__consumer_offsets` created by asking for the coordinator of a group. */
 async function findCoordinator(connection: BenchConnection, groupId: string): Promise<void> {
-  await until('FindCoordinator', async () => {
-    const { coordinators } = await connection.send(FIND_COORDINATOR, FIND_COORDINATOR_VERSION, {
-      keyType: 0,
-      coordinatorKeys: [groupId],
-    });
-    const errorCode = coordinators[0]?.errorCode ?? Errors.UNKNOWN_SERVER_ERROR;
-    if (errorCode === Errors.COORDINATOR_NOT_AVAILABLE) return undefined;
-    check('FindCoordinator', errorCode);
-    return true;
-  });
+  await until(
+    'FindCoordinator',
+    async () => {
+      const { coordinators } = await connection.send(FIND_COORDINATOR, FIND_COORDINATOR_VERSION, {
+        keyType: 0,
+        coordinatorKeys: [groupId],
+      });
+      const errorCode = coordinators[0]?.errorCode ?? Errors.UNKNOWN_SERVER_ERROR;
+      if (errorCode === Errors.COORDINATOR_NOT_AVAILABLE) return false;
+      check('FindCoordinator', errorCode);
+      return true;
+    },
+    PATIENCE,
+  );
 }
 
 /** Until the groups of all partitions of `__consumer_offsets` are served: ids enough to meet every one of them. */
 export async function waitForCoordinators(connection: BenchConnection): Promise<void> {
   await findCoordinator(connection, 'any');
   const groups = Array.from({ length: 1_000 }, (_, i) => ({ groupId: `any-${i}`, topics: null }));
-  await until('the coordinators', async () => {
-    const answer = await connection.send(OFFSET_FETCH, 8, { groups });
-    for (const { errorCode } of answer.groups) {
-      if (isComing(errorCode)) return undefined;
-      check('OffsetFetch', errorCode);
-    }
-    return true;
-  });
+  await until(
+    'the coordinators',
+    async () => {
+      const answer = await connection.send(OFFSET_FETCH, 8, { groups });
+      for (const { errorCode } of answer.groups) {
+        if (isComing(errorCode)) return false;
+        check('OffsetFetch', errorCode);
+      }
+      return true;
+    },
+    PATIENCE,
+  );
 }
 
 /** Whether a coordinator is not there yet: its topic is being created, or it loads. */

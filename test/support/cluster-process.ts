@@ -5,6 +5,7 @@ import type { Infer } from '../../src/common/protocol/schema.ts';
 import { WireClient } from '../interop/kafka-comparison/wire-client.ts';
 import { type BrokerLaunch, BrokerProcess } from './broker-process.ts';
 import { freePort } from './free-ports.ts';
+import { untilPasses } from './until.ts';
 
 export type Role = 'broker' | 'controller';
 
@@ -192,28 +193,21 @@ export class ClusterProcess {
     timeoutMs: number,
     ask: (client: WireClient, node: ClusterNode) => Promise<T | undefined>,
   ): Promise<T> {
-    const deadline = performance.now() + timeoutMs;
-    let last: unknown = 'no answer yet';
-    for (let turn = 0; performance.now() < deadline; turn++) {
+    let turn = 0;
+    const attempt = async (): Promise<T> => {
       const living = this.brokers.filter(({ process }) => process.responsive);
-      const node = living[turn % Math.max(1, living.length)];
+      const node = living[turn++ % Math.max(1, living.length)];
+      if (node === undefined) throw new Error('no broker is running');
+      const client = await WireClient.openAt(node.process, PATIENCE_MS);
       try {
-        if (node !== undefined) {
-          const client = await WireClient.openAt(node.process, PATIENCE_MS);
-          try {
-            const answer = await ask(client, node);
-            if (answer !== undefined) return answer;
-          } finally {
-            client.close();
-          }
-        }
-      } catch (error) {
-        last = error;
+        const answer = await ask(client, node);
+        if (answer === undefined) throw new Error(`not yet at node ${node.id}`);
+        return answer;
+      } finally {
+        client.close();
       }
-      await new Promise(resolve => setTimeout(resolve, 50));
-    }
-    const why = last instanceof Error ? last.message : String(last);
-    throw new Error(`${what}: not within ${timeoutMs} ms (${why})\n${this.logTails()}`);
+    };
+    return untilPasses(attempt, { what, timeout: timeoutMs, interval: 50, details: () => this.logTails() });
   }
 
   /** The metadata of some topics (all without names) as the first living broker sees it. */

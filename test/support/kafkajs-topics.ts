@@ -1,5 +1,6 @@
 import type { Admin, ITopicConfig } from 'kafkajs';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
+import { untilPasses } from './until.ts';
 
 /**
  * Creates topics in a cluster and waits until their partitions have leaders. kafkajs can wait too (`waitForLeaders`), but
@@ -15,5 +16,5 @@ export async function createTopicsWithLeaders(admin: Admin, topics: ITopicConfig
     expect(leaderless, `partitions of ${names.join(', ')} without a leader`).toEqual([]);
   };
   // `expect.poll` is not allowed in hooks.
-  await vi.waitFor(expectLeaders, 20_000);
+  await untilPasses(expectLeaders, { timeout: 20_000 });
 }

@@ -186,15 +186,6 @@ export class TestCluster {
   }
 }
 
-/** Resolves when `condition` holds; rejects with `what` after `timeoutMs`. */
-export async function until(what: string, condition: () => boolean, timeoutMs = 15_000): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  while (!condition()) {
-    if (performance.now() > deadline) throw new Error(`not within ${timeoutMs} ms: ${what}`);
-    await new Promise(resolve => setTimeout(resolve, 10));
-  }
-}
-
 function logDirsOf(directory: string, count: number | undefined): string {
   if (count === undefined) return directory;
   return Array.from({ length: count }, (_, i) => join(directory, String(i + 1))).join(',');

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { projectRoot } from './project.ts';
 import type { CommandResult } from './run-command.ts';
+import { untilPasses } from './until.ts';
 
 /** Runs a command of the page against the cluster of a test. */
 export type Terminal = (command: string) => Promise<CommandResult>;
@@ -33,7 +34,7 @@ export class TroubleshootingEntry {
         const { stdout, stderr } = await terminal(command);
         expectExcerpt(stdout + stderr, shown);
       };
-      await vi.waitFor(look, { timeout: 90_000, interval: 1_000 });
+      await untilPasses(look, { timeout: 90_000, interval: 1_000 });
     }
   }
 

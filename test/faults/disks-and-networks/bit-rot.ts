@@ -3,12 +3,13 @@ import { join } from 'node:path';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { contentsOf, readReplica } from '../killed-brokers/replicas.ts';
 import { createTopic, leadersOf } from '../../support/cluster-process-admin.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand, startCommand } from '../../support/run-command.ts';
+import { lastSeen } from '../../support/until.ts';
 import type { Fault } from './faults.ts';
 import { VOTERS } from './layouts.ts';
 import type { Testbed } from './testbed.ts';
-import { holdsWithin } from './wait-until.ts';
 
 const READ_LIMIT_MS = 30_000;
 
@@ -42,7 +43,10 @@ export const bitRot: Fault = {
     ];
     const reader = startCommand('kcat', args, { timeoutMs: 300_000, onLine: line => shown.push(line) });
     const ended = reader.result.then(({ stderr }) => stderr, String);
-    const read = holdsWithin(READ_LIMIT_MS, () => shown.length >= written.length);
+    const read = lastSeen(() => shown.length >= written.length, {
+      ...FAULT_PATIENCE,
+      timeout: READ_LIMIT_MS,
+    });
     return async () => {
       await read;
       reader.child.kill('SIGKILL');

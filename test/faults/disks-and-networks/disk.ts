@@ -1,8 +1,9 @@
 import { mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { type RunningCommand, runCommand, startCommand } from '../../support/run-command.ts';
-import { waitUntil } from './wait-until.ts';
+import { until } from '../../support/until.ts';
 
 const DISK_BYTES = 64 * 1024 * 1024;
 /** The ioctl EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH. */
@@ -42,8 +43,10 @@ export class Disk {
       disk.fuse = startCommand('bindfs', ['-f', '-o', 'nonempty', mountPoint, mountPoint], {
         timeoutMs: 600_000,
       });
-      await waitUntil('the FUSE mount', () =>
-        readFileSync('/proc/mounts', 'utf8').includes(`${mountPoint} fuse`),
+      await until(
+        'the FUSE mount',
+        () => readFileSync('/proc/mounts', 'utf8').includes(`${mountPoint} fuse`),
+        FAULT_PATIENCE,
       );
     }
     return disk;

@@ -1,6 +1,8 @@
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { readReplica } from '../killed-brokers/replicas.ts';
 import type { ClusterNode } from '../../support/cluster-process.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
+import { until } from '../../support/until.ts';
 import { bitRot } from './bit-rot.ts';
 import { FOUR_NODES } from './layouts.ts';
 import { LEDGER_TOPIC } from './ledger.ts';
@@ -8,7 +10,6 @@ import { longAbsence } from './long-absence.ts';
 import { addressSet, Cut } from './network.ts';
 import { setConfig } from './set-config.ts';
 import type { Testbed, TestbedOptions } from './testbed.ts';
-import { waitUntil } from './wait-until.ts';
 import { ZONE_FAULTS } from './zone-faults.ts';
 
 /** Ends a fault. Throws if the fault had no effect: the case would prove nothing. */
@@ -53,7 +54,11 @@ function partition(
 
 /** Waits until the victim has ended by itself, and forgets its process. */
 async function waitForExit(victim: ClusterNode): Promise<void> {
-  await waitUntil(`the end of node ${victim.id}`, () => victim.process.unexpectedExit !== undefined);
+  await until(
+    `the end of node ${victim.id}`,
+    () => victim.process.unexpectedExit !== undefined,
+    FAULT_PATIENCE,
+  );
   await victim.process.kill();
 }
 
@@ -148,8 +153,10 @@ export const FAULTS: readonly Fault[] = [
       bed.setClock(behind, -SKEW_SECONDS);
       // The markers of transactions have the time of the partition's leader.
       const partitions = [0, 1, 2].map(index => `${LEDGER_TOPIC}-${index}`);
-      await waitUntil('a marker from the future', () =>
-        partitions.some(name => newestMs(victim, name) > Date.now() + 60_000),
+      await until(
+        'a marker from the future',
+        () => partitions.some(name => newestMs(victim, name) > Date.now() + 60_000),
+        FAULT_PATIENCE,
       );
       return async () => {
         for (const node of [victim, behind]) bed.setClock(node, 0);

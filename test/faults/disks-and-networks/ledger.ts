@@ -2,9 +2,10 @@ import { PARTITIONS } from '../killed-brokers/arena.ts';
 import { buildFranzGo } from '../../support/client-tools.ts';
 import type { ClusterProcess } from '../../support/cluster-process.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { until } from '../../support/until.ts';
 import { ledgerProblems, type TransactionOutcome } from './ledger-verdict.ts';
-import { waitUntil } from './wait-until.ts';
 
 export const LEDGER_TOPIC = 'ledger';
 
@@ -61,7 +62,7 @@ export class Ledger {
   ): Promise<Ledger> {
     await createTopic(cluster, { name: LEDGER_TOPIC, partitions: PARTITIONS, assignments });
     const ledger = new Ledger(await buildFranzGo('ledger'), cluster.bootstrap, pauseMs);
-    await waitUntil('the first transactions', () => ledger.hasShown(3));
+    await until('the first transactions', () => ledger.hasShown(3), FAULT_PATIENCE);
     return ledger;
   }
 
@@ -102,7 +103,11 @@ export class Ledger {
 
   /** Lets `reader` read up to the last transaction, stops it, and compares its records with the outcomes. */
   async problemsOf(reader: TopicReader): Promise<string[]> {
-    await waitUntil('the last transaction is read', () => this.hasShown(this.lastCommitted, reader));
+    await until(
+      'the last transaction is read',
+      () => this.hasShown(this.lastCommitted, reader),
+      FAULT_PATIENCE,
+    );
     reader.stop();
     return ledgerProblems(this.outcomes, reader.numbers);
   }

@@ -1,9 +1,10 @@
 import { readReplica } from '../killed-brokers/replicas.ts';
 import type { ClusterNode } from '../../support/cluster-process.ts';
 import { reassign, waitForReassignment } from '../../support/cluster-process-admin.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
+import { until } from '../../support/until.ts';
 import { setConfig } from './set-config.ts';
 import type { Testbed } from './testbed.ts';
-import { waitUntil } from './wait-until.ts';
 
 /** The work that the cluster is doing when a fault strikes. */
 export interface Phase {
@@ -33,8 +34,10 @@ const reassignment: Phase = {
     const copies = topics.flatMap(topic =>
       receivers.map((id, partition) => ({ id, name: `${topic}-${partition}` })),
     );
-    await waitUntil('the first copied bytes', () =>
-      copies.some(({ id, name }) => (readReplica(cluster.node(id), name)?.bytes.length ?? 0) > 0),
+    await until(
+      'the first copied bytes',
+      () => copies.some(({ id, name }) => (readReplica(cluster.node(id), name)?.bytes.length ?? 0) > 0),
+      FAULT_PATIENCE,
     );
     const moving = (await cluster.metadata(topics)).topics.flatMap(({ partitions }) => partitions);
     if (moving.every(({ isrNodes, partitionIndex }) => isrNodes.includes(receivers[partitionIndex]!))) {

@@ -4,12 +4,13 @@ import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { partitionsOn, waitForEqualReplicas } from '../killed-brokers/replicas.ts';
 import { problemsIn } from '../killed-brokers/verdict.ts';
 import type { ClusterNode } from '../../support/cluster-process.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
+import { lastSeen } from '../../support/until.ts';
 import { flipBit } from './bit-rot.ts';
 import { LEDGER_TOPIC } from './ledger.ts';
 import type { Outcome } from './sandbox-main.ts';
 import { VOTERS } from './layouts.ts';
 import { Testbed } from './testbed.ts';
-import { holdsWithin } from './wait-until.ts';
 
 const SEGMENT = '00000000000000000000.log';
 
@@ -45,7 +46,7 @@ export async function checkRealLosses(): Promise<Outcome> {
     }
   }
   await cluster.start();
-  await holdsWithin(60_000, () => arena.commitProblems.length > 0);
+  await lastSeen(() => arena.commitProblems.length > 0, { ...FAULT_PATIENCE, timeout: 60_000 });
   return { problems: [...problems, ...arena.commitProblems], summary: '' };
 }
 

@@ -3,12 +3,13 @@ import type { ClientName } from '../killed-brokers/client-history.ts';
 import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import { askMetadata, type ClusterNode } from '../../support/cluster-process.ts';
 import { activeController, electPreferredLeaders } from '../../support/cluster-process-admin.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
+import { lastSeen } from '../../support/until.ts';
 import type { Fault } from './faults.ts';
 import { SPARE_BROKER, VOTERS } from './layouts.ts';
 import { load, type Phase } from './phases.ts';
 import type { Outcome } from './sandbox-main.ts';
 import { Testbed } from './testbed.ts';
-import { holdsWithin } from './wait-until.ts';
 
 /** The promises of docs/operators/RELIABILITY.md. */
 const SERVICE_LIMIT_MS = 30_000;
@@ -122,7 +123,7 @@ async function watchHandover(
     wasAlone ||= partitions.some(({ isrNodes }) => `${isrNodes}` === `${victim.id}`);
     return partitions.every(({ leaderId }) => leaderId >= 0 && leaderId !== victim.id);
   };
-  if (await holdsWithin(HANDOVER_LIMIT_MS, leadsNothing))
+  if (await lastSeen(leadsNothing, { ...FAULT_PATIENCE, timeout: HANDOVER_LIMIT_MS }))
     figures.push(`handed over in ${secondsOf(performance.now() - since)}`);
   else problems.push(`node ${victim.id} still leads ${HANDOVER_LIMIT_MS} ms after the fault`);
   if (wasAlone) problems.push(`node ${victim.id} has shrunk an ISR to itself`);

@@ -7,11 +7,12 @@ import type { Traffic } from '../killed-brokers/traffic.ts';
 import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { launchOf, targetName } from '../../support/broker-target.ts';
 import type { ClusterNode, ClusterProcess, NodeOptions } from '../../support/cluster-process.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
+import { lastSeen, until } from '../../support/until.ts';
 import { Disk, type DiskKind } from './disk.ts';
 import { FOUR_NODES, type Layout, VOTERS } from './layouts.ts';
 import { LEDGER_TOPIC, Ledger } from './ledger.ts';
 import { addressOf, createNetwork, onHostOf } from './network.ts';
-import { holdsWithin, waitUntil } from './wait-until.ts';
 
 /** One of these runs beside franz-go. */
 export const SECOND_CLIENTS = ['java', 'librdkafka'] as const;
@@ -111,8 +112,8 @@ export class Testbed {
     return readFileSync(process.logFile, 'utf8');
   }
 
-  waitForLog(node: ClusterNode, text: RegExp): Promise<void> {
-    return waitUntil(`${text} in the log of node ${node.id}`, () => text.test(this.logOf(node)));
+  async waitForLog(node: ClusterNode, text: RegExp): Promise<void> {
+    await until(`${text} in the log of node ${node.id}`, () => text.test(this.logOf(node)), FAULT_PATIENCE);
   }
 
   /**
@@ -126,7 +127,7 @@ export class Testbed {
     const next = ledger.outcomes.size + 1;
     const waiting = () => arena.traffics.filter(({ history }) => history.silentSince(since).length > 0);
     const serves = () => waiting().length === 0 && ledger.hasShown(next);
-    if (await holdsWithin(limitMs, serves)) return performance.now() - since;
+    if (await lastSeen(serves, { ...FAULT_PATIENCE, timeout: limitMs })) return performance.now() - since;
     const silent = waiting().map(
       ({ topic, history }) => `silent partitions [${history.silentSince(since)}] of ${topic}`,
     );

@@ -1,8 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { listReassignments, reassign } from '../../../src/common/client/admin/reassignments.ts';
 import { ElectionType, electLeaders } from '../../../src/common/client/admin/elections.ts';
 import { listPartitions } from '../../../src/common/client/admin/topics.ts';
 import { manifestsIn } from '../../support/restore-site.ts';
+import { lastSeen } from '../../support/until.ts';
 import type { Prometheus } from '../../interop/tiered-storage/prometheus.ts';
 import { type Applications, COMPACT } from './applications.ts';
 import { configureTopic, nameOf } from './chores.ts';
@@ -62,12 +62,8 @@ async function lasting(
   look: () => string[] | Promise<string[]>,
   fromMs = performance.now(),
 ): Promise<string[]> {
-  const deadline = fromMs + SETTLE_MS;
-  for (;;) {
-    const problems = await look();
-    if (problems.length === 0 || performance.now() > deadline) return problems;
-    await sleep(1_500);
-  }
+  const timeout = fromMs + SETTLE_MS - performance.now();
+  return lastSeen(look, { timeout, interval: 1_500, holds: problems => problems.length === 0 });
 }
 
 /** Lets each replica of each partition lead once, while the clients read everything. */

@@ -3,10 +3,11 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { alterConfigs, ConfigType } from '../../../src/common/client/admin/configs.ts';
 import { describeLogDirs, moveReplicas } from '../../../src/common/client/admin/log-dirs.ts';
-import { holdsWithin } from '../disks-and-networks/wait-until.ts';
 import { describeQuorum, replaceVoter } from '../../support/cluster-process-admin.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import type { CommandResult } from '../../support/run-command.ts';
 import { runTool } from '../../support/tool-runner.ts';
+import { lastSeen } from '../../support/until.ts';
 import { CHORES } from './chores.ts';
 import { deletedBytes } from './leftovers.ts';
 import { activeSizes, loseUnsyncedBytes } from './power-loss.ts';
@@ -91,7 +92,7 @@ export const MACHINE_EVENTS = {
         return deletedBytes(others, keys).length === 0;
       };
       note(
-        `the other brokers have ${(await holdsWithin(25_000, isGone)) ? 'removed' : 'kept'} the tombstones`,
+        `the other brokers have ${(await lastSeen(isGone, { ...FAULT_PATIENCE, timeout: 25_000 })) ? 'removed' : 'kept'} the tombstones`,
       );
       await site.start(id);
     },

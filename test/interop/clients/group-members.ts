@@ -7,6 +7,7 @@ import {
 } from '../../support/client-tools.ts';
 import { projectRoot } from '../../support/project.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { until } from '../../support/until.ts';
 
 const PROGRAM_MS = 300_000;
 const PATIENCE_MS = 150_000;
@@ -19,7 +20,6 @@ export class GroupMembers {
   readonly events: Event[] = [];
   private readonly bootstrap: string;
   private readonly programs: RunningCommand[] = [];
-  private wake: () => void = () => {};
 
   constructor(bootstrap: string) {
     this.bootstrap = bootstrap;
@@ -58,7 +58,6 @@ export class GroupMembers {
         const [time, event, member, ...rest] = line.split('\t');
         if (event === undefined || member === undefined) return;
         this.events.push([Number(time), event, member, ...rest]);
-        this.wake();
       },
     });
     program.result.catch(() => {});
@@ -107,17 +106,8 @@ export class GroupMembers {
 
   /** Waits for what the members print to be so. */
   async until(isSo: () => boolean, present: () => string): Promise<void> {
-    const endMs = Date.now() + PATIENCE_MS;
-    while (!isSo()) {
-      if (Date.now() > endMs) throw new Error(`${present()}; last: ${this.events.slice(-5).join(' | ')}`);
-      await new Promise<void>(resolve => {
-        const timer = setTimeout(resolve, 1_000);
-        this.wake = () => {
-          clearTimeout(timer);
-          resolve();
-        };
-      });
-    }
+    const details = () => `${present()}; last: ${this.events.slice(-5).join(' | ')}`;
+    await until('the expected state of the members', isSo, { timeout: PATIENCE_MS, details });
   }
 
   /** The values of the records of `topic` that were read, each once. */

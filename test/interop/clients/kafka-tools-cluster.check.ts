@@ -99,7 +99,11 @@ const reassign = (args: (side: ToolSide) => Arguments, options?: Options): Promi
 const jsonInOrder = (text: string): string => text.replaceAll(/^\{.*$/gm, json => sortedJson(json));
 
 /** Waits on both sides until a topic is as wanted. */
-async function until(topic: string, what: string, wanted: (topic: TopicMetadata) => boolean): Promise<void> {
+async function untilTopic(
+  topic: string,
+  what: string,
+  wanted: (topic: TopicMetadata) => boolean,
+): Promise<void> {
   await Promise.all(
     sides.map(({ cluster, name }) =>
       cluster.eventually(`${topic} of ${name}: ${what}`, PATIENCE_MS, async () => {
@@ -259,7 +263,7 @@ describe(`the cluster tools of Apache Kafka 4.4 say of ${targetName()} what they
       },
     );
     await topics(alter('defaults', '--partitions', '4'), { expected: /^exit code 0/ });
-    await until('tools', 'five partitions', ({ partitions }) => partitions.length === 5);
+    await untilTopic('tools', 'five partitions', ({ partitions }) => partitions.length === 5);
     for (const wrong of [
       alter('tools', '--partitions', '5'),
       alter('tools', '--partitions', '2'),
@@ -485,7 +489,7 @@ describe(`the cluster tools of Apache Kafka 4.4 say of ${targetName()} what they
     await reassign(by(both, '--execute', '--additional', '--throttle', '30000'));
     await reassign(by(both, '--cancel', '--preserve-throttles'), { expected: /cancelled[\s\S]*big-0,big-1/ });
     await reassign(by(both, '--cancel'));
-    await until('big', 'only two replicas', ({ partitions }) =>
+    await untilTopic('big', 'only two replicas', ({ partitions }) =>
       partitions.every(({ replicaNodes }) => replicaNodes.length === 2),
     );
     await reassign(by(both, '--verify'), { expected: /replica set is 2,1 rather than 2,3/ });
@@ -495,8 +499,8 @@ describe(`the cluster tools of Apache Kafka 4.4 say of ${targetName()} what they
     await reassign(
       by(fast, '--execute', '--throttle', '500000000', '--replica-alter-log-dirs-throttle', '500000000'),
     );
-    await until('big', 'led by 3', topic => isrIs(0, [1, 3])(topic) && isrIs(1, [2, 3])(topic));
-    await until('big', 'moved', ({ partitions }) =>
+    await untilTopic('big', 'led by 3', topic => isrIs(0, [1, 3])(topic) && isrIs(1, [2, 3])(topic));
+    await untilTopic('big', 'moved', ({ partitions }) =>
       partitions.every(({ replicaNodes }) => replicaNodes[0] === 3),
     );
     await reassign(by(fast, '--verify'), { expected: /partition big-0 is completed[\s\S]*Clearing/ });
@@ -518,12 +522,12 @@ describe(`the cluster tools of Apache Kafka 4.4 say of ${targetName()} what they
 
   test('kafka-topics and kafka-log-dirs show what a broker that is down leaves behind', async () => {
     await eachNode(3, ({ process }) => process.kill());
-    await until('tools', 'without broker 3', topic =>
+    await untilTopic('tools', 'without broker 3', topic =>
       topic.partitions.every(({ isrNodes }) => !isrNodes.includes(3)),
     );
-    await until('strict', 'without broker 3', isrIs(0, [1, 2]));
-    await until('pair', 'without broker 3', isrIs(0, [2]));
-    await until('alone', 'without a leader', ledBy(0, -1));
+    await untilTopic('strict', 'without broker 3', isrIs(0, [1, 2]));
+    await untilTopic('pair', 'without broker 3', isrIs(0, [2]));
+    await untilTopic('alone', 'without a leader', ledBy(0, -1));
     const some = ['--topic', 'tools|alone|pair|strict'];
     await topics(['--describe', ...some], {
       expected: /Topic: alone Partition: 0 Leader: none Replicas: 3 Isr:/,
@@ -560,19 +564,19 @@ describe(`the cluster tools of Apache Kafka 4.4 say of ${targetName()} what they
     ];
     // Broker 2 alone is in sync, and goes; broker 3, which was not, comes back.
     await eachNode(2, ({ process }) => process.kill());
-    await until('pair', 'without a leader', ledBy(0, -1));
-    await until('strict', 'without broker 2', isrIs(0, [1]));
+    await untilTopic('pair', 'without a leader', ledBy(0, -1));
+    await untilTopic('strict', 'without broker 2', isrIs(0, [1]));
     await topics(['--describe', '--topic', 'pair|strict'], { expected: /Topic: strict .* Isr: 1 Elr: 2,3/ });
     await eachNode(3, ({ process }) => process.start());
-    await until('tools', 'with broker 3', isrIs(0, [1, 3]));
-    await until('strict', 'with broker 3', isrIs(0, [1, 3]));
+    await untilTopic('tools', 'with broker 3', isrIs(0, [1, 3]));
+    await untilTopic('strict', 'with broker 3', isrIs(0, [1, 3]));
     await topics(['--describe', '--topic', 'pair|strict'], { expected: /Topic: pair .*Leader: none/ });
     await topics(['--describe', '--unavailable-partitions', '--topic', 'pair|tools'], {
       expected: /Topic: pair/,
     });
     await elect(one('preferred', 'pair', 0), { expected: /^exit code 1$/m });
     await elect(one('unclean', 'pair', 0), { expected: /\(UNCLEAN\) for partitions pair-0/ });
-    await until('pair', 'led by 3', ledBy(0, 3));
+    await untilTopic('pair', 'led by 3', ledBy(0, 3));
     await elect(one('unclean', 'pair', 0), { expected: /Valid replica already elected/ });
     await eachNode(2, ({ process }) => process.start());
     for (const { cluster } of sides)
@@ -598,7 +602,7 @@ describe(`the cluster tools of Apache Kafka 4.4 say of ${targetName()} what they
       },
     );
     await elect(() => ['--election-type', 'preferred', '--all-topic-partitions'], { normalise: onlyPlaced });
-    await until('tools', 'preferred leaders', ({ partitions }) =>
+    await untilTopic('tools', 'preferred leaders', ({ partitions }) =>
       partitions.every(({ leaderId, replicaNodes }) => leaderId === replicaNodes[0]),
     );
     await elect(() => ['--election-type', 'preferred', '--all-topic-partitions'], {
@@ -636,7 +640,7 @@ describe(`the cluster tools of Apache Kafka 4.4 say of ${targetName()} what they
 
   test('kafka-cluster unregisters a broker that is gone', async () => {
     await eachNode(3, ({ process }) => process.stop());
-    await until('strict', 'without broker 3', isrIs(0, [1, 2]));
+    await untilTopic('strict', 'without broker 3', isrIs(0, [1, 2]));
     await topics(['--describe', '--topic', 'alone|strict'], { expected: /Topic: strict .* Isr: 1,2 Elr: 3/ });
     const cluster = (verb: string, by = server, ...more: string[]): Promise<string> =>
       same(side => ['ClusterTool', verb, ...by(side), ...more], { normalise: sortedLines });

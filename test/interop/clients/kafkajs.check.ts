@@ -1,6 +1,7 @@
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
+import { untilPasses } from '../../support/until.ts';
 import { expectContiguous, type PrintedRecord } from './records.ts';
 
 const TOPIC = 'kafkajs';
@@ -44,17 +45,8 @@ async function consume(topic: string, groupId: string, count: number): Promise<P
   return records;
 }
 
-/** Calls again while the coordinator is still loading: kafkajs leaves that to its caller. */
-async function patiently<T>(call: () => Promise<T>): Promise<T> {
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await call();
-    } catch (error) {
-      if (attempt === 1_000) throw error;
-      await new Promise(resolve => setTimeout(resolve, 100));
-    }
-  }
-}
+/** For calls that fail while the coordinator is still loading: kafkajs leaves the retry to its caller. */
+const WHILE_LOADING = { timeout: 240_000, interval: 100 };
 
 async function produce(topic: string, first: number, count: number, options = {}): Promise<void> {
   const producer = kafka.producer(options);
@@ -144,8 +136,9 @@ describe('kafkajs', () => {
     const admin = kafka.admin();
     await admin.connect();
     expect(await admin.listTopics()).toContain(TOPIC);
-    const committed = await patiently(() =>
-      admin.fetchOffsets({ groupId: 'kafkajs-group', topics: [TOPIC] }),
+    const committed = await untilPasses(
+      () => admin.fetchOffsets({ groupId: 'kafkajs-group', topics: [TOPIC] }),
+      WHILE_LOADING,
     );
     const offsets = committed[0]?.partitions.map(({ offset }) => Number(offset)).sort();
     expect(offsets).toEqual([RECORDS / 3, RECORDS / 3, RECORDS / 3]);

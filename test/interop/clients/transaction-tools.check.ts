@@ -118,7 +118,7 @@ async function same(command: Command | readonly string[], expected: RegExp): Pro
 }
 
 /** Waits until both sides answer with what is expected, and holds the answers against each other. */
-async function eventually(command: readonly string[], expected: RegExp): Promise<void> {
+async function untilBothPrint(command: readonly string[], expected: RegExp): Promise<void> {
   const patience = { timeout: 120_000, interval: 300 };
   await Promise.all(
     sides.map((side, index) =>
@@ -133,7 +133,7 @@ const FAILURE = /^exit code 1/m;
 
 describe(`kafka-transactions of Apache Kafka 4.4 says of ${targetName()} what it says of Apache Kafka`, () => {
   test('list', async () => {
-    await eventually(['list'], /aborted 1 <number> CompleteAbort\ncommitted 1 <number> CompleteCommit/);
+    await untilBothPrint(['list'], /aborted 1 <number> CompleteAbort\ncommitted 1 <number> CompleteCommit/);
     await same(['list'], /idle 1 <number> Empty\nlost 1 <number> Empty\nongoing 1 <number> Ongoing/);
     await same(['list', '--duration-filter', '-1'], /idle/);
     // An ended transaction counts from its start too, and what never began from the beginning of time.
@@ -219,7 +219,7 @@ describe(`kafka-transactions of Apache Kafka 4.4 says of ${targetName()} what it
 
   test('forceTerminateTransaction', async () => {
     await same(['forceTerminateTransaction', '--transactionalId', 'ongoing'], SUCCESS);
-    await eventually(
+    await untilBothPrint(
       ['describe', '--transactional-id', 'ongoing'],
       /ongoing <number> 2 Empty 3000 None None/,
     );

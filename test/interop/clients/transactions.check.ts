@@ -14,6 +14,7 @@ import {
   JAVA_FLAGS,
 } from '../../support/client-tools.ts';
 import { projectRoot } from '../../support/project.ts';
+import { untilPasses } from '../../support/until.ts';
 import { checkKafkajs } from './kafkajs-transactions.ts';
 import { createTopic, tabbedLines } from './records.ts';
 import { runWithCrashes } from './run-with-crashes.ts';
@@ -95,10 +96,13 @@ async function waitUntilOngoing(broker: BrokerProcess, transactionalId: string):
   const client = await WireClient.open(broker.port);
   const request = { transactionalIds: [transactionalId] };
   try {
-    await vi.waitFor(async () => {
-      const answer = await client.send(DESCRIBE_TRANSACTIONS, 0, request);
-      expect(answer.transactionStates).toMatchObject([{ errorCode: 0, transactionState: 'Ongoing' }]);
-    }, 30_000);
+    await untilPasses(
+      async () => {
+        const answer = await client.send(DESCRIBE_TRANSACTIONS, 0, request);
+        expect(answer.transactionStates).toMatchObject([{ errorCode: 0, transactionState: 'Ongoing' }]);
+      },
+      { timeout: 30_000 },
+    );
   } finally {
     client.close();
   }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Api } from '../../../src/common/protocol/api.ts';
 import { errorName } from '../../../src/common/protocol/errors.ts';
 import { DESCRIBE_ACLS } from '../../../src/common/protocol/messages/29-describe-acls.ts';
@@ -10,6 +10,7 @@ import { AclResourceType, PatternType } from '../../../src/common/security/acl/a
 import { deleteGroups } from '../../../src/broker/server/handlers/42-delete-groups.ts';
 import { brokerHandlers, controllerHandlers } from '../../../src/broker/server/handlers/index.ts';
 import type { ServedApi } from '../../../src/broker/server/network/served-api.ts';
+import { until } from '../../support/until.ts';
 import { errorCodes } from '../../unit/broker/server/sample-request.ts';
 import { type BrokerPair, type SecuredBroker, startPair } from './authorization-brokers.ts';
 import { AUTHORIZATION_DIFFERENCES } from './authorization-differences.ts';
@@ -340,7 +341,11 @@ test('ACLs that Apache Kafka has written are read by our broker on its directory
   const admin = await connectAs(apacheKafka.ports, SUPER_USER);
   await admin.send(CREATE_ACLS, 3, { creations: [last] });
   admin.close();
-  await vi.waitUntil(async () => `${await listOf(apacheKafka)}`.includes(last.principal), 30_000);
+  await until(
+    'Apache Kafka lists the last ACL',
+    async () => `${await listOf(apacheKafka)}`.includes(last.principal),
+    { timeout: 30_000 },
+  );
   const written = await listOf(apacheKafka);
   expect(written.filter(line => line.includes('by-apache-kafka')).length).toBeGreaterThan(1);
   await apacheKafka.process.stop();

@@ -9,6 +9,7 @@ import { DESCRIBE_TRANSACTIONS } from '../../../src/common/protocol/messages/65-
 import { LIST_TRANSACTIONS } from '../../../src/common/protocol/messages/66-list-transactions.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { readTopic } from '../../support/kcat-records.ts';
+import { until } from '../../support/until.ts';
 import { WireClient } from './wire-client.ts';
 
 const TOPIC = 2;
@@ -189,13 +190,11 @@ async function producersOf(client: WireClient, topics: readonly Topic[]): Promis
 }
 
 async function loaded<T extends { readonly errorCode: number }>(ask: () => Promise<T>): Promise<T> {
-  const deadline = performance.now() + PATIENCE_MS;
-  for (;;) {
-    const answer = await ask();
-    if (answer.errorCode === 0) return answer;
-    if (!NOT_YET.includes(answer.errorCode) || performance.now() > deadline) {
-      throw new Error(`error ${answer.errorCode}`);
-    }
-    await new Promise(resolve => setTimeout(resolve, 50));
-  }
+  const answer = await until('an answer of a broker that is ready', ask, {
+    timeout: PATIENCE_MS,
+    interval: 50,
+    holds: ({ errorCode }) => !NOT_YET.includes(errorCode),
+  });
+  if (answer.errorCode !== 0) throw new Error(`error ${answer.errorCode}`);
+  return answer;
 }

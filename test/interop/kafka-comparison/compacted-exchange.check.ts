@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { createTopic } from '../clients/records.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
@@ -22,6 +21,7 @@ import {
   writeTopic,
 } from '../../support/kcat-records.ts';
 import { activeSegmentStart, cleanedUpTo, segmentFiles } from '../../support/log-directory-files.ts';
+import { until } from '../../support/until.ts';
 import { allFiles, complaintsIn, dump } from './dump-log-segments.ts';
 
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
@@ -30,7 +30,7 @@ const RECORDS_PER_CODEC = 2_000;
 /** Base64 of it is a value: what compresses well would fill no segment. */
 const VALUE_BYTES = 600;
 const SEGMENT_BYTES = '1048576';
-const PATIENCE_MS = 120_000;
+const PATIENCE = { timeout: 120_000, interval: 100 };
 
 /** Compacted; compacted and deleted from by retention; deleted from by retention and DeleteRecords. */
 const TOPICS = ['kept', 'both', 'cut'] as const;
@@ -73,14 +73,6 @@ async function fill(broker: BrokerProcess, topic: string, history: readonly Writ
   }
 }
 
-async function eventually(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + PATIENCE_MS;
-  while (!(await holds())) {
-    if (performance.now() > deadline) throw new Error(`${what}: not within ${PATIENCE_MS} ms`);
-    await sleep(100);
-  }
-}
-
 /** Whether the cleaner has come to the active segment, or retention has deleted all before it. */
 function isClean({ dataDirectory }: BrokerProcess, topic: string): boolean {
   const end = activeSegmentStart(dataDirectory, topic, 0);
@@ -90,7 +82,7 @@ function isClean({ dataDirectory }: BrokerProcess, topic: string): boolean {
 
 async function untilClean(broker: BrokerProcess): Promise<void> {
   for (const topic of ['kept', 'both']) {
-    await eventually(`${topic} is compacted by ${broker.name}`, () => isClean(broker, topic));
+    await until(`${topic} is compacted by ${broker.name}`, () => isClean(broker, topic), PATIENCE);
   }
 }
 
@@ -116,7 +108,7 @@ function isRetained({ dataDirectory }: BrokerProcess, topic: (typeof TOPICS)[num
 /** What is there when compaction and retention have done their work. */
 async function settled(broker: BrokerProcess): Promise<Contents> {
   for (const topic of TOPICS)
-    await eventually(`${topic} is as short as it may be`, () => isRetained(broker, topic));
+    await until(`${topic} is as short as it may be`, () => isRetained(broker, topic), PATIENCE);
   return readAll(broker);
 }
 

@@ -8,6 +8,7 @@ import { createTopic } from '../clients/records.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { type ReadRecord, readTopic } from '../../support/kcat-records.ts';
 import { activeSegmentStart, cleanedUpTo, segmentFiles } from '../../support/log-directory-files.ts';
+import { until } from '../../support/until.ts';
 import { type DumpedBatch, dumpSegments, segmentBase } from './dumped-log.ts';
 import { BATCH_TIME, batch, type RawRecord } from './raw-batch.ts';
 import { WireClient } from './wire-client.ts';
@@ -21,6 +22,7 @@ const TOPICS = Object.keys(COMPACTED_TOPICS) as CompactedTopic[];
 /** Longer than the delete horizon of `short`. */
 const HORIZON_MS = 300;
 const PATIENCE_MS = 90_000;
+const PATIENCE = { timeout: PATIENCE_MS, interval: 50 };
 /** By the records' time; the next segment's is twice as much later, so that brokers roll where the history says. */
 const SEGMENT_MS = 3_600_000;
 const TOPIC_RESOURCE = 2;
@@ -147,7 +149,7 @@ export class CompactionSide {
   async end(name: string, committed: boolean): Promise<void> {
     await this.producer(name).end(committed);
     // The answer comes before the markers.
-    await eventually(`${name}'s transaction ends`, async () => !(await this.isOpen(name)));
+    await until(`${name}'s transaction ends`, async () => !(await this.isOpen(name)), PATIENCE);
   }
 
   private async isOpen(name: string): Promise<boolean> {
@@ -170,9 +172,10 @@ export class CompactionSide {
     for (const topic of TOPICS) {
       const { dataDirectory } = this.broker;
       const wanted = end ?? activeSegmentStart(dataDirectory, topic, 0);
-      await eventually(
+      await until(
         `${this.broker.name} compacts ${topic} up to ${wanted}`,
         () => cleanedUpTo(dataDirectory, topic, 0) === wanted,
+        PATIENCE,
       );
     }
     await this.configure(TOPICS.map(topic => [TOPIC_RESOURCE, topic, 'min.cleanable.dirty.ratio', NEVER]));
@@ -186,10 +189,14 @@ export class CompactionSide {
   /** Has the broker forget producers that have not written for `ms`, and waits until `names` are forgotten. */
   async expire(ms: number, names: readonly string[]): Promise<void> {
     await this.configure([[BROKER_RESOURCE, '', 'producer.id.expiration.ms', `${ms}`]]);
-    await eventually(`${names} are forgotten`, async () => {
-      const known = (await Promise.all(TOPICS.map(topic => this.describeProducers(topic)))).flat();
-      return names.every(name => known.every(({ producerId }) => this.nameOf(producerId) !== name));
-    });
+    await until(
+      `${names} are forgotten`,
+      async () => {
+        const known = (await Promise.all(TOPICS.map(topic => this.describeProducers(topic)))).flat();
+        return names.every(name => known.every(({ producerId }) => this.nameOf(producerId) !== name));
+      },
+      PATIENCE,
+    );
   }
 
   private async configure(
@@ -325,12 +332,4 @@ export class CompactionSide {
 
 function shown({ offset, timestamp, key, value }: ReadRecord): string {
   return `${offset} ${key}${value === null ? '' : `=${value}`} at ${timestamp - BATCH_TIME}`;
-}
-
-async function eventually(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + PATIENCE_MS;
-  while (!(await holds())) {
-    if (performance.now() > deadline) throw new Error(`${what}: not within ${PATIENCE_MS} ms`);
-    await sleep(50);
-  }
 }

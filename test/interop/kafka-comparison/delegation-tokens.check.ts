@@ -14,6 +14,7 @@ import type { RawClient } from '../../unit/broker/server/raw-client.ts';
 import { logInByPlain, logInByScram } from '../../unit/broker/server/sasl-login.ts';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
+import { lastSeen } from '../../support/until.ts';
 
 /* The same requests for delegation tokens go to our broker and to Apache Kafka: the answers must be equal. */
 
@@ -86,15 +87,18 @@ class Transcript {
 }
 
 /**
- * Asks again until the answer is the expected one, or for 20 s. Apache Kafka answers a change of a token before its broker
+ * Asks again until the answer is the expected one, or for 60 s. Apache Kafka answers a change of a token before its broker
  * and its controller know of it.
  */
-async function eventually<T>(ask: () => Promise<T>, isExpected: (answer: T) => boolean): Promise<T | string> {
-  for (let attempt = 0; ; attempt++) {
-    const answer = await ask().catch((error: Error) => error.message);
-    if ((typeof answer !== 'string' && isExpected(answer)) || attempt === 200) return answer;
-    await new Promise(resolve => setTimeout(resolve, 100));
-  }
+async function settledAnswer<T>(
+  ask: () => Promise<T>,
+  isExpected: (answer: T) => boolean,
+): Promise<T | string> {
+  return lastSeen<T | string>(() => ask().catch((error: Error) => error.message), {
+    timeout: 60_000,
+    interval: 100,
+    holds: answer => typeof answer !== 'string' && isExpected(answer),
+  });
 }
 
 const user = (principalName: string) => ({ principalType: 'User', principalName });
@@ -125,7 +129,7 @@ async function transcriptOf({ port }: Side, version: number): Promise<unknown[]>
     tokens.push(await create(alice, { ownerPrincipalType: 'User', ownerPrincipalName: 'alice' }));
   }
   const logIn = async ({ tokenId, hmac: password }: { tokenId: string; hmac: Buffer }, hours: number) => {
-    const login = await eventually(
+    const login = await settledAnswer(
       () => logInByScram(port, tokenId, password.toString('base64'), { isToken: true }),
       ({ lifetimeMs }) => Math.round(lifetimeMs / HOUR) === hours,
     );
@@ -134,7 +138,7 @@ async function transcriptOf({ port }: Side, version: number): Promise<unknown[]>
     return login.client;
   };
   for (const client of [await logIn(short, 2), await logIn(token, 24)]) client.close();
-  await eventually(
+  await settledAnswer(
     async () => (await alice.ask(RENEW_DELEGATION_TOKEN, 2, { hmac: short.hmac, renewPeriodMs: -1 }))!,
     ({ errorCode }) => errorCode === Errors.NONE,
   );
@@ -163,7 +167,7 @@ async function transcriptOf({ port }: Side, version: number): Promise<unknown[]>
   for (const each of tokens) {
     await transcript.ask(alice, EXPIRE_DELEGATION_TOKEN, shared, { hmac: each.hmac, expiryTimePeriodMs: -1 });
   }
-  await eventually(
+  await settledAnswer(
     async () => (await alice.ask(DESCRIBE_DELEGATION_TOKEN, 3, { owners: null }))!,
     answer => answer.tokens.length === 0,
   );

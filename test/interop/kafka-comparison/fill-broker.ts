@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
+import { untilPasses } from '../../support/until.ts';
 
 export const FILLED_TOPIC = 'orders';
 export const FILLED_PARTITIONS = 3;
@@ -88,7 +89,7 @@ export async function readContents(broker: BrokerProcess): Promise<BrokerContent
   const admin = kafka.admin();
   await admin.connect();
   const topics = (await admin.listTopics()).filter(name => !name.startsWith('__')).sort();
-  const offsets = await patiently(() => admin.fetchTopicOffsets(FILLED_TOPIC));
+  const offsets = await untilPasses(() => admin.fetchTopicOffsets(FILLED_TOPIC), WHILE_LOADING);
   const ends = offsets.sort((a, b) => a.partition - b.partition).map(({ high }) => Number(high));
   const committed = await committedOffsets(admin);
   const described = await admin.describeConfigs({
@@ -103,7 +104,7 @@ export async function readContents(broker: BrokerProcess): Promise<BrokerContent
 
 async function committedOffsets(admin: ReturnType<Kafka['admin']>): Promise<number[]> {
   const request = { groupId: FILLED_GROUP, topics: [FILLED_TOPIC] };
-  const [topic] = await patiently(() => admin.fetchOffsets(request));
+  const [topic] = await untilPasses(() => admin.fetchOffsets(request), WHILE_LOADING);
   const partitions = topic?.partitions ?? [];
   return partitions.sort((a, b) => a.partition - b.partition).map(({ offset }) => Number(offset));
 }
@@ -112,16 +113,7 @@ async function committedOffsets(admin: ReturnType<Kafka['admin']>): Promise<numb
  * kafkajs waits neither for a coordinator that is still loading its partition, nor for a leader that Apache Kafka names
  * in its metadata a moment before it leads.
  */
-async function patiently<T>(ask: () => Promise<T>): Promise<T> {
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await ask();
-    } catch (error) {
-      if (attempt === 1_000) throw error;
-      await new Promise(resolve => setTimeout(resolve, 100));
-    }
-  }
-}
+const WHILE_LOADING = { timeout: 240_000, interval: 100 };
 
 async function readValues(kafka: Kafka, ends: readonly number[]): Promise<string[][]> {
   const groupId = `reader-${randomUUID()}`;

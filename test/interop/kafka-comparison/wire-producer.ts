@@ -3,6 +3,7 @@ import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-
 import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import { ADD_PARTITIONS_TO_TXN } from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
 import { END_TXN } from '../../../src/common/protocol/messages/26-end-txn.ts';
+import { until } from '../../support/until.ts';
 import { type BatchOptions, batch } from './raw-batch.ts';
 import { WireClient } from './wire-client.ts';
 
@@ -60,7 +61,7 @@ export class WireProducer {
     if (transactionalId !== null) {
       // The question for the coordinator has the broker create the coordinators' topic.
       const key = { key: transactionalId, keyType: TRANSACTION };
-      await patiently(() => client.send(FIND_COORDINATOR, FIND_VERSION, key));
+      await whenReady(() => client.send(FIND_COORDINATOR, FIND_VERSION, key));
     }
     await producer.init();
     return producer;
@@ -78,7 +79,7 @@ export class WireProducer {
   async init(): Promise<void> {
     const { transactionalId, timeoutMs: transactionTimeoutMs } = this;
     const body = { transactionalId, transactionTimeoutMs, producerId: -1, producerEpoch: -1 };
-    const answer = await patiently(() => this.client.send(INIT_PRODUCER_ID, INIT_VERSION, body));
+    const answer = await whenReady(() => this.client.send(INIT_PRODUCER_ID, INIT_VERSION, body));
     this.take(answer);
   }
 
@@ -100,7 +101,7 @@ export class WireProducer {
       v3AndBelowProducerEpoch: this.producerEpoch,
       v3AndBelowTopics: [{ name: topic, partitions }],
     };
-    await patiently(async () => {
+    await whenReady(async () => {
       const answer = await this.client.send(ADD_PARTITIONS_TO_TXN, ADD_VERSION, body);
       const results = answer.resultsByTopicV3AndBelow[0]?.resultsByPartition ?? [];
       return { errorCode: results.find(result => result.partitionErrorCode !== 0)?.partitionErrorCode ?? 0 };
@@ -126,7 +127,7 @@ export class WireProducer {
       timeoutMs: PATIENCE_MS,
       topicData: [{ name: topic, partitionData: [{ index: partition, records }] }],
     };
-    const result = await patiently(async () => {
+    const result = await whenReady(async () => {
       const answer = await this.client.send(PRODUCE, version, body);
       return answer.responses[0]!.partitionResponses[0]!;
     });
@@ -139,7 +140,7 @@ export class WireProducer {
     if (transactionalId === null) throw new Error('it has no transactions');
     const body = { transactionalId, ...this.identity, committed };
     const version = END_VERSIONS[transactionVersion];
-    const answer = await patiently(() => this.client.send(END_TXN, version, body));
+    const answer = await whenReady(() => this.client.send(END_TXN, version, body));
     if (transactionVersion === 2) this.take(answer);
   }
 
@@ -149,14 +150,12 @@ export class WireProducer {
 }
 
 /** Asks again while the answer is "not yet"; rejects on any other error. */
-async function patiently<T extends { errorCode: number }>(ask: () => Promise<T>): Promise<T> {
-  const deadline = performance.now() + PATIENCE_MS;
-  for (;;) {
-    const answer = await ask();
-    if (answer.errorCode === 0) return answer;
-    if (!NOT_YET.includes(answer.errorCode) || performance.now() > deadline) {
-      throw new Error(`error ${answer.errorCode}`);
-    }
-    await new Promise(resolve => setTimeout(resolve, 50));
-  }
+async function whenReady<T extends { errorCode: number }>(ask: () => Promise<T>): Promise<T> {
+  const answer = await until('an answer of a broker that is ready', ask, {
+    timeout: PATIENCE_MS,
+    interval: 50,
+    holds: ({ errorCode }) => !NOT_YET.includes(errorCode),
+  });
+  if (answer.errorCode !== 0) throw new Error(`error ${answer.errorCode}`);
+  return answer;
 }

@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, logLevel } from 'kafkajs';
-import { expect, onTestFinished } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { compileAgainst, fetchKafkaStreams, fetchPython, JAVA_FLAGS } from '../../support/client-tools.ts';
 import type { ReadRecord } from '../../support/kcat-records.ts';
 import { projectRoot } from '../../support/project.ts';
 import { startCommand } from '../../support/run-command.ts';
+import { until } from '../../support/until.ts';
 import type { Properties } from '../migration/security.ts';
 import { PATIENCE, propertiesText, testFolder } from './site.ts';
 
@@ -121,10 +121,12 @@ export class Shop {
 
   /** Waits until `isSo` holds. Rejects at once if an application has failed. */
   async until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-    for (const endMs = Date.now() + PATIENCE.timeout; !(await isSo()); await sleep(PATIENCE.interval)) {
+    const look = async () => {
+      if (await isSo()) return true;
       if (this.failure !== undefined) throw this.failure;
-      expect(Date.now(), `waiting until ${what}`).toBeLessThan(endMs);
-    }
+      return false;
+    };
+    await until(what, look, PATIENCE);
   }
 
   /** Waits until the till has ended `count` more transactions. */

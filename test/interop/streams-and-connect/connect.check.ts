@@ -11,6 +11,7 @@ import { ConnectCluster } from './connect-cluster.ts';
 import { WORKER_SESSION_MS } from './connect-worker.ts';
 import { GrowingFile } from './growing-file.ts';
 import { startTransactionalCluster } from '../../support/transactional-cluster.ts';
+import { lastSeen, untilPasses } from '../../support/until.ts';
 
 /*
  * Apache Kafka Connect 4.3 in distributed mode with exactly-once support for sources: two files grow, and a file source
@@ -32,6 +33,7 @@ const WORKERS = (process.env['CONNECT_WORKERS'] ?? '1,2').split(',').map(Number)
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 const FILES = 2;
 const WAIT_MS = 90_000;
+const LOOK_EVERY_MS = 300;
 /** Longer than a worker's session, a transaction's timeout and a rebalance together. */
 const STALLED_MS = 30_000;
 /** More than the markers that may end transactions of before. */
@@ -48,15 +50,6 @@ afterEach(async () => {
 });
 
 type Fault = 'kill a broker' | 'kill a worker' | 'stop a worker';
-
-async function comesTrue(condition: () => Promise<boolean>, withinMs: number): Promise<boolean> {
-  const deadline = performance.now() + withinMs;
-  while (!(await condition().catch(() => false))) {
-    if (performance.now() > deadline) return false;
-    await sleep(300);
-  }
-  return true;
-}
 
 /** What a check of one size works on. */
 class Scene {
@@ -84,16 +77,24 @@ class Scene {
       const end = await endOffset(this.cluster, topic, 0, 'read_uncommitted');
       const hasCome = async () =>
         (await endOffset(this.cluster, topic, 0, 'read_committed')) > end + ENDS_MAX;
-      if (await comesTrue(hasCome, STALLED_MS)) continue;
+      if (
+        await lastSeen(() => hasCome().catch(() => false), { timeout: STALLED_MS, interval: LOOK_EVERY_MS })
+      )
+        continue;
       await this.connect.bounceThoseThatGaveUp();
       await this.until(`committed lines in ${topic} from ${end} on`, hasCome);
     }
   }
 
   async until(what: string, condition: () => Promise<boolean>): Promise<void> {
-    if (await comesTrue(condition, WAIT_MS)) return;
-    const tails = `${this.connect.failures.join('\n')}\n${this.connect.logTails()}\n${this.cluster.logTails()}`;
-    throw new Error(`${what}: not within ${WAIT_MS} ms\n${tails}`);
+    const details = () =>
+      `${this.connect.failures.join('\n')}\n${this.connect.logTails()}\n${this.cluster.logTails()}`;
+    await untilPasses(async () => expect(await condition()).toBe(true), {
+      what,
+      timeout: WAIT_MS,
+      interval: LOOK_EVERY_MS,
+      details,
+    });
   }
 
   /** Every kind of fault once in a random order, then again and again until the time is over. */

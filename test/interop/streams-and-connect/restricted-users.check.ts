@@ -1,6 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
@@ -16,11 +15,12 @@ import { errorCodes } from '../../unit/broker/server/sample-request.ts';
 import { targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { compileConformanceProgram, fetchKafkaStreams, JAVA_FLAGS } from '../../support/client-tools.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { until } from '../../support/until.ts';
 import { type ConnectorStatus, ConnectWorker } from './connect-worker.ts';
 
 /* Kafka Streams and Kafka Connect, unmodified, as users with no other rights than Apache Kafka's manual asks for. */
 
-const PATIENCE_MS = 120_000;
+const PATIENCE = { timeout: 120_000, interval: 200 };
 /** Those of the application `shop` in Kafka Streams. */
 const INPUTS = ['customers', 'orders', 'payments', 'clicks'];
 const RESULTS = ['paid', 'enriched', 'region-counts', 'page-windows'];
@@ -87,14 +87,6 @@ async function write(name: string, key: string, value: string): Promise<void> {
   expect(errorCodes(await admin.send(PRODUCE, 9, body))).toEqual([0]);
 }
 
-async function until(what: string, isSo: () => boolean | Promise<boolean>, details: () => string) {
-  const deadline = Date.now() + PATIENCE_MS;
-  while (!(await isSo())) {
-    if (Date.now() > deadline) throw new Error(`${what}: not within ${PATIENCE_MS} ms\n${details()}`);
-    await sleep(200);
-  }
-}
-
 /** The denials in the audit log, as "access resource". */
 function denials(user: string): string[] {
   return readFileSync(broker.process.logFile, 'utf8')
@@ -129,12 +121,15 @@ test('Kafka Streams works with the rights of its manual, and says which topic it
   command.result.catch(() => {});
   commands.push(command);
   const details = () => notes.slice(-20).join('\n');
-  await until('refusal', () => details().includes('Not authorized to access topics: [enriched]'), details);
+  await until('refusal', () => details().includes('Not authorized to access topics: [enriched]'), {
+    ...PATIENCE,
+    details,
+  });
   expect(new Set(denials('streams'))).toEqual(new Set(['Describe Topic enriched: DefaultDeny']));
 
   // The program begins anew after a refusal, and so goes on by itself.
   await allow('streams', [['Write Topic', 'enriched']]);
-  await until('result', async () => (await endOf('enriched')) > 0, details);
+  await until('result', async () => (await endOf('enriched')) > 0, { ...PATIENCE, details });
   command.child.kill('SIGKILL');
 });
 
@@ -173,14 +168,13 @@ test('Kafka Connect works with the rights of its manual, and says which topic it
       .catch(() => undefined);
     return status?.tasks.find(({ state }) => state === 'FAILED')?.trace ?? '';
   };
-  await until(
-    'refusal',
-    async () => (await failure()).includes('Not authorized to access topics: [lines]'),
+  await until('refusal', async () => (await failure()).includes('Not authorized to access topics: [lines]'), {
+    ...PATIENCE,
     details,
-  );
+  });
   expect(new Set(denials('connect'))).toEqual(new Set(['Describe Topic lines: DefaultDeny']));
 
   await allow('connect', [['Write Topic', 'lines']]);
   await worker.ask('POST', '/connectors/lines/restart?includeTasks=true&onlyFailed=true');
-  await until('lines', async () => (await endOf('lines')) >= 2, details);
+  await until('lines', async () => (await endOf('lines')) >= 2, { ...PATIENCE, details });
 });

@@ -1,10 +1,11 @@
-import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { STREAMS_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/89-streams-group-describe.ts';
 import { WireClient } from '../kafka-comparison/wire-client.ts';
 import type { ClusterProcess } from '../../support/cluster-process.ts';
 import { targetName } from '../../support/broker-target.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
 import { startTransactionalCluster } from '../../support/transactional-cluster.ts';
+import { untilPasses } from '../../support/until.ts';
 import { INPUTS, RESULTS, ShopLedger, shopRecord } from './shop-ledger.ts';
 import {
   Instance,
@@ -51,24 +52,27 @@ async function waitForEvenTasks(cluster: ClusterProcess): Promise<{ warmedUp: st
   const warmedUp = new Set<string>();
   const client = await WireClient.open(cluster.brokers[0]!.process.port);
   onTestFinished(() => client.close());
-  return vi.waitFor(async () => {
-    const { groups } = await client.send(STREAMS_GROUP_DESCRIBE, 0, {
-      groupIds: ['shop'],
-    });
-    const { groupState, members } = groups[0]!;
-    const tasksIn = (role: 'activeTasks' | 'warmupTasks'): string[][] =>
-      members.map(({ memberId, assignment }) =>
-        assignment[role].flatMap(({ subtopologyId, partitions }) =>
-          partitions.map(id => `${memberId} ${subtopologyId}_${id}`),
-        ),
-      );
-    const warming = tasksIn('warmupTasks').flat();
-    for (const task of warming) warmedUp.add(task);
-    const counts = tasksIn('activeTasks').map(tasks => tasks.length);
-    expect([groupState, members.length, warming]).toEqual(['Stable', THREADS, []]);
-    expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
-    return { warmedUp: [...warmedUp], active: tasksIn('activeTasks').flat() };
-  }, 150_000);
+  return untilPasses(
+    async () => {
+      const { groups } = await client.send(STREAMS_GROUP_DESCRIBE, 0, {
+        groupIds: ['shop'],
+      });
+      const { groupState, members } = groups[0]!;
+      const tasksIn = (role: 'activeTasks' | 'warmupTasks'): string[][] =>
+        members.map(({ memberId, assignment }) =>
+          assignment[role].flatMap(({ subtopologyId, partitions }) =>
+            partitions.map(id => `${memberId} ${subtopologyId}_${id}`),
+          ),
+        );
+      const warming = tasksIn('warmupTasks').flat();
+      for (const task of warming) warmedUp.add(task);
+      const counts = tasksIn('activeTasks').map(tasks => tasks.length);
+      expect([groupState, members.length, warming]).toEqual(['Stable', THREADS, []]);
+      expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
+      return { warmedUp: [...warmedUp], active: tasksIn('activeTasks').flat() };
+    },
+    { timeout: 150_000 },
+  );
 }
 
 test(`an application of the streams protocol on ${targetName()} has every result once when an instance is killed`, async () => {

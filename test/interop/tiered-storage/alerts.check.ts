@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { alterConfigs, ConfigType } from '../../../src/common/client/admin/configs.ts';
 import { describeMirror } from '../../../src/common/client/admin/mirrors.ts';
 import { createTopics } from '../../../src/common/client/admin/topics.ts';
@@ -29,6 +29,7 @@ import { freePort, freePorts } from '../../support/free-ports.ts';
 import { awaitBackup, BACKUP_KEY, filesIn, manifestsIn, RestoreSite } from '../../support/restore-site.ts';
 import { runCommand } from '../../support/run-command.ts';
 import { type Terminal, TroubleshootingEntry } from '../../support/troubleshooting.ts';
+import { until } from '../../support/until.ts';
 import { Prometheus } from './prometheus.ts';
 import { useStaticQuorum } from './static-quorum.ts';
 
@@ -233,7 +234,11 @@ describe('three nodes that replace lost replicas', () => {
   trouble('a bit flips in one of two replicas', ['KafkaHealedItself'], {
     prepare: async () => {
       const journals = servers.slice(0, 2).map(({ services }) => services!.causes.healing);
-      await vi.waitUntil(() => journals.some(each => each.counts.get('replacement')!.routine > 0), 60_000);
+      await until(
+        'a routine replacement',
+        () => journals.some(each => each.counts.get('replacement')!.routine > 0),
+        { timeout: 60_000 },
+      );
       await write('orders', 100);
     },
     cause: () => flipBit(servers[0]!),
@@ -339,9 +344,10 @@ describe('a node with a store', () => {
     original = target.address;
     await create('events', TIERED);
     await write('events');
-    await vi.waitUntil(
+    await until(
+      'the first segment has left the disk',
       () => server.services!.replicaManager.partition('events', 0)!.log!.localLogStartOffset === 1,
-      60_000,
+      { timeout: 60_000 },
     );
   });
   afterAll(() => site.stop());
@@ -564,7 +570,7 @@ describe('a node with a mirror', () => {
       const { partitions, checkpointMs } = await describeMirror(client, 'east');
       return checkpointMs > 0 && partitions[0]?.isFirstCopy === false;
     };
-    await vi.waitUntil(isCopied, 60_000);
+    await until('the copy is complete', isCopied, { timeout: 60_000 });
   });
   afterAll(async () => {
     await site.stop();

@@ -1,12 +1,13 @@
 import { cpSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { RESTORED_FROM_KEY } from '../../../src/broker/backup/store-read-only.ts';
 import { endReadOnlyState } from '../../../src/common/client/admin/configs.ts';
 import { createTopics } from '../../../src/common/client/admin/topics.ts';
 import { RecordProducer } from '../../../src/common/client/producer/record-producer.ts';
 import type { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { awaitBackup, BACKUP_KEY, filesIn, RestoreSite, readCommitted } from '../../support/restore-site.ts';
+import { until } from '../../support/until.ts';
 import { useStaticQuorum } from './static-quorum.ts';
 
 /* Single nodes with the same topics meet at one store. Each test builds on the ones before. */
@@ -72,7 +73,9 @@ class Node {
   async untilRemote(): Promise<void> {
     const { replicaManager } = this.server.services!;
     const log = replicaManager.partition('payments', 0)!.log!;
-    await vi.waitUntil(() => log.localLogStartOffset === log.logEndOffset, 60_000);
+    await until('all segments have left the disk', () => log.localLogStartOffset === log.logEndOffset, {
+      timeout: 60_000,
+    });
   }
 
   /** Follows the advice of `why tier`. */

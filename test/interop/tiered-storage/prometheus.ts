@@ -1,10 +1,11 @@
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { fetchPrometheus } from '../../support/client-tools.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { projectRoot } from '../../support/project.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { untilPasses } from '../../support/until.ts';
 
 export interface ScrapeJob {
   readonly name: string;
@@ -56,7 +57,8 @@ export class Prometheus {
     type Rules = { groups: { rules: { name: string; query: string }[] }[] };
     const read = async () => (await prometheus.ask<Rules>('rules')).groups.flatMap(({ rules }) => rules);
     try {
-      for (const { name, query } of await vi.waitFor(read, 60_000)) prometheus.alerts.set(name, query);
+      for (const { name, query } of await untilPasses(read, { timeout: 60_000 }))
+        prometheus.alerts.set(name, query);
     } catch (error) {
       await prometheus.close();
       throw error;

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { createTopics } from '../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { commitOffsets, committedOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
@@ -18,6 +18,7 @@ import {
   readCommitted,
 } from '../../support/restore-site.ts';
 import { runCommand, startCommand } from '../../support/run-command.ts';
+import { until } from '../../support/until.ts';
 
 /* Restores of one backup that are killed, that meet a damaged store or a used disk, or that build another layout. */
 
@@ -92,14 +93,16 @@ beforeAll(async () => {
     }
   }
   await commitOffsets(client, 'readers', [{ topic: 'plain', partition: 0, offset: 2 }]);
-  await vi.waitUntil(
+  await until(
+    'two segments in the tier',
     () => filesIn(store).filter(path => path.endsWith('.rsm-manifest')).length === 2,
-    60_000,
+    { timeout: 60_000 },
   );
   const nowMs = Date.now();
-  await vi.waitUntil(
+  await until(
+    'two more backups',
     () => manifestsIn(store).filter(({ capturedMs }) => capturedMs > nowMs).length > 1,
-    60_000,
+    { timeout: 60_000 },
   );
   await loseDisks();
 });

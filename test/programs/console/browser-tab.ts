@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import axe from 'axe-core';
 import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { installSystemPackages } from '../../support/client-tools.ts';
 import { runCommand } from '../../support/run-command.ts';
+import { untilPasses } from '../../support/until.ts';
 
 /** Not UTC, so that a time in the wrong zone shows. */
 export const TIME_ZONE = 'Asia/Tokyo';
@@ -101,7 +102,8 @@ export class Tab {
   /** Waits until the front shows each of the texts. White space counts as one blank. */
   async sees(...texts: (string | RegExp)[]): Promise<void> {
     const shown = async (): Promise<string> => (await this.front.innerText()).replace(/\s+/g, ' ');
-    for (const text of texts) await vi.waitFor(async () => expect(await shown()).toMatch(text), PATIENCE_MS);
+    for (const text of texts)
+      await untilPasses(async () => expect(await shown()).toMatch(text), { timeout: PATIENCE_MS });
   }
 
   /** Expects no serious finding of axe in light and dark, and no sideways scroll in a narrow window. */

@@ -1,11 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { type StartedTarget, startTarget, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { projectRoot } from '../../support/project.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { until } from '../../support/until.ts';
 import { MARKUP, ORDERS, order, PASSWORD, SHOP_PROPERTIES, Shop, tierProperties } from './browser-shop.ts';
 import { launchChromium, Tab, TIME_ZONE } from './browser-tab.ts';
 
@@ -44,7 +45,7 @@ async function openConsole(
   const ended = running.result.then(({ stderr }) =>
     Promise.reject(new Error(`the console has ended: ${stderr}`)),
   );
-  await Promise.race([ended, vi.waitUntil(() => links.length > 0, 60_000)]);
+  await Promise.race([ended, until('the link of the console', () => links.length > 0, { timeout: 60_000 })]);
   const opened = await Tab.open(browser, links[0]!);
   tabs.push(opened);
   return { tab: opened, links, process: running };

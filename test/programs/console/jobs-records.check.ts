@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { ConfigResourceTypes, Kafka, type KafkaMessage, logLevel, type Message } from 'kafkajs';
 import type { Browser } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { Decoders } from '../../../src/programs/decoding/decoders.ts';
 import { SchemaRegistry } from '../../../src/programs/decoding/schema-registry.ts';
@@ -18,6 +18,7 @@ import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
 import { framed, SchemaRegistryMock } from '../../support/schema-registry-mock.ts';
 import { startTestConsole, type TestConsole } from '../../support/test-console.ts';
+import { until, untilPasses } from '../../support/until.ts';
 import { order, SHOP_PROPERTIES, Shop } from './browser-shop.ts';
 import { launchChromium, Tab, TIME_ZONE } from './browser-tab.ts';
 
@@ -70,7 +71,7 @@ afterAll(async () => {
 async function filled(topic: string, messages: Message[], numPartitions = 1): Promise<void> {
   await createTopicsWithLeaders(shop.admin, [{ topic, numPartitions }]);
   // If one partition is not ready, kafkajs sends the records of the others twice.
-  await vi.waitFor(() => shop.admin.fetchTopicOffsets(topic), 20_000);
+  await untilPasses(() => shop.admin.fetchTopicOffsets(topic), { timeout: 20_000 });
   if (messages.length > 0) await shop.producer.send({ topic, messages });
 }
 
@@ -92,7 +93,9 @@ async function consumed(topic: string): Promise<(KafkaMessage & { partition: num
     autoCommit: false,
     eachMessage: async ({ partition, message }) => void records.push({ ...message, partition }),
   });
-  await vi.waitUntil(() => records.length >= count, 60_000).finally(() => consumer.disconnect());
+  await until(`${count} records`, () => records.length >= count, { timeout: 60_000 }).finally(() =>
+    consumer.disconnect(),
+  );
   return records.sort((a, b) => a.partition - b.partition);
 }
 

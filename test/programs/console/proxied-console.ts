@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { fetchNginx } from '../../support/client-tools.ts';
@@ -8,6 +8,7 @@ import { ConsoleClient } from '../../support/console-client.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
 import { projectRoot } from '../../support/project.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { until, untilPasses } from '../../support/until.ts';
 
 /** nginx connects from an address that differs from the browsers'. */
 export const PROXY_ADDRESS = '127.0.0.2';
@@ -46,7 +47,10 @@ export class ProxiedConsoles {
       onLine: line => void lines.push(line),
     });
     this.running.push(started);
-    await Promise.race([started.result, vi.waitUntil(() => lines.length >= 2, 120_000)]);
+    await Promise.race([
+      started.result,
+      until('the first lines of the console', () => lines.length >= 2, { timeout: 120_000 }),
+    ]);
     expect(lines[0]).toBe(`The console is at ${url}`);
     return { url, direct: /http:\S+/.exec(lines[1]!)![0], process: started, lines };
   }
@@ -74,7 +78,7 @@ export class ProxiedConsoles {
     const proxy = startCommand(await fetchNginx(), args, { timeoutMs: LIFE_MS });
     this.running.push(proxy);
     const answers = () => this.clientOf(sites[0]![0]).call('GET /api/session', {});
-    await Promise.race([proxy.result, vi.waitFor(answers, 60_000)]);
+    await Promise.race([proxy.result, untilPasses(answers, { timeout: 60_000 })]);
   }
 
   clientOf({ url }: Site): ConsoleClient {

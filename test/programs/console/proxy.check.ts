@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { ConsoleClient } from '../../support/console-client.ts';
 import { freePorts } from '../../support/free-ports.ts';
+import { untilPasses } from '../../support/until.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 import { PROXY_ADDRESS, ProxiedConsoles, type Site } from './proxied-console.ts';
 
@@ -143,7 +144,9 @@ test("a stream comes line by line through nginx's defaults, and its break is not
   const response = await api.start('POST', '/api/live', json, JSON.stringify({ topic: 'orders' }));
   // A line in each second keeps the stream within nginx's time limit.
   for (let count = 0; count < 3; count++) {
-    await vi.waitFor(() => expect(String(response.read())).toContain('{"type":"waiting"}\n'), 20_000);
+    await untilPasses(() => expect(String(response.read())).toContain('{"type":"waiting"}\n'), {
+      timeout: 20_000,
+    });
   }
   plain.process.child.kill('SIGKILL');
   await Promise.all([

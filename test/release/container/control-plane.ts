@@ -3,10 +3,10 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { vi } from 'vitest';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { fetchCondaProgram } from '../../support/conda.ts';
 import type { CommandOptions, CommandResult } from '../../support/run-command.ts';
+import { until, untilPasses } from '../../support/until.ts';
 import type { Engine } from './engine.ts';
 
 /** The address of the API server. It exists only in the engine's network. Containers reach it by their gateway. */
@@ -96,7 +96,7 @@ export class ControlPlane {
       roleRef: { kind: 'ClusterRole', name: 'admin' },
       subjects: [{ kind: 'User', name: 'user' }],
     });
-    await vi.waitFor(async () => {
+    await untilPasses(async () => {
       await this.ask('GET', `/api/v1/namespaces/${name}/serviceaccounts/default`);
       await this.run(`kubectl auth can-i create poddisruptionbudgets --namespace ${name}`);
     }, PATIENCE);
@@ -118,19 +118,26 @@ export class ControlPlane {
       ...[`--service-account-key-file=${key}`, `--service-account-signing-key-file=${key}`],
       ...['--service-account-issuer=check', '--service-cluster-ip-range=10.201.0.0/24'],
     );
-    await this.until(() => existsSync(this.pathOf('apiserver.key')));
+    await this.until('the key of the API server', () => existsSync(this.pathOf('apiserver.key')));
     const asRoot = `--kubeconfig=${this.pathOf('root')}`;
     this.serve('kubectl', asRoot, 'proxy', `--unix-socket=${this.pathOf('socket')}`, '--disable-filter');
-    await this.until(async () => (await this.send('GET', '/readyz').catch(() => {}))?.status === 200);
+    await this.until(
+      'the API server is ready',
+      async () => (await this.send('GET', '/readyz').catch(() => {}))?.status === 200,
+    );
     const alone = ['--leader-elect=false', '--secure-port=0'];
     this.serve('kube-controller-manager', asRoot, `--controllers=${CONTROLLERS}`, ...alone);
   }
 
-  private async until(condition: () => boolean | Promise<boolean>): Promise<void> {
-    await vi.waitUntil(() => {
-      if (this.failure !== undefined) throw this.failure;
-      return condition();
-    }, PATIENCE);
+  private async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+    await until(
+      what,
+      () => {
+        if (this.failure !== undefined) throw this.failure;
+        return condition();
+      },
+      PATIENCE,
+    );
   }
 
   private serve(...words: string[]): void {

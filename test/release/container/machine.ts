@@ -1,8 +1,9 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, type TestContext, vi } from 'vitest';
+import { expect, type TestContext } from 'vitest';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { type CommandOptions, type CommandResult, runCommand } from '../../support/run-command.ts';
+import { until, untilPasses } from '../../support/until.ts';
 import { CLIENT_IMAGE, type Engine, IMAGE } from './engine.ts';
 
 /** A service of a compose file. Without `image` it has Odradek's. */
@@ -50,10 +51,14 @@ export class Container {
 
   /** Waits until the log matches. Fails if the container ends before. */
   async logs(pattern: RegExp): Promise<this> {
-    await vi.waitUntil(async () => {
-      const isRunning = (await this.inspect()).State.Running;
-      return pattern.test(await this.readLog()) || !isRunning;
-    }, PATIENCE);
+    await until(
+      `${pattern} in the log, or the end of the container`,
+      async () => {
+        const isRunning = (await this.inspect()).State.Running;
+        return pattern.test(await this.readLog()) || !isRunning;
+      },
+      PATIENCE,
+    );
     expect(this.log).toMatch(pattern);
     return this;
   }
@@ -85,7 +90,7 @@ export class Container {
 
   /** Runs the health check of the service, or else that of the image, until it passes. */
   async healthy(): Promise<void> {
-    await vi.waitFor(() => this.engine.podman(['healthcheck', 'run', this.id]), PATIENCE);
+    await untilPasses(() => this.engine.podman(['healthcheck', 'run', this.id]), PATIENCE);
   }
 
   /** Fails if a secret is in the log, or in a file that the container has written and that every user can read. */

@@ -1,6 +1,7 @@
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { propertiesOf } from '../../support/document-snippets.ts';
 import type { CommandResult } from '../../support/run-command.ts';
+import { untilPasses } from '../../support/until.ts';
 import { OPERATOR } from './base-system.ts';
 import { builtPackage } from './built-packages.ts';
 import { LEDGER_PARTITIONS, LEDGER_TOPIC, Ledger } from './ledger.ts';
@@ -96,7 +97,7 @@ export class Administrator {
 
   /** Waits until the cluster has no problem and takes writes, and then reads every acknowledged record. */
   async expectServing(ledger: Ledger): Promise<void> {
-    await vi.waitFor(() => this.run(CHECK), PATIENCE);
+    await untilPasses(() => this.run(CHECK), PATIENCE);
     await ledger.advances();
     expect(await ledger.problems()).toEqual([]);
   }

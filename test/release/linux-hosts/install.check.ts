@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { untilPasses } from '../../support/until.ts';
 import { OPERATOR } from './base-system.ts';
 import { builtPackage } from './built-packages.ts';
 import type { Machine } from './machine.ts';
@@ -17,7 +18,7 @@ const operate = (script: string) => machines.get('workstation').output(script, {
 const formattedFolders = (machine: Machine) => machine.output('find /var/lib/odradek -name meta.properties');
 
 async function expectFirstRecord(): Promise<void> {
-  await vi.waitFor(() => operate(`odradek cluster status --check ${ADMIN}`), PATIENCE);
+  await untilPasses(() => operate(`odradek cluster status --check ${ADMIN}`), PATIENCE);
   expect(await operate(`odradek consume orders -e ${ADMIN}`)).toBe('first');
 }
 

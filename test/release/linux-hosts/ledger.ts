@@ -1,7 +1,8 @@
 import { join } from 'node:path';
-import { waitUntil } from '../../faults/disks-and-networks/wait-until.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { projectRoot } from '../../support/project.ts';
 import type { RunningCommand } from '../../support/run-command.ts';
+import { until } from '../../support/until.ts';
 import type { Machine } from './machine.ts';
 import { LIFETIME_MS } from './site.ts';
 
@@ -39,7 +40,11 @@ export class Ledger {
     const before = this.acknowledged.length;
     const partitions = () => new Set(this.acknowledged.slice(before).map(line => line.split(' ')[0]));
     await Promise.race([
-      waitUntil('each partition acknowledges a record', () => partitions().size === LEDGER_PARTITIONS),
+      until(
+        'each partition acknowledges a record',
+        () => partitions().size === LEDGER_PARTITIONS,
+        FAULT_PATIENCE,
+      ),
       this.producer.result,
     ]);
   }

@@ -1,12 +1,13 @@
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { waitUntil } from '../../faults/disks-and-networks/wait-until.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import {
   type CommandOptions,
   type CommandResult,
   type RunningCommand,
   startCommand,
 } from '../../support/run-command.ts';
+import { until } from '../../support/until.ts';
 import type { OPERATOR } from './base-system.ts';
 import { LIFETIME_MS, type Site } from './site.ts';
 
@@ -98,11 +99,15 @@ export class Machine {
       { timeoutMs: LIFETIME_MS },
     );
     this.container = container;
-    await waitUntil(`the boot of ${name}`, async () => {
-      if (container.child.exitCode !== null) throw new Error(JSON.stringify(await container.result));
-      this.pid = firstProcessOf(join(site.cgroup, name, 'payload/init.scope'));
-      return this.pid > 0;
-    });
+    await until(
+      `the boot of ${name}`,
+      async () => {
+        if (container.child.exitCode !== null) throw new Error(JSON.stringify(await container.result));
+        this.pid = firstProcessOf(join(site.cgroup, name, 'payload/init.scope'));
+        return this.pid > 0;
+      },
+      FAULT_PATIENCE,
+    );
     // A service with its own /proc sees the host's boot id, so commands must not see the one that systemd-nspawn makes up.
     await this.run(`until test -S /run/dbus/system_bus_socket; do sleep 0.1; done
       systemctl is-system-running --wait || systemctl is-active ssh

@@ -17,6 +17,9 @@ import { NodeDisk } from '../../../src/common/runtime/node/disk/node-disk.ts';
 import { NodeTimers } from '../../../src/common/runtime/node/node-clock.ts';
 import { RawClient } from '../broker/server/raw-client.ts';
 import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
+import { until } from '../../support/until.ts';
+
+const PATIENCE = { timeout: 120_000 };
 
 /** What a test leaves open, closed in reverse. */
 const open: (() => Promise<unknown>)[] = [];
@@ -97,10 +100,6 @@ async function consume(
   return { consumer, got };
 }
 
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise(resolve => setTimeout(resolve, 10));
-}
-
 const numbered = (name: string, count: number): string[] =>
   Array.from({ length: count }, (_, at) => `${name}-${at}`);
 
@@ -111,7 +110,7 @@ describe('a cluster in this process', () => {
     const values = numbered('order', 100);
     await send(await connectProducer(cluster), 'orders', values);
     const { got } = await consume(cluster, 'orders');
-    await until(() => got.length >= values.length);
+    await until('all records', () => got.length >= values.length, PATIENCE);
     expect(got.toSorted()).toEqual(values.toSorted());
     await cluster.inSync();
   });
@@ -131,7 +130,7 @@ describe('a cluster in this process', () => {
     expect(leader.state).toBe('running');
     await cluster.inSync();
     const { got } = await consume(cluster, 'orders');
-    await until(() => got.length >= 40);
+    await until('40 records', () => got.length >= 40, PATIENCE);
     expect(got).toEqual([...numbered('before', 20), ...numbered('after', 20)]);
   });
 
@@ -146,13 +145,13 @@ describe('a cluster in this process', () => {
       const [topic] = await admin.fetchOffsets({ groupId: 'readers', topics: ['orders'] });
       return topic!.partitions[0]!.offset;
     };
-    await until(async () => (await committed()) === '10');
+    await until('offset 10 is committed', async () => (await committed()) === '10', PATIENCE);
     const coordinator = await cluster.leaderOf('__consumer_offsets', groupPartition('readers', 4));
     await coordinator.kill();
     await send(producer, 'orders', numbered('after', 10));
-    await until(() => first.got.includes('after-9'));
+    await until('the last record', () => first.got.includes('after-9'), PATIENCE);
     expect(first.got.filter(value => value.startsWith('before'))).toEqual(numbered('before', 10));
-    await until(async () => (await committed()) === '20');
+    await until('offset 20 is committed', async () => (await committed()) === '20', PATIENCE);
   });
 
   test('does not give up a start whose wait ends during the recovery of its logs, or just after it', async () => {
@@ -199,7 +198,7 @@ describe('a cluster in this process', () => {
     const admin = await connectAdmin(cluster);
     // Until it is fenced the dead node may be named as the one to ask.
     const topics = [{ topic: 'later', numPartitions: 1, replicationFactor: 2 }];
-    await until(() => admin.createTopics({ topics }).catch(() => false));
+    await until('the topic is created', () => admin.createTopics({ topics }).catch(() => false), PATIENCE);
     expect(await admin.listTopics()).toContain('later');
   });
 
@@ -228,7 +227,7 @@ describe('a cluster in this process', () => {
     const leader = await cluster.leaderOf('orders');
     const others = cluster.brokers.filter(({ id }) => id !== leader.id);
     cluster.partition(leader, others);
-    await until(async () => (await cluster.leaderOf('orders')).id !== leader.id);
+    await until('another leader', async () => (await cluster.leaderOf('orders')).id !== leader.id, PATIENCE);
     // A leader that was cut off does not know that it leads no more, and a client that asks it never learns of another:
     // who writes now is a client on the other side.
     const elsewhere = await connectProducer(cluster, others);
@@ -237,7 +236,7 @@ describe('a cluster in this process', () => {
     await cluster.inSync();
     await send(producer, 'orders', ['after']);
     const { got } = await consume(cluster, 'orders');
-    await until(() => got.length >= 3);
+    await until('three records', () => got.length >= 3, PATIENCE);
     expect(got).toEqual(['before', 'during', 'after']);
   });
 
@@ -268,7 +267,7 @@ describe('a cluster in this process', () => {
     await expect(send(producer, 'orders', ['bad'])).rejects.toThrow('larger than the max message size');
     await send(producer, 'orders', ['good again']);
     const { got } = await consume(cluster, 'orders');
-    await until(() => got.includes('good again'));
+    await until('the record after the fault', () => got.includes('good again'), PATIENCE);
     expect(got).toEqual(['good', 'good again']);
     expect(() => cluster.failNext('Prodduce', 'MESSAGE_TOO_LARGE')).toThrow(RangeError);
     expect(() => cluster.failNext('Produce', 'NONE')).toThrow(RangeError);
@@ -283,7 +282,7 @@ describe('a cluster in this process', () => {
     expect(cluster.brokers.map(({ state }) => state)).toEqual(['stopped', 'stopped', 'stopped']);
     await Promise.all(cluster.brokers.map(broker => broker.restart()));
     const { got } = await consume(cluster, 'orders');
-    await until(() => got.length >= values.length);
+    await until('all records', () => got.length >= values.length, PATIENCE);
     expect(got.toSorted()).toEqual(values.toSorted());
   });
 
@@ -300,7 +299,7 @@ describe('a cluster in this process', () => {
     const second = await start({ directory });
     expect(second.clusterId).toBe(first.clusterId);
     const { got } = await consume(second, 'orders');
-    await until(() => got.length > 0);
+    await until('a record', () => got.length > 0, PATIENCE);
     expect(got).toEqual(['kept']);
   });
 

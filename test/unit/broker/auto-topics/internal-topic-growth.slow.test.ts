@@ -8,9 +8,10 @@ import type { BrokerToControllerChannel } from '../../../../src/broker/channels/
 import { InternalTopicGrowth } from '../../../../src/broker/auto-topics/internal-topic-growth.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { FIND_COORDINATOR } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
-import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
 import { testConfig } from '../controller/support/controller-harness.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { until } from '../../../support/until.ts';
 import { broker, partition, topic } from '../server/handlers/cluster-image.ts';
 import { askOnce } from '../server/raw-client.ts';
 
@@ -44,7 +45,9 @@ test('an internal topic that was made while one broker was up gets replicas on t
   expect(offsetsReplicas(first!)).toEqual(Array(6).fill([1]));
   await Promise.all([second!.server.start(), third!.server.start()]);
   const all = JSON.stringify(Array(6).fill([1, 2, 3]));
-  await until('replicas on all brokers', () => JSON.stringify(offsetsReplicas(first!)) === all, 30_000);
+  await until('replicas on all brokers', () => JSON.stringify(offsetsReplicas(first!)) === all, {
+    timeout: 30_000,
+  });
   const leaders = first!.server.services!.metadata().topics.topic('__consumer_offsets')!.partitions;
   expect(new Set(leaders.map(({ replicas }) => replicas[0])).size).toBe(3);
   await commit(first!, '2');

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { type Admin, Kafka, logLevel } from 'kafkajs';
 import { afterEach, expect, it } from 'vitest';
 import { createTopicsWithLeaders } from '../../../support/kafkajs-topics.ts';
-import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
+import { until } from '../../../support/until.ts';
 
 const TOPIC = 'replicated';
 const PARTITIONS = 3;
@@ -72,7 +73,9 @@ it('three nodes keep what kafkajs wrote with acks=all while each of them stops a
   for (const node of nodes) {
     const before = written.length;
     await node.restart();
-    await until('records are written after a restart', () => written.length > before + 20, 30_000);
+    await until('records are written after a restart', () => written.length > before + 20, {
+      timeout: 30_000,
+    });
   }
   isStopping = true;
   await producing;

@@ -11,7 +11,8 @@ import { INIT_PRODUCER_ID } from '../../../../src/common/protocol/messages/22-in
 import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
 import { UPDATE_FEATURES } from '../../../../src/common/protocol/messages/57-update-features.ts';
 import { DESCRIBE_CLUSTER } from '../../../../src/common/protocol/messages/60-describe-cluster.ts';
-import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
+import { until } from '../../../support/until.ts';
 import { askOnce } from './raw-client.ts';
 import { sampleRecords } from './sample-request.ts';
 
@@ -41,8 +42,8 @@ function client(...nodes: TestNode[]): Kafka {
   });
 }
 
-function everyNodeKnows(topic: string): Promise<void> {
-  return until(`every node knows ${topic}`, () =>
+async function everyNodeKnows(topic: string): Promise<void> {
+  await until(`every node knows ${topic}`, () =>
     cluster.nodes.every(node => node.server.metadata()?.topics.topic(topic) !== undefined),
   );
 }

@@ -11,6 +11,7 @@ import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-de
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
+import { untilPasses } from '../../../support/until.ts';
 import { RawClient } from './raw-client.ts';
 
 /** A broker whose configuration is changed while it runs, over the wire. */
@@ -81,7 +82,7 @@ async function isLetIn(): Promise<boolean> {
 
 /** The connections of the attempts before are closed, and the broker hears of it a little later. */
 async function expectLetIn(): Promise<void> {
-  await vi.waitFor(async () => expect(await isLetIn()).toBe(true));
+  await untilPasses(async () => expect(await isLetIn()).toBe(true));
 }
 
 test('a default of topics changes the topics without a value of their own, at once, and goes back', async () => {
@@ -177,11 +178,11 @@ test('a broker whose directories are all cordoned gets no new partitions, and ge
   };
   const cordonedInImage = () => broker.services.metadata().cluster.broker(1)!.cordonedDirectories ?? [];
   expect(await alter('1', { 'cordoned.log.dirs': '*' })).toBe(Errors.NONE);
-  await vi.waitFor(() => expect(cordonedInImage()).toHaveLength(1), 10_000);
+  await untilPasses(() => expect(cordonedInImage()).toHaveLength(1), { timeout: 10_000 });
   expect(await created('kept-out')).toBe(Errors.INVALID_REPLICATION_FACTOR);
   expect(await alter('1', { 'cordoned.log.dirs': '/elsewhere' })).toBe(Errors.INVALID_REQUEST);
   expect(await alter('1', { 'cordoned.log.dirs': null })).toBe(Errors.NONE);
-  await vi.waitFor(() => expect(cordonedInImage()).toEqual([]), 10_000);
+  await untilPasses(() => expect(cordonedInImage()).toEqual([]), { timeout: 10_000 });
   expect(await created('let-in')).toBe(Errors.NONE);
 });
 

@@ -18,7 +18,8 @@ import { WORKER_TASKS } from '../../../../src/broker/server/wiring/worker-tasks.
 import { type DiskOperation, MemoryDisk } from '../../../support/memory-disk.ts';
 import { createTopicsWithLeaders } from '../../../support/kafkajs-topics.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
-import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
+import { until } from '../../../support/until.ts';
 import { RawClient } from './raw-client.ts';
 
 /*

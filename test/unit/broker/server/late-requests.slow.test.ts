@@ -9,7 +9,8 @@ import { InitializeShareGroupStateResponse } from '../../../../src/common/protoc
 import { DeleteShareGroupStateResponse } from '../../../../src/common/protocol/messages/86-delete-share-group-state.ts';
 import type { Message } from '../../../../src/common/protocol/schema.ts';
 import { type HeldRequest, LateBytesProxy } from '../../../support/late-bytes-proxy.ts';
-import { TestCluster, until } from '../../../support/test-cluster.ts';
+import { TestCluster } from '../../../support/test-cluster.ts';
+import { until } from '../../../support/until.ts';
 
 // Every connection to a node passes a proxy. The proxy cuts a connection between two nodes and keeps its last request,
 // so the sender tries again. The first attempt arrives when the work has moved on.

@@ -7,7 +7,8 @@ import {
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
 import { UPDATE_FEATURES } from '../../../../src/common/protocol/messages/57-update-features.ts';
-import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
+import { until } from '../../../support/until.ts';
 import { askOnce } from './raw-client.ts';
 
 const TOPIC = 'events';
@@ -23,8 +24,8 @@ function partitionsAt(node: TestNode) {
   return node.server.metadata()?.topics.topic(TOPIC)?.partitions ?? [];
 }
 
-function everyNode(what: string, holds: (node: TestNode) => boolean): Promise<void> {
-  return until(`at every node: ${what}`, () => cluster.nodes.every(holds));
+async function everyNode(what: string, holds: (node: TestNode) => boolean): Promise<void> {
+  await until(`at every node: ${what}`, () => cluster.nodes.every(holds));
 }
 
 /** Raises `metadata.version`, as soon as every controller has registered what it supports. */

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { type Cluster, createCluster, type Node } from '../../../../src/cluster/create-cluster.ts';
 import { Errors, errorName } from '../../../../src/common/protocol/errors.ts';
 import { METADATA } from '../../../../src/common/protocol/messages/03-metadata.ts';
@@ -14,6 +14,7 @@ import { OFFSET_DELETE } from '../../../../src/common/protocol/messages/47-offse
 import { DESCRIBE_TRANSACTIONS } from '../../../../src/common/protocol/messages/65-describe-transactions.ts';
 import { LIST_TRANSACTIONS } from '../../../../src/common/protocol/messages/66-list-transactions.ts';
 import { CONSUMER_GROUP_DESCRIBE } from '../../../../src/common/protocol/messages/69-consumer-group-describe.ts';
+import { untilPasses } from '../../../support/until.ts';
 import { askOnce } from './raw-client.ts';
 
 const OFFSETS = '__consumer_offsets';
@@ -40,13 +41,13 @@ async function start(): Promise<[Node, Node, Node]> {
   await findCoordinator(0);
   await cluster.inSync();
   const leader = await cluster.leaderOf(OFFSETS);
-  await vi.waitFor(async () => expect(await commit(leader, 1)).toBe('NONE'), PATIENCE);
+  await untilPasses(async () => expect(await commit(leader, 1)).toBe('NONE'), PATIENCE);
   const [second, third] = cluster.brokers.filter(node => node !== leader);
   return [leader, second!, third!];
 }
 
 function findCoordinator(keyType: number): Promise<void> {
-  return vi.waitFor(async () => {
+  return untilPasses(async () => {
     expect(
       (await askOnce(cluster.brokers[0]!.port, FIND_COORDINATOR, 1, { key: 'g', keyType })).errorCode,
     ).toBe(0);
@@ -69,7 +70,7 @@ async function offset({ port }: Node, requireStable = false): Promise<unknown> {
 }
 
 function untilIsr({ port }: Node, size: number): Promise<void> {
-  return vi.waitFor(async () => {
+  return untilPasses(async () => {
     const { topics } = await askOnce(port, METADATA, 4, {
       topics: [{ name: OFFSETS }],
     });
@@ -85,7 +86,7 @@ describe('a coordinator that is cut off', () => {
   it('answers no read about groups from its old state', async () => {
     const [old, ...others] = await start();
     cutOff(old);
-    await vi.waitFor(
+    await untilPasses(
       async () => expect(await Promise.all(others.map(node => commit(node, 2)))).toContain('NONE'),
       PATIENCE,
     );
@@ -124,7 +125,7 @@ describe('a coordinator that is cut off', () => {
       ]);
       return [listed.errorCode, described.transactionStates[0]!.errorCode].map(errorName);
     };
-    await vi.waitFor(
+    await untilPasses(
       async () => expect(await codes()).toEqual(['NONE', 'TRANSACTIONAL_ID_NOT_FOUND']),
       PATIENCE,
     );
@@ -141,7 +142,7 @@ describe('a coordinator that is cut off', () => {
     ];
     const { port } = transactions;
     const transactionalId = 'x';
-    const { producerId, producerEpoch } = await vi.waitFor(async () => {
+    const { producerId, producerEpoch } = await untilPasses(async () => {
       const body = { transactionalId, transactionTimeoutMs: 60_000 };
       const answer = await askOnce(port, INIT_PRODUCER_ID, 1, body);
       expect(answer.errorCode).toBe(Errors.NONE);
@@ -156,7 +157,7 @@ describe('a coordinator that is cut off', () => {
       return errorName((await askOnce(groups.port, OFFSET_DELETE, 0, body)).errorCode);
     };
     expect(await end()).toBe('NONE');
-    await vi.waitFor(
+    await untilPasses(
       async () => expect([await end(), await deleteOffset()]).toEqual(['NONE', 'NONE']),
       PATIENCE,
     );
@@ -184,7 +185,7 @@ describe('a coordinator below min.insync.replicas', () => {
     for (let restarts = 0; restarts < 2; restarts++) {
       await leader.stop();
       await leader.restart();
-      await vi.waitFor(async () => expect(await offset(leader)).toBeTypeOf('number'), PATIENCE);
+      await untilPasses(async () => expect(await offset(leader)).toBeTypeOf('number'), PATIENCE);
       expect(await offset(leader)).toBe(1);
     }
     await leader.kill();

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
 import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
 import {
@@ -18,6 +18,7 @@ import {
   InitProducerIdResponse,
 } from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
+import { untilPasses } from '../../../support/until.ts';
 import { batchOf } from '../log/log-fixture.ts';
 import { framed, requestFrame, responseBody } from './fake-network.ts';
 import { RawClient } from './raw-client.ts';
@@ -52,7 +53,7 @@ describe('requests that a client sends without waiting for answers', () => {
   beforeAll(async () => {
     broker = await TestBroker.start();
     await pipeline(1, create('acks0', 'acks1', 'acks-1', 'waited', 'mixed', 'shared', 'left'));
-    await vi.waitFor(() => expect(logOf('left')).toBeDefined(), 10_000);
+    await untilPasses(() => expect(logOf('left')).toBeDefined(), { timeout: 10_000 });
   });
 
   afterAll(() => broker.close());
@@ -78,9 +79,12 @@ describe('requests that a client sends without waiting for answers', () => {
       2,
     );
     await pipeline(1, requestFrame(FindCoordinatorRequest, 1, { key: 'g' }, 1));
-    await vi.waitFor(async () => {
-      expect(responseBody(OffsetFetchResponse, 7, (await pipeline(1, read))[0]!).errorCode).toBe(0);
-    }, 10_000);
+    await untilPasses(
+      async () => {
+        expect(responseBody(OffsetFetchResponse, 7, (await pipeline(1, read))[0]!).errorCode).toBe(0);
+      },
+      { timeout: 10_000 },
+    );
     const answers = await pipeline(4, commit(1), commit(2), read, commit(3));
     expect(responseBody(OffsetFetchResponse, 7, answers[2]!).topics[0]!.partitions[0]!.committedOffset).toBe(
       2,
@@ -98,17 +102,18 @@ describe('requests that a client sends without waiting for answers', () => {
   async function beginProducer(transactionalId: string) {
     await pipeline(1, requestFrame(FindCoordinatorRequest, 1, { key: transactionalId, keyType: 1 }, 1));
     const init = requestFrame(InitProducerIdRequest, 1, { transactionalId, transactionTimeoutMs: 60_000 }, 1);
-    return vi
-      .waitFor(async () => {
+    return untilPasses(
+      async () => {
         const answer = responseBody(InitProducerIdResponse, 1, (await pipeline(1, init))[0]!);
         expect(answer.errorCode).toBe(0);
         return answer;
-      }, 10_000)
-      .then(
-        ({ producerId, producerEpoch }) =>
-          (baseSequence: number) =>
-            batchOf({ count: 1, producerId, producerEpoch, baseSequence, isTransactional: true }),
-      );
+      },
+      { timeout: 10_000 },
+    ).then(
+      ({ producerId, producerEpoch }) =>
+        (baseSequence: number) =>
+          batchOf({ count: 1, producerId, producerEpoch, baseSequence, isTransactional: true }),
+    );
   }
 
   async function produceAs(transactionalId: string, name: string, ...batches: Buffer[]) {
@@ -142,7 +147,7 @@ describe('requests that a client sends without waiting for answers', () => {
   it('records with acks=0 behind a waiting request are stored although their client has left', async () => {
     const client = await RawClient.connect(broker.port);
     client.socket.end(Buffer.concat([fetch('left'), produce('left', 0)]));
-    await vi.waitFor(() => expect(logOf('left')!.logEndOffset).toBeGreaterThan(0), 10_000);
+    await untilPasses(() => expect(logOf('left')!.logEndOffset).toBeGreaterThan(0), { timeout: 10_000 });
     client.close();
   });
 });

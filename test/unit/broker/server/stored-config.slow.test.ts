@@ -6,7 +6,8 @@ import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { snippetWith } from '../../../support/document-snippets.ts';
 import { localLogOf } from '../../../support/local-log-of.ts';
 import { segmentFiles } from '../../../support/log-directory-files.ts';
-import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
+import { until } from '../../../support/until.ts';
 import { machineWith } from '../../common/config/config-of-text.ts';
 import {
   closeRuntime,

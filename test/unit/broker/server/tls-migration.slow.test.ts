@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { loadKafkaConfig } from '../../../../src/common/config/loader/config-loader.ts';
 import type { KafkaConfig } from '../../../../src/common/config/kafka-config.ts';
@@ -12,6 +12,7 @@ import { WORKER_TASKS } from '../../../../src/broker/server/wiring/worker-tasks.
 import { formatStorage } from '../../../../src/programs/nodes/format/storage-formatter.ts';
 import { CertificateAuthority } from '../../../support/certificate-authority.ts';
 import { freePorts } from '../../../support/free-ports.ts';
+import { untilPasses } from '../../../support/until.ts';
 
 const IDS = [1, 2, 3] as const;
 const runtime = new NodeRuntime({ tasks: WORKER_TASKS });
@@ -83,11 +84,14 @@ test('controllers change to TLS one after the other, while the cluster serves', 
   for (const id of IDS) {
     await servers.get(id)!.stop();
     await start(id, configOf(id, 'SECURE,PLAIN'));
-    await vi.waitFor(() => admin.createTopics({ topics: [{ topic: `after-${id}` }] }), 10_000);
-    await vi.waitFor(() => {
-      const leaders = IDS.map(each => servers.get(each)!.quorum!.leaderAndEpoch().leaderId);
-      expect(leaders).toEqual([expect.any(Number), leaders[0], leaders[0]]);
-    }, 10_000);
+    await untilPasses(() => admin.createTopics({ topics: [{ topic: `after-${id}` }] }), { timeout: 10_000 });
+    await untilPasses(
+      () => {
+        const leaders = IDS.map(each => servers.get(each)!.quorum!.leaderAndEpoch().leaderId);
+        expect(leaders).toEqual([expect.any(Number), leaders[0], leaders[0]]);
+      },
+      { timeout: 10_000 },
+    );
     // The leader itself connects to the same listener as the others.
     const leader = servers.get(id)!.quorum!.leaderAndEpoch().leaderId!;
     const address = servers.get(leader)!.quorum!.leaderEndpoint();

@@ -1,4 +1,4 @@
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import {
   PRODUCE,
@@ -11,6 +11,7 @@ import { TransactionalAppends } from '../../../../src/broker/replication/append/
 import type { RecordBatchOptions } from '../../../../src/common/record/record-batch-builder.ts';
 import { batchOf } from '../log/log-fixture.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
+import { untilPasses } from '../../../support/until.ts';
 import { framed, requestFrame, responseBody } from './fake-network.ts';
 import { RawClient } from './raw-client.ts';
 
@@ -37,7 +38,7 @@ describe('Produce of transactional records', () => {
     const topics = [{ name: 'orders', numPartitions: 2, replicationFactor: 1 }];
     await admin.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     admin.close();
-    await vi.waitFor(() => expect(replicaManager.partition('orders', 1)?.isLeader).toBe(true));
+    await untilPasses(() => expect(replicaManager.partition('orders', 1)?.isLeader).toBe(true));
   });
 
   beforeEach(async () => {
@@ -78,7 +79,7 @@ describe('Produce of transactional records', () => {
     const before = endOffset(0);
     const other = await RawClient.connect(broker.port);
     client.send(...[0, 1, 2, 3, 4].map(at => frame(LAST_VERSION, 100 + at, at)));
-    await vi.waitFor(() => expect(asked).toHaveLength(1));
+    await untilPasses(() => expect(asked).toHaveLength(1));
     const plain = batchOf({ text: 'of nobody' });
     const free = await other.ask(PRODUCE, LAST_VERSION, body(null, plain));
     expect(told(free)).toEqual([Errors.NONE]);
@@ -102,7 +103,7 @@ describe('Produce of transactional records', () => {
     [12, 'addPartition'],
   ])('version %i asks the coordinator as %s', async (version, operation) => {
     const answer = ask(version, body('pay', batch()));
-    await vi.waitFor(() => expect(asked).toHaveLength(1));
+    await untilPasses(() => expect(asked).toHaveLength(1));
     expect(asked[0]).toEqual({
       transactionalId: 'pay',
       producerId,
@@ -144,7 +145,7 @@ describe('Produce of transactional records', () => {
   it('closes the connection if records with acks=0 cannot be verified', async () => {
     const silent = await RawClient.connect(broker.port);
     silent.send(requestFrame(ProduceRequest, LAST_VERSION, { ...body('pay', batch()), acks: 0 }));
-    await vi.waitFor(() => expect(asked).toHaveLength(1));
+    await untilPasses(() => expect(asked).toHaveLength(1));
     answers[0]!([Errors.INVALID_TXN_STATE]);
     expect(await silent.receive()).toBeUndefined();
     expect(silent.closed).toBe(true);

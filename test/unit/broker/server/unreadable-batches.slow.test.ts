@@ -1,12 +1,13 @@
 import { readFileSync, rmSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { prepareCodecs } from '../../../../src/common/compression/codecs.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
 import { FETCH } from '../../../../src/common/protocol/messages/01-fetch.ts';
-import { TestCluster, type TestNode, until } from '../../../support/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
 import { runTool } from '../../../support/tool-runner.ts';
 import { FLAWS, unreadableBatch } from '../../../support/unreadable-batches.ts';
+import { until, untilPasses } from '../../../support/until.ts';
 import { keyedBatch } from '../log/cleaner/cleaner-fixture.ts';
 import { RawClient } from './raw-client.ts';
 
@@ -38,7 +39,7 @@ beforeAll(async () => {
   await run('kafka-topics --create --topic orders --replica-assignment 1:2');
   await until('the log exists', () => cluster.nodes.every(logOf));
   client = await RawClient.connect(cluster.node(1).port);
-  await vi.waitFor(async () => expect(await produce(good())).toBe(Errors.NONE), 20_000);
+  await untilPasses(async () => expect(await produce(good())).toBe(Errors.NONE), { timeout: 20_000 });
   expect(await produce(unreadableBatch('is cut off', Date.now()))).toBe(Errors.INVALID_RECORD);
   await run(
     'kafka-configs --alter --entity-type brokers --entity-default --add-config log.compressed.batch.validation=header',
@@ -61,7 +62,7 @@ test('a follower copies unreadable batches, and keeps them when it recovers and 
   for (const name of ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint'])
     rmSync(`${follower.directory}/${name}`);
   await follower.restart();
-  await until('the log is loaded', () => logOf(follower)?.highWatermark === END_OFFSET, 40_000);
+  await until('the log is loaded', () => logOf(follower)?.highWatermark === END_OFFSET, { timeout: 40_000 });
   expect(readFileSync(`${segment}.log`).equals(readFileSync(`${segmentOf(1)}.log`))).toBe(true);
   expect((await run('why healing')).stdout).toMatch(/^Nothing/);
 });

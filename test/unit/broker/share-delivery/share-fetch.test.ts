@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
@@ -10,6 +10,7 @@ import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-b
 import { AcknowledgeType, RecordState } from '../../../../src/broker/share-delivery/record-state.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { runTool } from '../../../support/tool-runner.ts';
+import { untilPasses } from '../../../support/until.ts';
 import { RawClient } from '../server/raw-client.ts';
 
 /* Share groups over real sockets, on a broker with its own share coordinator. */
@@ -44,17 +45,22 @@ beforeAll(async () => {
   });
   expect(altered?.responses[0]?.errorCode).toBe(Errors.NONE);
   const { metadata, replicaManager, shareStatePersister } = broker.services;
-  await vi.waitFor(() => expect(replicaManager.partition('jobs', 0)?.isLeader).toBe(true), 10_000);
+  await untilPasses(() => expect(replicaManager.partition('jobs', 0)?.isLeader).toBe(true), {
+    timeout: 10_000,
+  });
   topicId = metadata().topics.topic('jobs')!.id;
   // As the group coordinator does for the first member that subscribes.
   const partitions = [{ partition: 0, stateEpoch: 1, startOffset: -1 }];
-  await vi.waitFor(async () => {
-    const { results } = await shareStatePersister.initialize({
-      groupId: GROUP,
-      topics: [{ topicId, partitions }],
-    });
-    expect(results[0]?.partitions[0]?.errorCode).toBe(Errors.NONE);
-  }, 10_000);
+  await untilPasses(
+    async () => {
+      const { results } = await shareStatePersister.initialize({
+        groupId: GROUP,
+        topics: [{ topicId, partitions }],
+      });
+      expect(results[0]?.partitions[0]?.errorCode).toBe(Errors.NONE);
+    },
+    { timeout: 10_000 },
+  );
 }, 60_000);
 
 afterAll(async () => {
@@ -259,7 +265,7 @@ it('retention keeps a record whose dead letter waits, and no earlier one', async
     });
     expect(altered?.responses[0]?.errorCode).toBe(Errors.NONE);
   }
-  await vi.waitFor(() => expect(log.config.retentionBytes).toBe(0), 10_000);
+  await untilPasses(() => expect(log.config.retentionBytes).toBe(0), { timeout: 10_000 });
   log.deleteOldSegments();
-  await vi.waitFor(() => expect(log.logStartOffset).toBe(offset), 10_000);
+  await untilPasses(() => expect(log.logStartOffset).toBe(offset), { timeout: 10_000 });
 });

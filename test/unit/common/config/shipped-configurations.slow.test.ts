@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { Kafka, logLevel, type Transaction } from 'kafkajs';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { randomUuid } from '../../../../src/common/base/uuid.ts';
 import { loadKafkaConfig } from '../../../../src/common/config/loader/config-loader.ts';
 import { parsePropertiesFile } from '../../../../src/common/config/properties/properties-file.ts';
@@ -14,6 +14,7 @@ import { freePort } from '../../../support/free-ports.ts';
 import { projectRoot } from '../../../support/project.ts';
 import { type ServerCommand, ServerProcess } from '../../../support/server-process.ts';
 import { buildProgram } from '../../../support/built-program.ts';
+import { until } from '../../../support/until.ts';
 
 buildProgram();
 
@@ -130,7 +131,11 @@ async function useEveryFeature(brokers: string[]): Promise<void> {
   const transaction = await transactional.transaction();
   await transaction.send({ topic: 't', messages: [{ value: 'transactional' }] });
   const topics = [{ topic: 't', partitions: [{ partition: 0, offset: '1' }] }];
-  await vi.waitUntil(() => sendOffsets(transaction, { consumerGroupId: 'by-transaction', topics }), 60_000);
+  await until(
+    'the offsets are sent',
+    () => sendOffsets(transaction, { consumerGroupId: 'by-transaction', topics }),
+    { timeout: 60_000 },
+  );
   await transaction.commit();
   await transactional.disconnect();
 

@@ -4,6 +4,9 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { FaultNetwork } from '../../../../src/programs/local-cluster/fault-network.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import type { Socket } from '../../../../src/common/runtime/runtime.ts';
+import { until } from '../../../support/until.ts';
+
+const PATIENCE = { timeout: 120_000, interval: 1 };
 
 const HOST = '127.0.0.1';
 const runtime = new NodeRuntime();
@@ -60,10 +63,6 @@ async function connect(from: number, timeoutMs = 1000): Promise<Peer> {
   return new Peer(await network.viewOf(from).connect({ host: HOST, port, timeoutMs }));
 }
 
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await pause(1);
-}
-
 function pause(ms: number): Promise<void> {
   return new Promise(resolve => runtime.timers.after(ms, resolve));
 }
@@ -73,16 +72,16 @@ describe('the network between nodes', () => {
     const accepted = await listen();
     const client = await connect(1);
     client.say('hello');
-    await until(() => accepted[0]?.text === 'hello');
+    await until('the request', () => accepted[0]?.text === 'hello', PATIENCE);
     accepted[0]!.say('good day');
-    await until(() => client.text === 'good day');
+    await until('the answer', () => client.text === 'good day', PATIENCE);
     client.socket.end();
-    await until(() => accepted[0]!.closed && client.closed);
+    await until('both ends are closed', () => accepted[0]!.closed && client.closed, PATIENCE);
   });
 
   test('cuts off who connects before the node has started, and refuses who connects while it is down', async () => {
     const early = await connect(1);
-    await until(() => early.closed);
+    await until('the early connection is closed', () => early.closed, PATIENCE);
     const view = network.viewOf(2);
     const first = await view.listen({ host: HOST, port, backlog: 10 }, socket => new Peer(socket));
     await connect(1);
@@ -90,7 +89,7 @@ describe('the network between nodes', () => {
     await expect(connect(1)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
     const accepted = await listen();
     await connect(1);
-    await until(() => accepted.length === 1);
+    await until('a connection', () => accepted.length === 1, PATIENCE);
   });
 
   test('refuses a port of another node', async () => {
@@ -105,19 +104,23 @@ describe('the network between nodes', () => {
     const [client, other] = [await connect(1), await connect(3)];
     client.say('a');
     other.say('x');
-    await until(() => accepted.map(({ text }) => text).join() === 'a,x');
+    await until('both texts', () => accepted.map(({ text }) => text).join() === 'a,x', PATIENCE);
     network.partition(1, 2);
     client.say('b');
     client.say('c');
     accepted[0]!.say('to 1');
     other.say('y');
     accepted[1]!.say('to 3');
-    await until(() => other.text === 'to 3' && accepted[1]!.text === 'xy');
+    await until(
+      'the texts of the open links',
+      () => other.text === 'to 3' && accepted[1]!.text === 'xy',
+      PATIENCE,
+    );
     await pause(30);
     expect([accepted[0]!.text, client.text]).toEqual(['a', '']);
     expect(client.socket.bufferedBytes).toBe(2);
     network.heal();
-    await until(() => accepted[0]!.text === 'abc' && client.text === 'to 1');
+    await until('the held texts', () => accepted[0]!.text === 'abc' && client.text === 'to 1', PATIENCE);
   });
 
   // Only Linux has 127.0.0.2 without further setup.
@@ -140,7 +143,7 @@ describe('the network between nodes', () => {
         localAddress: '127.0.0.2',
         localPort: ofNode.socket.localPort,
       });
-      await until(() => accepted.length === 1);
+      await until('a connection', () => accepted.length === 1, PATIENCE);
       accepted[0]!.say('answer');
       expect(accepted[0]!.socket.bufferedBytes).toBe(0);
       expect(String(await once(client, 'data'))).toBe('answer');
@@ -152,15 +155,15 @@ describe('the network between nodes', () => {
     const accepted = await listen();
     const client = await connect(1);
     client.say('a');
-    await until(() => accepted[0]?.text === 'a');
+    await until('the first text', () => accepted[0]?.text === 'a', PATIENCE);
     network.partition(1, 2);
     client.say('never sent');
     client.socket.destroy();
-    await until(() => client.closed);
+    await until('the client is closed', () => client.closed, PATIENCE);
     await pause(30);
     expect(accepted[0]!.closed).toBe(false);
     network.heal();
-    await until(() => accepted[0]!.closed);
+    await until('the server is closed', () => accepted[0]!.closed, PATIENCE);
     expect(accepted[0]!.text).toBe('a');
   });
 
@@ -173,7 +176,7 @@ describe('the network between nodes', () => {
     expect(accepted).toEqual([]);
     network.heal();
     await opening;
-    await until(() => accepted.length === 1);
+    await until('a connection', () => accepted.length === 1, PATIENCE);
   });
 
   test('delays every byte and keeps the order', async () => {
@@ -186,7 +189,7 @@ describe('the network between nodes', () => {
     network.delay(0);
     client.say('c');
     expect(accepted[0]?.text ?? '').toBe('');
-    await until(() => accepted[0]?.text === 'abc');
+    await until('the whole text', () => accepted[0]?.text === 'abc', PATIENCE);
     expect(runtime.clock.monotonicMs() - start).toBeGreaterThanOrEqual(39);
   });
 });

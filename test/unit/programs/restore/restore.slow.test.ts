@@ -24,6 +24,7 @@ import {
   readCommitted,
 } from '../../../support/restore-site.ts';
 import { runCommand } from '../../../support/run-command.ts';
+import { until } from '../../../support/until.ts';
 
 /* One node is backed up, lost and restored with the commands of BACKUP.md and RESTORE.md. Each test builds on the ones before. */
 
@@ -112,11 +113,13 @@ beforeAll(async () => {
     await send('cleaned', key);
     await client.pause(5);
   }
-  await vi.waitUntil(async () => (await keysIn('cleaned')).length === 3, 60_000);
+  await until('the topic is compacted', async () => (await keysIn('cleaned')).length === 3, {
+    timeout: 60_000,
+  });
   // A copy that the catalog does not list as finished would be made again after the start, and count as recent.
   const { tier, replicaManager } = server!.services!;
   const { log } = [...replicaManager.partitions()].find(each => each.topicPartition.topic === 'events')!;
-  await vi.waitUntil(() => tier!.lineageOf(log!)?.chain.length === 2, 60_000);
+  await until('a lineage of two logs', () => tier!.lineageOf(log!)?.chain.length === 2, { timeout: 60_000 });
   await site.stop();
   past.mockRestore();
 });

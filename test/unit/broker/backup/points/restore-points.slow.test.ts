@@ -15,6 +15,7 @@ import {
   RestoreSite,
   readCommitted,
 } from '../../../../support/restore-site.ts';
+import { until } from '../../../../support/until.ts';
 
 /* A tiered topic is deleted by mistake, and the cluster is restored a month later. Each test builds on the ones before. */
 
@@ -32,7 +33,7 @@ const SETTINGS = [
 ];
 let address: string;
 let client: ClusterClient;
-let until: string;
+let pinnedTime: string;
 
 const segments = (): string[] => filesIn(store).filter(path => path.endsWith('.rsm-manifest'));
 const backups = (): string[] => readdirSync(join(store, 'odradek/backup'));
@@ -76,25 +77,34 @@ test('the segments of a deleted topic stay for a pinned point, long after the hi
       { key: null, value: Buffer.alloc(600_000), timestamp: Date.now() },
     ]);
   await commitOffsets(client, 'readers', [{ topic: 'plain', partition: 0, offset: 1 }]);
-  await vi.waitUntil(
+  await until(
+    'two segments in the tier, and one on the disk',
     () =>
       segments().length === 2 &&
       filesIn(join(site.root, 'data/1/orders-0')).filter(path => path.endsWith('.log')).length === 1,
-    60_000,
+    { timeout: 60_000 },
   );
   await awaitBackup(store, [1]);
-  until = /The point of (\S+) stays/.exec(
+  pinnedTime = /The point of (\S+) stays/.exec(
     await succeed(snippetWith('server.properties --pin before-upgrade')),
   )![1]!;
 
   await deleteTopics(client, ['orders']);
-  await vi.waitUntil(() => filesIn(join(store, 'odradek/deleted')).length > 0, 60_000);
+  await until(
+    'the deletion is noted in the store',
+    () => filesIn(join(store, 'odradek/deleted')).length > 0,
+    { timeout: 60_000 },
+  );
   const deletedMs = Date.now();
-  await vi.waitUntil(async () => Date.parse((await points()).everyTimeFrom) > deletedMs + 500, 60_000);
+  await until(
+    'the points after the deletion',
+    async () => Date.parse((await points()).everyTimeFrom) > deletedMs + 500,
+    { timeout: 60_000 },
+  );
   expect(segments()).toHaveLength(2);
   expect(await points()).toMatchObject({ broken: [] });
   expect(await succeed(snippetWith('cluster points server.properties\n'))).toContain(
-    `${until}  pinned as before-upgrade`,
+    `${pinnedTime}  pinned as before-upgrade`,
   );
   await site.stop();
 });
@@ -102,7 +112,7 @@ test('the segments of a deleted topic stay for a pinned point, long after the hi
 test('after a restore, records and offsets stay beyond their retention, also after a restart and a legacy AlterConfigs', async () => {
   appendFileSync(join(site.root, 'server.properties'), 'log.dirs=restored\n');
   const report = await succeed(
-    `odradek cluster restore server.properties --until ${until} --take-over --force`,
+    `odradek cluster restore server.properties --until ${pinnedTime} --take-over --force`,
   );
   expect(report).toContain('odradek cluster resume-retention');
   vi.spyOn(NodeClock.prototype, 'wallMs').mockImplementation(() => Date.now() + MONTH_MS);

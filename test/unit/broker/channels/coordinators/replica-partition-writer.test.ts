@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClientTransaction } from '../../../../../src/broker/coordinator/runtime/partition-writer.ts';
 import { VerificationGuard } from '../../../../../src/broker/log/producers/verification-guard.ts';
 import { Errors, errorName, type KafkaError } from '../../../../../src/common/protocol/errors.ts';
@@ -8,6 +8,7 @@ import type { TransactionVerification } from '../../../../../src/broker/replicat
 import { ReplicaPartitionWriter } from '../../../../../src/broker/channels/coordinators/replica-partition-writer.ts';
 import { batchOf } from '../../log/log-fixture.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
+import { untilPasses } from '../../../../support/until.ts';
 import { RawClient } from '../../server/raw-client.ts';
 
 const STATE = { topic: 'state', partition: 0 };
@@ -25,7 +26,9 @@ describe('what a coordinator writes in transactions', () => {
     const topics = [{ name: 'state', numPartitions: 1, replicationFactor: 1 }];
     await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     client.close();
-    await vi.waitFor(() => expect(broker.services.replicaManager.partition('state', 0)?.isLeader).toBe(true));
+    await untilPasses(() =>
+      expect(broker.services.replicaManager.partition('state', 0)?.isLeader).toBe(true),
+    );
     writer = new ReplicaPartitionWriter(broker.services.replicaManager, {
       verify: async verification => {
         asked.push(verification);

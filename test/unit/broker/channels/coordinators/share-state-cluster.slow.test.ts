@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
-import { TestCluster, type TestNode, until } from '../../../../support/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../../../support/test-cluster.ts';
+import { until } from '../../../../support/until.ts';
 import { askOnce } from '../../server/raw-client.ts';
 
 const PARTITIONS = [0, 1, 2, 3, 4, 5, 6, 7, 8];

@@ -38,6 +38,7 @@ import {
   type InitialVoters,
 } from '../../../../../src/programs/nodes/format/storage-formatter.ts';
 import { freePort } from '../../../../support/free-ports.ts';
+import { until } from '../../../../support/until.ts';
 
 export interface QuorumNodeOptions {
   readonly id: number;
@@ -259,15 +260,13 @@ export class Quorum {
 
   /** Waits until `condition` gives something. Fails with the state of all nodes after 20 s. */
   async until<T>(what: string, condition: () => T | undefined | false): Promise<T> {
-    const endMs = Date.now() + 20_000;
-    for (;;) {
+    const look = () => {
       for (const { id, fatal } of this.nodes)
         if (fatal !== undefined) throw new Error(`node ${id}: ${fatal.stack}`);
-      const value = condition();
-      if (value !== undefined && value !== false) return value;
-      if (Date.now() > endMs) throw new Error(`not reached: ${what}\n${this.describe()}`);
-      await new Promise(resolve => setTimeout(resolve, 10));
-    }
+      return condition();
+    };
+    const holds = (value: unknown) => value !== undefined && value !== false;
+    return (await until(what, look, { timeout: 20_000, holds, details: () => this.describe() })) as T;
   }
 
   /** The node that leads, once all running nodes follow it. */

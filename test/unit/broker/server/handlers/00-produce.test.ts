@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import {
@@ -11,6 +11,7 @@ import { RecordBatchBuilder } from '../../../../../src/common/record/record-batc
 import { produceHandler } from '../../../../../src/broker/server/handlers/00-produce.ts';
 import { batchOf } from '../../log/log-fixture.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
+import { untilPasses } from '../../../../support/until.ts';
 import { framed, requestFrame, responseBody } from '../fake-network.ts';
 import { RawClient } from '../raw-client.ts';
 
@@ -23,7 +24,7 @@ describe('Produce of a batch that compresses well', () => {
     const client = await RawClient.connect(broker.port);
     const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
     await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
-    await vi.waitFor(() =>
+    await untilPasses(() =>
       expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true),
     );
     const builder = new RecordBatchBuilder({ compression: CompressionType.ZSTD });
@@ -73,7 +74,7 @@ test.each([
   expect(await send(first, 0)).toMatchObject({ errorCode: fault ?? Errors.UNKNOWN_TOPIC_OR_PARTITION });
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
   await second.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
-  await vi.waitFor(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));
+  await untilPasses(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));
   expect(await send(first, 1)).toBe('closed');
   expect([await send(second, 0), await send(second, 1)]).toMatchObject([
     { baseOffset: 0 },
@@ -130,7 +131,7 @@ describe('Produce to an internal topic', () => {
     await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     const { replicaManager } = broker.services;
     for (const { name } of topics) {
-      await vi.waitFor(() => expect(replicaManager.partition(name, 0)?.isLeader).toBe(true));
+      await untilPasses(() => expect(replicaManager.partition(name, 0)?.isLeader).toBe(true));
     }
     for (const topic of INTERNAL_TOPICS) {
       for (let version = 3; version <= produceHandler.maxVersion; version++) {

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ProducerId, sub64 } from '../../../../../src/common/base/int64.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
@@ -12,6 +12,7 @@ import type { TransactionMarker } from '../../../../../src/common/record/transac
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { writeTxnMarkers } from '../../../../../src/broker/server/handlers/27-write-txn-markers.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
+import { untilPasses } from '../../../../support/until.ts';
 import { batchOf } from '../../log/log-fixture.ts';
 import { RawClient } from '../raw-client.ts';
 import { ask } from './handler-harness.ts';
@@ -53,7 +54,7 @@ describe('WriteTxnMarkers', () => {
       replicationFactor: 1,
     }));
     await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
-    await vi.waitFor(() => {
+    await untilPasses(() => {
       expect(broker.services.replicaManager.partition('__consumer_offsets', 1)?.isLeader).toBe(true);
     });
   });
@@ -84,7 +85,7 @@ describe('WriteTxnMarkers', () => {
     produce(producerId, 0, 0, 'two', 0);
     produce(producerId, 0, 0, 'two', 1);
     const log = partition('two', 1).log!;
-    await vi.waitFor(() => expect(log.logEndOffset).toBe(log.stagedEndOffset));
+    await untilPasses(() => expect(log.logEndOffset).toBe(log.stagedEndOffset));
     expect(log.lastStableOffset).toBe(sub64(log.logEndOffset, 1));
     const topics = [
       { name: 'orders', partitionIndexes: [0] },

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { Errors, errorName, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import { OFFSET_FETCH } from '../../../../../src/common/protocol/messages/09-offset-fetch.ts';
@@ -20,6 +20,7 @@ import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { txnOffsetCommit } from '../../../../../src/broker/server/handlers/28-txn-offset-commit.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
+import { untilPasses } from '../../../../support/until.ts';
 import { RawClient } from '../raw-client.ts';
 import { ask } from './handler-harness.ts';
 
@@ -57,7 +58,7 @@ describe('TxnOffsetCommit', () => {
       topics,
       timeoutMs: 5000,
     });
-    await vi.waitFor(async () => expect(await stable('anybody')).toBe(-1));
+    await untilPasses(async () => expect(await stable('anybody')).toBe(-1));
   });
 
   afterAll(async () => {
@@ -239,7 +240,7 @@ describe('TxnOffsetCommit', () => {
     client.close();
     await broker.restart();
     client = await RawClient.connect(broker.port);
-    await vi.waitFor(async () => expect(await stable('g260')).toBe(UNSTABLE), 5000);
+    await untilPasses(async () => expect(await stable('g260')).toBe(UNSTABLE), { timeout: 5000 });
     expect([await fetch('g260', false), await stable('g261'), await fetch('g261', false)]).toEqual([
       1,
       UNSTABLE,
@@ -274,10 +275,13 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
     const created = await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     topicId = created!.topics.find(({ name }) => name === 't')!.topicId;
     const key = { key: 'txn', keyType: 1 };
-    await vi.waitFor(async () => {
-      const found = await client.ask(FIND_COORDINATOR, 2, key);
-      expect(found!.errorCode).toBe(Errors.NONE);
-    }, 5000);
+    await untilPasses(
+      async () => {
+        const found = await client.ask(FIND_COORDINATOR, 2, key);
+        expect(found!.errorCode).toBe(Errors.NONE);
+      },
+      { timeout: 5000 },
+    );
   });
 
   afterAll(async () => {
@@ -287,11 +291,14 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
 
   async function begin(transactionalId: string) {
     const body = { transactionalId, transactionTimeoutMs: 60_000 };
-    return vi.waitFor(async () => {
-      const answer = await client.ask(INIT_PRODUCER_ID, 4, body);
-      expect(errorName(answer!.errorCode)).toBe('NONE');
-      return { transactionalId, producerId: answer!.producerId, producerEpoch: answer!.producerEpoch };
-    }, 5000);
+    return untilPasses(
+      async () => {
+        const answer = await client.ask(INIT_PRODUCER_ID, 4, body);
+        expect(errorName(answer!.errorCode)).toBe('NONE');
+        return { transactionalId, producerId: answer!.producerId, producerEpoch: answer!.producerEpoch };
+      },
+      { timeout: 5000 },
+    );
   }
 
   async function commit(version: number, group: string, ids: Partial<Commit>): Promise<string[]> {
@@ -315,7 +322,7 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
     expect(await offsetOf(group)).toBe(UNSTABLE);
     const ended = await client.ask(END_TXN, 5, { ...ids, committed: true });
     expect(errorName(ended!.errorCode)).toBe('NONE');
-    await vi.waitFor(async () => expect(await offsetOf(group)).toBe(version), 5000);
+    await untilPasses(async () => expect(await offsetOf(group)).toBe(version), { timeout: 5000 });
     // A request that was under way on another connection (T8).
     expect(await commit(version, group, ids)).toEqual(['INVALID_PRODUCER_EPOCH']);
     expect(await offsetOf(group)).toBe(version);
@@ -332,6 +339,6 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
     expect(errorName(added!.errorCode)).toBe('NONE');
     expect(await commit(version, group, ids)).toEqual(['NONE']);
     await client.ask(END_TXN, 4, { ...ids, committed: false });
-    await vi.waitFor(async () => expect(await offsetOf(group)).toBe(-1), 5000);
+    await untilPasses(async () => expect(await offsetOf(group)).toBe(-1), { timeout: 5000 });
   });
 });

@@ -5,7 +5,8 @@ import { ENVELOPE } from '../../../../../src/common/protocol/messages/58-envelop
 import { brokerHandlers } from '../../../../../src/broker/server/handlers/index.ts';
 import { serializePrincipal } from '../../../../../src/broker/access/kafka-principal.ts';
 import { decodeResponse } from '../../../../../src/broker/server/network/request-codec.ts';
-import { TestCluster, until } from '../../../../support/test-cluster.ts';
+import { TestCluster } from '../../../../support/test-cluster.ts';
+import { until } from '../../../../support/until.ts';
 import { requestFrame } from '../fake-network.ts';
 import { askOnce } from '../raw-client.ts';
 import { errorCodes, sampleRequest } from '../sample-request.ts';

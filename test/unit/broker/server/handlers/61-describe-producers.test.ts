@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { PRODUCE } from '../../../../../src/common/protocol/messages/00-produce.ts';
 import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
@@ -7,6 +7,7 @@ import { DESCRIBE_PRODUCERS } from '../../../../../src/common/protocol/messages/
 import { batchOf } from '../../log/log-fixture.ts';
 import { NOW_MS } from '../../../../support/manual-runtime.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
+import { untilPasses } from '../../../../support/until.ts';
 import { RawClient } from '../raw-client.ts';
 
 const WIDE = 2n ** 62n;
@@ -20,7 +21,7 @@ describe('DescribeProducers', () => {
     client = await RawClient.connect(broker.port);
     const topics = [{ name: 'orders', numPartitions: 2, replicationFactor: 1 }];
     await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
-    await vi.waitFor(() => expect(partition(1)?.isLeader).toBe(true));
+    await untilPasses(() => expect(partition(1)?.isLeader).toBe(true));
   });
 
   afterAll(async () => {

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import { SCAN_BATCHES_TASK } from '../../../../../src/broker/log/append/batch-offloader.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
@@ -18,6 +18,7 @@ import { TestBroker } from '../../../../support/test-broker.ts';
 import { framed, requestFrame, responseBody } from '../fake-network.ts';
 import { RawClient } from '../raw-client.ts';
 import { builtUrl } from '../../../../support/built-program.ts';
+import { untilPasses } from '../../../../support/until.ts';
 
 /** A runtime with the real worker threads of the built broker, which records the task of each result. */
 async function runtimeWithWorkers(finished: string[]): Promise<NodeRuntime> {
@@ -60,7 +61,7 @@ test('batches of a producer keep their order when workers check some and the eve
   const configs = [{ name: 'compression.type', value: 'gzip' }];
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, configs }];
   await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
-  await vi.waitFor(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));
+  await untilPasses(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));
 
   // To compress this value with gzip counts as enough work for a worker, however little load there was before.
   const long = randomBytes(300_000);

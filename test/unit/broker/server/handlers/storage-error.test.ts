@@ -1,9 +1,10 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import { PRODUCE } from '../../../../../src/common/protocol/messages/00-produce.ts';
 import { FETCH } from '../../../../../src/common/protocol/messages/01-fetch.ts';
 import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
+import { untilPasses } from '../../../../support/until.ts';
 import { batchOf } from '../../log/log-fixture.ts';
 import { RawClient } from '../raw-client.ts';
 
@@ -21,7 +22,7 @@ test('a client that is older than KAFKA_STORAGE_ERROR gets NOT_LEADER_OR_FOLLOWE
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
   await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   const partition = () => broker.services.replicaManager.partition('orders', 0);
-  await vi.waitFor(() => expect(partition()?.isLeader).toBe(true));
+  await untilPasses(() => expect(partition()?.isLeader).toBe(true));
   partition()!.markOffline(new KafkaError(KAFKA_STORAGE_ERROR, 'the disk has failed'));
   const fetch = async (version: number) => {
     const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000 }];

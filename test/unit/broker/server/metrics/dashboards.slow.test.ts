@@ -1,6 +1,7 @@
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCluster } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
+import { untilPasses } from '../../../../support/until.ts';
 import { scrape } from './scrape.ts';
 
 /* The metrics that widespread dashboards for Apache Kafka ask for, in a cluster of three nodes. */
@@ -107,12 +108,15 @@ test('a second name has the samples of the first', async () => {
 
 test('the leader of the quorum appends and commits, and the others fetch', async () => {
   // A leader that has only just been elected has committed nothing yet.
-  await vi.waitFor(async () => {
-    const leader = (await pages()).find(
-      page => page.get('kafka_server_raftmetrics_current_state{current_state="leader"}') === 1,
-    );
-    expect(leader?.get('kafka_server_raftmetrics_commit_latency_avg')).toBeGreaterThan(0);
-  }, 10_000);
+  await untilPasses(
+    async () => {
+      const leader = (await pages()).find(
+        page => page.get('kafka_server_raftmetrics_current_state{current_state="leader"}') === 1,
+      );
+      expect(leader?.get('kafka_server_raftmetrics_commit_latency_avg')).toBeGreaterThan(0);
+    },
+    { timeout: 10_000 },
+  );
   for (const [index, page] of (await pages()).entries()) {
     const raft = (name: string): number => page.get(`kafka_server_raftmetrics_${name}`)!;
     expect(raft('log_end_offset')).toBeGreaterThanOrEqual(raft('high_watermark'));

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { KafkaRaftServer } from '../../../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { WORKER_TASKS } from '../../../../../src/broker/server/wiring/worker-tasks.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
@@ -17,6 +17,7 @@ import { temporaryFolder } from '../../../../support/broker-target.ts';
 import { ADMITTED, REFUSED, type Shape, STRICTER } from '../../../../support/certificate-shapes.ts';
 import { freePorts } from '../../../../support/free-ports.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
+import { untilPasses } from '../../../../support/until.ts';
 
 const folder = temporaryFolder('quorum-tls');
 const runtime = new NodeRuntime({ tasks: WORKER_TASKS });
@@ -147,14 +148,17 @@ describe('one of two voters', { timeout: 60_000 }, () => {
       hasEnded = true;
     };
     for (const node of [first, second]) node.start().then(end, end);
-    await vi.waitFor(() => {
-      expect(first.log()).toMatch(
-        /warn a TLS connection to another node fails: .* has another key than the trusted/,
-      );
-      expect(second.log()).toMatch(
-        /warn a TLS connection to another node fails: .* the peer refuses the certificate/,
-      );
-    }, 50_000);
+    await untilPasses(
+      () => {
+        expect(first.log()).toMatch(
+          /warn a TLS connection to another node fails: .* has another key than the trusted/,
+        );
+        expect(second.log()).toMatch(
+          /warn a TLS connection to another node fails: .* the peer refuses the certificate/,
+        );
+      },
+      { timeout: 50_000 },
+    );
     expect(hasEnded).toBe(false);
   });
 

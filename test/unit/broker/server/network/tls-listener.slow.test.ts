@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as tls from 'node:tls';
 import { Kafka, logLevel } from 'kafkajs';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
@@ -15,6 +15,7 @@ import { runOdradek } from '../../../../../src/programs/tools/odradek/odradek-co
 import type { ToolContext } from '../../../../../src/programs/tools/frame/tool-context.ts';
 import { CertificateAuthority, type Issued } from '../../../../support/certificate-authority.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
+import { untilPasses } from '../../../../support/until.ts';
 import { requestFrame } from '../fake-network.ts';
 
 const authority = new CertificateAuthority();
@@ -219,7 +220,7 @@ describe('a broker whose listeners have TLS', () => {
     await expect(alter(join(directory, 'none.pem'))).rejects.toMatchObject({ type: 'INVALID_REQUEST' });
     expect(await shown()).toBe('broker');
     await alter(stored(authority.issue({ subject: [['CN', 'renewed']], hosts }), 'renewed.pem'));
-    await vi.waitFor(async () => expect(await shown()).toBe('renewed'), 5_000);
+    await untilPasses(async () => expect(await shown()).toBe('renewed'), { timeout: 5_000 });
     expect(disconnects).toEqual([]);
     await admin.disconnect();
     rmSync(first);
@@ -260,9 +261,9 @@ describe('a broker whose listeners have TLS', () => {
         socket.on('error', () => {}).on('close', () => resolve(false));
       });
     };
-    await vi.waitFor(async () => expect(await isServed()).toBe(false), 5_000);
+    await untilPasses(async () => expect(await isServed()).toBe(false), { timeout: 5_000 });
     const refusals = () => logger.entries.filter(({ message }) => message.startsWith('a TLS connection is'));
-    await vi.waitFor(() => expect(refusals()).toHaveLength(1), 5_000);
+    await untilPasses(() => expect(refusals()).toHaveLength(1), { timeout: 5_000 });
     const [refusal] = refusals();
     expect(refusal!.fields).toMatchObject({ listener: 'SSL', address: '127.0.0.1' });
     expect(refusal!.fields.reason).toMatch(

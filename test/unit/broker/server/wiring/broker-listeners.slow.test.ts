@@ -10,8 +10,9 @@ import { METADATA } from '../../../../../src/common/protocol/messages/03-metadat
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { WireClient } from '../../../../interop/kafka-comparison/wire-client.ts';
 import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
-import { TestCluster, type TestNode, until } from '../../../../support/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
+import { until } from '../../../../support/until.ts';
 import { askOnce, RawClient } from '../raw-client.ts';
 
 const MAP = 'listener.security.protocol.map';

@@ -17,8 +17,9 @@ import {
 import { TopicCatalog } from '../../../../../src/broker/tiered/catalog/topic-catalog.ts';
 import { SegmentState, type TopicIdPartition } from '../../../../../src/broker/tiered/remote-segment.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
-import { TestCluster, until } from '../../../../support/test-cluster.ts';
+import { TestCluster } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
+import { until } from '../../../../support/until.ts';
 import { segmentOf } from './catalog-fixture.ts';
 
 /* Catalogs on real brokers that have no tier themselves, so that no manager changes the segments of a test. */

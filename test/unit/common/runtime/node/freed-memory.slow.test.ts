@@ -3,6 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { returnFreedMemory } from '../../../../../src/common/runtime/node/freed-memory.ts';
+import { untilPasses } from '../../../../support/until.ts';
 
 const MIB = 1024 * 1024;
 
@@ -25,7 +26,7 @@ test('freed memory between live buffers goes back to the system', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   returnFreedMemory();
-  await vi.waitFor(
+  await untilPasses(
     async () => {
       await sleep(100);
       vi.advanceTimersByTime(60_000);

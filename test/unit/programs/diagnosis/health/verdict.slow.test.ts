@@ -13,6 +13,7 @@ import { wordsOfAdvice } from '../../../../support/suggested-commands.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { TestCluster, type TestClusterOptions } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
+import { until } from '../../../../support/until.ts';
 import { scrape } from '../../../broker/server/metrics/scrape.ts';
 
 /* The verdict on real nodes, through `cluster status` and `doctor`. Only the free space of the disks is not real. */
@@ -122,7 +123,7 @@ test('a lost quorum is named with its missing controllers, also behind addresses
   const addresses = [3, 2, 1].map(id => cluster.node(id).bootstrap).join();
   const { run, check, doctor } = toolsAt(addresses, [], losing([2, 3].map(id => cluster.node(id).port)));
   await Promise.all([2, 3].map(id => cluster.node(id).server.stop()));
-  await vi.waitUntil(() => cluster.activeController === undefined, PATIENCE);
+  await until('no controller is active', () => cluster.activeController === undefined, PATIENCE);
   const [{ exitCode, problems }, ofDoctor, plain] = await Promise.all([
     check(),
     doctor(),

@@ -1,6 +1,6 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { deleteRecords } from '../../../../../../src/common/client/admin/delete-records.ts';
 import { createTopics } from '../../../../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../../../src/common/client/cluster/cluster-client.ts';
@@ -13,6 +13,7 @@ import {
   manifestsIn,
   RestoreSite,
 } from '../../../../../support/restore-site.ts';
+import { until } from '../../../../../support/until.ts';
 
 /* Each rehearsal reads a fresh copy of the store, which the test corruptions and the running node does not change. */
 
@@ -61,13 +62,15 @@ beforeAll(async () => {
       { key: null, value: Buffer.alloc(600_000), timestamp: Date.now() },
     ]);
   await commitOffsets(client, 'readers', [{ ...EVENTS, offset: 1 }]);
-  await vi.waitUntil(() => segments(store, '.rsm-manifest').length === 3, 60_000);
+  await until('three segments in the tier', () => segments(store, '.rsm-manifest').length === 3, {
+    timeout: 60_000,
+  });
   const isBackedUp = async () => {
     if (manifestsIn(store).length === 0) return false;
     const { remoteSegments, isGood, live } = await reportOf('', store);
     return isGood && remoteSegments === 3 && live.offsetsBehind + live.onlyLive.length === 0;
   };
-  await vi.waitUntil(isBackedUp, 60_000);
+  await until('the backup is complete', isBackedUp, { timeout: 60_000 });
   // A copy of a store that is being written could have a manifest without its objects.
   await site.stop();
   cpSync(store, frozen, { recursive: true });
@@ -113,8 +116,10 @@ test('missing oldest offsets fail the rehearsal, unless the cluster has deleted 
   expect(await reportOf()).toMatchObject({ isGood: false, lost });
   await deleteRecords(client, [{ ...EVENTS, offset: 1 }]);
   expect(await reportOf()).toMatchObject({ isGood: true, lost });
-  const until = new Date(Math.max(...manifestsIn(copy).map(({ capturedMs }) => capturedMs))).toISOString();
-  expect(await reportOf(`--until ${until}`)).toMatchObject({ isGood: false, lost });
+  const lastBackup = new Date(
+    Math.max(...manifestsIn(copy).map(({ capturedMs }) => capturedMs)),
+  ).toISOString();
+  expect(await reportOf(`--until ${lastBackup}`)).toMatchObject({ isGood: false, lost });
 });
 
 test('a partition that the user may not read fails the rehearsal', async () => {

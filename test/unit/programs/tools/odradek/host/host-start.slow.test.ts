@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../../../../../support/free-ports.ts';
 import { runCommand } from '../../../../../support/run-command.ts';
 import { builtFile } from '../../../../../support/built-program.ts';
+import { until } from '../../../../../support/until.ts';
 
 const PROGRAM = builtFile('programs/tools/odradek.js');
 
@@ -37,11 +38,13 @@ describe('odradek host', { timeout: 120_000 }, () => {
   const starts = (id: number) =>
     output.split('\n').filter(line => line.startsWith(`{"node":${id},`) && /"started"/.test(line));
 
-  async function until(condition: () => boolean): Promise<void> {
-    while (!condition()) {
+  async function untilHost(what: string, condition: () => boolean): Promise<void> {
+    const look = () => {
+      if (condition()) return true;
       if (host.exitCode !== null) throw new Error(`it ended: ${output}`);
-      await new Promise(resolve => setTimeout(resolve, 50));
-    }
+      return false;
+    };
+    await until(what, look, { timeout: 120_000, interval: 50, details: () => output });
   }
 
   function start(brokers: string, ...more: string[]): void {
@@ -74,7 +77,7 @@ describe('odradek host', { timeout: 120_000 }, () => {
     ];
     writeFileSync(join(root, 'server.properties'), lines.join('\n'));
     start('3', '--divide-quotas');
-    await until(() => [1, 2, 3].every(id => starts(id).length === 1));
+    await untilHost('three brokers have started', () => [1, 2, 3].every(id => starts(id).length === 1));
   }, 100_000);
 
   afterAll(async () => {
@@ -164,7 +167,7 @@ describe('odradek host', { timeout: 120_000 }, () => {
   async function resize(brokers: string): Promise<void> {
     await stop();
     start(brokers, '--resize');
-    await until(() => /its new size|has not finished/.test(output));
+    await untilHost('the report of the new size', () => /its new size|has not finished/.test(output));
     expect(output).toContain('The host has its new size');
   }
 
@@ -180,16 +183,16 @@ describe('odradek host', { timeout: 120_000 }, () => {
       output.split('Stopping the nodes')[1]!.match(/^\{"node":\d,.*"ended with exit code 0"/gm),
     ).toHaveLength(3);
     start('2');
-    await until(() => [1, 2].every(id => starts(id).length === 1));
+    await untilHost('two brokers have started', () => [1, 2].every(id => starts(id).length === 1));
     expect(output).toMatch(/"Broker 3 is not started, and its replicas in \S+node-1-3 are offline/m);
   });
 
   test('starts all brokers that have replicas by default, also with fewer cores', async () => {
     await stop();
     start('auto');
-    await until(() => /Starting \d/.test(output));
+    await untilHost('a broker is starting', () => /Starting \d/.test(output));
     expect(output).toContain('Starting 3 brokers');
-    await until(() => [1, 2, 3].every(id => starts(id).length === 1));
+    await untilHost('three brokers have started', () => [1, 2, 3].every(id => starts(id).length === 1));
   });
 
   test('goes back to one broker with one command, and keeps records and committed offsets', async () => {
