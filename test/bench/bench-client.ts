@@ -3,7 +3,7 @@ import { LIST_OFFSETS } from '../../src/common/protocol/messages/02-list-offsets
 import { METADATA, type MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import type { Infer } from '../../src/common/protocol/schema.ts';
-import { BenchConnection, check } from './bench-connection.ts';
+import { check, openPingedClient } from './bench-connection.ts';
 
 const PATIENCE_MS = 120_000;
 const TOPIC_RESOURCE = 2;
@@ -16,7 +16,7 @@ async function createTopics(
   partitions: number,
   settings: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const client = await BenchConnection.open(port);
+  const client = await openPingedClient(port);
   const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
   for (const name of names) {
     const answer = await client.send(CREATE_TOPICS, 5, {
@@ -35,7 +35,7 @@ export async function setTopicConfig(
   name: string,
   value: string,
 ): Promise<void> {
-  const client = await BenchConnection.open(port);
+  const client = await openPingedClient(port);
   const answer = await client.send(INCREMENTAL_ALTER_CONFIGS, 1, {
     resources: [
       { resourceType: TOPIC_RESOURCE, resourceName: topic, configs: [{ name, configOperation: SET, value }] },
@@ -90,13 +90,13 @@ async function leadersOf(
 }
 
 async function metadataOf(port: number, names: readonly string[]): Promise<Infer<typeof MetadataResponse>> {
-  const client = await BenchConnection.open(port);
+  const client = await openPingedClient(port);
   const body = { topics: names.map(name => ({ name })), allowAutoTopicCreation: false };
   return client.send(METADATA, 8, body).finally(() => client.close());
 }
 
 async function serves(port: number, partitions: Partitions): Promise<boolean> {
-  const client = await BenchConnection.open(port);
+  const client = await openPingedClient(port);
   const { topics } = await client.send(LIST_OFFSETS, 5, {
     replicaId: -1,
     topics: [...partitions].map(([name, indexes]) => ({

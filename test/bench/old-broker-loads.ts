@@ -2,8 +2,9 @@ import { LIST_OFFSETS } from '../../src/common/protocol/messages/02-list-offsets
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import type { BrokerProcess } from '../support/broker-process.ts';
 import type { OldTopic } from '../support/old-broker.ts';
+import type { WireClient } from '../support/wire/wire-client.ts';
 import { cost } from './bench-case.ts';
-import { BenchConnection, check } from './bench-connection.ts';
+import { check, openPingedClient } from './bench-connection.ts';
 import { Channel, type ChannelListener } from './channel.ts';
 import { checkProduced, MovingFetch, produceFrame } from './prebuilt-requests.ts';
 
@@ -37,13 +38,13 @@ export class OldBrokerLoads {
   readonly old: OldTopic;
   /** The partitions of each request. */
   readonly groups: number[][] = [];
-  private readonly connection: BenchConnection;
+  private readonly connection: WireClient;
   private readonly channel: Channel;
   private waiter: ChannelListener | undefined;
   private failure: unknown;
   private places = 0;
 
-  private constructor(broker: BrokerProcess, old: OldTopic, connection: BenchConnection) {
+  private constructor(broker: BrokerProcess, old: OldTopic, connection: WireClient) {
     this.broker = broker;
     this.old = old;
     this.connection = connection;
@@ -61,7 +62,7 @@ export class OldBrokerLoads {
   }
 
   static async open(broker: BrokerProcess, old: OldTopic): Promise<OldBrokerLoads> {
-    return new OldBrokerLoads(broker, old, await BenchConnection.open(broker.port));
+    return new OldBrokerLoads(broker, old, await openPingedClient(broker.port));
   }
 
   close(): void {

@@ -1,8 +1,7 @@
-import { ByteWriter } from '../../src/common/base/bytes/byte-writer.ts';
-import { codecOf } from '../../src/common/protocol/codec.ts';
 import { ProduceRequest } from '../../src/common/protocol/messages/00-produce.ts';
 import { FetchRequest } from '../../src/common/protocol/messages/01-fetch.ts';
 import type { Input, Message } from '../../src/common/protocol/schema.ts';
+import { requestFrame } from '../support/wire/frames.ts';
 import { batch } from '../interop/kafka-comparison/raw-batch.ts';
 
 /** Produce and Fetch requests for one topic as bytes, and the least reading of their answers. */
@@ -18,17 +17,9 @@ const FETCH_PARTITION_BYTES = 28;
 const FETCH_TAIL_BYTES = 6;
 const BATCH_HEADER_BYTES = 61;
 
+/** The request has no client id, so that its fields lie at fixed positions. */
 function frame<Q extends Message>(request: Q, version: number, body: Input<Q>): Buffer {
-  const writer = new ByteWriter();
-  writer.int32(0);
-  writer.int16(request.apiKey ?? 0);
-  writer.int16(version);
-  writer.int32(1);
-  writer.int16(-1);
-  codecOf(request, version).encode(writer, body);
-  const bytes = writer.concat();
-  bytes.writeInt32BE(bytes.length - 4, 0);
-  return bytes;
+  return requestFrame(request, version, body, 1, null);
 }
 
 /** A batch of plain records, all alike. */

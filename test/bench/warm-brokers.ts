@@ -6,7 +6,7 @@ import { temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess, type NodeOptions } from '../support/cluster-process.ts';
 import { runCommand } from '../support/run-command.ts';
 import { createServingTopics, waitForLeaders } from './bench-client.ts';
-import { BenchConnection, check } from './bench-connection.ts';
+import { check, openPingedClient } from './bench-connection.ts';
 import { type TlsAccess, tlsListener } from './tls-listener.ts';
 
 const PATIENCE_MS = 120_000;
@@ -189,7 +189,7 @@ export class WarmBrokers implements LoadTarget {
   /** Deletes topics, by default all. Waits until their files are gone and the file system has written everything else. */
   async deleteTopics(topicNames: readonly string[] = [...this.topics]): Promise<void> {
     if (topicNames.length === 0) return;
-    const connection = await BenchConnection.open(this.port);
+    const connection = await openPingedClient(this.port);
     const body = { topicNames: [...topicNames], timeoutMs: PATIENCE_MS };
     const { responses } = await connection.send(DELETE_TOPICS, 5, body);
     connection.close();

@@ -15,8 +15,8 @@ import { ADD_RAFT_VOTER } from '../../src/common/protocol/messages/80-add-raft-v
 import { REMOVE_RAFT_VOTER } from '../../src/common/protocol/messages/81-remove-raft-voter.ts';
 import { DESCRIBE_TRANSACTIONS } from '../../src/common/protocol/messages/65-describe-transactions.ts';
 import type { Infer } from '../../src/common/protocol/schema.ts';
-import { WireClient } from '../interop/kafka-comparison/wire-client.ts';
 import type { ClusterNode, ClusterProcess } from './cluster-process.ts';
+import { BRIEF_PATIENCE_MS, WireClient } from './wire/wire-client.ts';
 
 /* What a check asks of a living cluster, each at one version of the API that every broker of today knows. */
 
@@ -272,7 +272,7 @@ export async function committedOffsets(
   for (const { process } of cluster.brokers) {
     if (!process.responsive) continue;
     try {
-      const client = await WireClient.openAt(process, ANSWER_MS);
+      const client = await WireClient.open(process, { patienceMs: ANSWER_MS });
       const found = await client
         .send(FIND_COORDINATOR, FIND_COORDINATOR_VERSION, {
           key: group,
@@ -294,7 +294,7 @@ async function offsetsFrom(
   topic: string,
   partitions: number,
 ): Promise<number[] | undefined> {
-  const client = await WireClient.openAt(coordinator, ANSWER_MS);
+  const client = await WireClient.open(coordinator, { patienceMs: ANSWER_MS });
   try {
     const answer = await client.send(OFFSET_FETCH, OFFSET_FETCH_VERSION, {
       groupId: group,
@@ -336,7 +336,7 @@ export async function setFeature(cluster: ClusterProcess, feature: string, level
   });
   for (const { id, process } of cluster.brokers) {
     await cluster.eventually(`${feature} ${level} at broker ${id}`, PATIENCE_MS, async () => {
-      const client = await WireClient.openAt(process);
+      const client = await WireClient.open(process, { patienceMs: BRIEF_PATIENCE_MS });
       const present = await featureLevel(client, feature).finally(() => client.close());
       return present === level ? true : undefined;
     });

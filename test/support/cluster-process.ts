@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { METADATA, type MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
 import type { Infer } from '../../src/common/protocol/schema.ts';
-import { WireClient } from '../interop/kafka-comparison/wire-client.ts';
 import { type BrokerLaunch, BrokerProcess } from './broker-process.ts';
 import { freePort } from './free-ports.ts';
 import { untilPasses } from './until.ts';
+import { WireClient } from './wire/wire-client.ts';
 
 export type Role = 'broker' | 'controller';
 
@@ -198,7 +198,7 @@ export class ClusterProcess {
       const living = this.brokers.filter(({ process }) => process.responsive);
       const node = living[turn++ % Math.max(1, living.length)];
       if (node === undefined) throw new Error('no broker is running');
-      const client = await WireClient.openAt(node.process, PATIENCE_MS);
+      const client = await WireClient.open(node.process, { patienceMs: PATIENCE_MS });
       try {
         const answer = await ask(client, node);
         if (answer === undefined) throw new Error(`not yet at node ${node.id}`);
@@ -233,7 +233,7 @@ export class ClusterProcess {
 
   private async problemSeenBy(node: ClusterNode, names: readonly string[]): Promise<string | undefined> {
     try {
-      const client = await WireClient.openAt(node.process, PATIENCE_MS);
+      const client = await WireClient.open(node.process, { patienceMs: PATIENCE_MS });
       try {
         const metadata = await askMetadata(client, names);
         const problem = problemIn(metadata, this.brokers.length);
@@ -342,7 +342,7 @@ function nodeProperties(
 /** Whether the broker on the port is unfenced in its own eyes: its Metadata names it. Never rejects. */
 async function listsBroker(host: string, port: number, id: number): Promise<boolean> {
   try {
-    const client = await WireClient.openAt({ host, port }, 1_000);
+    const client = await WireClient.open({ host, port }, { patienceMs: 1_000 });
     try {
       const { brokers } = await askMetadata(client, []);
       return brokers.some(({ nodeId }) => nodeId === id);
@@ -356,7 +356,7 @@ async function listsBroker(host: string, port: number, id: number): Promise<bool
 
 async function acceptsConnections(host: string, port: number): Promise<boolean> {
   try {
-    (await WireClient.openAt({ host, port }, 1_000)).close();
+    (await WireClient.open({ host, port }, { patienceMs: 1_000 })).close();
     return true;
   } catch {
     return false;

@@ -1,5 +1,5 @@
 import { DELETE_RECORDS } from '../../src/common/protocol/messages/21-delete-records.ts';
-import { WireClient } from '../interop/kafka-comparison/wire-client.ts';
+import { WireClient } from './wire/wire-client.ts';
 
 const VERSION = 1;
 const TIMEOUT_MS = 10_000;
@@ -11,7 +11,7 @@ export async function deleteRecords(
   partition: number,
   offset: number,
 ): Promise<void> {
-  const client = await WireClient.open(port, TIMEOUT_MS + 1_000);
+  const client = await WireClient.open(port, { patienceMs: TIMEOUT_MS + 1_000 });
   try {
     const answer = await client.send(DELETE_RECORDS, VERSION, {
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, offset }] }],

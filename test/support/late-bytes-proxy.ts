@@ -1,8 +1,8 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { Infer, Message } from '../../src/common/protocol/schema.ts';
 import { FrameDecoder } from '../../src/common/protocol/frame-decoder.ts';
-import { decodeAnswer } from '../interop/kafka-comparison/wire-client.ts';
 import { freePorts } from './free-ports.ts';
+import { decodeAnswer } from './wire/frames.ts';
 
 const HOST = '127.0.0.1';
 const FRAME_BYTES_MAX = 64 * 1024 * 1024;

@@ -9,7 +9,7 @@ import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-t
 import { DELETE_RECORDS } from '../../../src/common/protocol/messages/21-delete-records.ts';
 import { WRITE_TXN_MARKERS } from '../../../src/common/protocol/messages/27-write-txn-markers.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import type { Ledger } from './ledger.ts';
 import { Reading } from './reading.ts';
 
@@ -39,7 +39,7 @@ export class BulkClient {
 
   /** The connection ends with the broker. */
   static async open(port: number): Promise<BulkClient> {
-    return new BulkClient(await WireClient.open(port, timeoutMs));
+    return new BulkClient(await WireClient.open(port, { patienceMs: timeoutMs }));
   }
 
   async createTopic(name: string, numPartitions: number, configs: Configs): Promise<void> {

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClientName } from '../killed-brokers/client-history.ts';
-import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import { askMetadata, type ClusterNode } from '../../support/cluster-process.ts';
 import { activeController, electPreferredLeaders } from '../../support/cluster-process-admin.ts';
 import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { lastSeen } from '../../support/until.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import type { Fault } from './faults.ts';
 import { SPARE_BROKER, VOTERS } from './layouts.ts';
 import { load, type Phase } from './phases.ts';
@@ -117,7 +117,9 @@ async function watchHandover(
   const since = performance.now();
   let wasAlone = false;
   const leadsNothing = async () => {
-    const witness = await WireClient.openAt(bed.cluster.node(SPARE_BROKER).process, SERVICE_LIMIT_MS);
+    const witness = await WireClient.open(bed.cluster.node(SPARE_BROKER).process, {
+      patienceMs: SERVICE_LIMIT_MS,
+    });
     const { topics } = await askMetadata(witness, bed.topics).finally(() => witness.close());
     const partitions = topics.flatMap(topic => topic.partitions);
     wasAlone ||= partitions.some(({ isrNodes }) => `${isrNodes}` === `${victim.id}`);

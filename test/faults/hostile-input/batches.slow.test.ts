@@ -10,14 +10,14 @@ import {
   type RecordBatchOptions,
 } from '../../../src/common/record/record-batch-builder.ts';
 import { crc32c } from '../../../src/common/base/bytes/crc32c.ts';
-import type { RawClient } from '../../unit/broker/server/raw-client.ts';
 import { HostileHarness } from './hostile-harness.ts';
 import { SEED } from '../../support/seed.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 
 /** Record batches that lie, and those that blow up. */
 
 let harness: HostileHarness;
-let client: RawClient;
+let client: WireClient;
 
 beforeAll(async () => {
   harness = await HostileHarness.start();
@@ -53,14 +53,14 @@ async function produce(records: Buffer | null, version = 9): Promise<number> {
     timeoutMs: 5000,
     topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
   };
-  const answer = await client.ask(PRODUCE, version, body);
-  return answer!.responses[0]!.partitionResponses[0]!.errorCode;
+  const answer = await client.send(PRODUCE, version, body);
+  return answer.responses[0]!.partitionResponses[0]!.errorCode;
 }
 
 async function endOffset(): Promise<unknown> {
   const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp: -1 }] }];
-  const answer = await client.ask(LIST_OFFSETS, 7, { topics });
-  return answer!.topics[0]!.partitions[0]!.offset;
+  const answer = await client.send(LIST_OFFSETS, 7, { topics });
+  return answer.topics[0]!.partitions[0]!.offset;
 }
 
 /** The batch is refused with `code`, nothing of it is in the log, and the connection and the broker go on. */
@@ -238,8 +238,8 @@ describe('batches that are not what they say', () => {
       }
     });
     const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp: -3 }] }];
-    const answer = await client.ask(LIST_OFFSETS, 7, { topics });
-    expect(answer!.topics[0]!.partitions[0]!.errorCode).toBe(0);
+    const answer = await client.send(LIST_OFFSETS, 7, { topics });
+    expect(answer.topics[0]!.partitions[0]!.errorCode).toBe(0);
   });
 });
 
@@ -279,9 +279,9 @@ describe('64-bit numbers', () => {
     expect([0, INVALID_TIMESTAMP]).toContain(await produce(future));
     for (const timestamp of [2n ** 62n + 1n, 2n ** 63n - 1n, -(2n ** 63n)]) {
       const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp }] }];
-      const answer = await client.ask(LIST_OFFSETS, 7, { topics });
+      const answer = await client.send(LIST_OFFSETS, 7, { topics });
       expect([0, Errors.UNSUPPORTED_VERSION, Errors.INVALID_REQUEST]).toContain(
-        answer!.topics[0]!.partitions[0]!.errorCode,
+        answer.topics[0]!.partitions[0]!.errorCode,
       );
     }
   });

@@ -5,7 +5,7 @@ import { FETCH, FetchRequest } from '../../../src/common/protocol/messages/01-fe
 import { MetadataRequest } from '../../../src/common/protocol/messages/03-metadata.ts';
 import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
-import { requestFrame } from '../../unit/broker/server/fake-network.ts';
+import { requestFrame } from '../../support/wire/frames.ts';
 import { HostileHarness, securedListeners } from './hostile-harness.ts';
 
 /** Connections that are many, slow, half open, or do not read. */
@@ -110,12 +110,12 @@ describe('connections', () => {
           .append({ timestamp: Date.now(), key: null, value })
           .build();
         const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
-        const answer = await client.ask(PRODUCE, 9, {
+        const answer = await client.send(PRODUCE, 9, {
           acks: 1,
           timeoutMs: 5000,
           topicData,
         });
-        expect(answer!.responses[0]!.partitionResponses[0]!.errorCode).toBe(0);
+        expect(answer.responses[0]!.partitionResponses[0]!.errorCode).toBe(0);
       }
       client.close();
       const fetch = requestFrame(FetchRequest, 11, {
@@ -160,13 +160,13 @@ describe('connections', () => {
 
   test('the answer to a fetch holds nothing but what was written', async () => {
     const client = await harness.connect();
-    const answer = await client.ask(FETCH, 4, {
+    const answer = await client.send(FETCH, 4, {
       maxWaitMs: 100,
       minBytes: 1,
       maxBytes: 1000,
       topics: [{ topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }] }],
     });
-    const records = answer!.responses[0]!.partitions[0]!.records!;
+    const records = answer.responses[0]!.partitions[0]!.records!;
     expect(records.subarray(100, -100).every(byte => byte === 1)).toBe(true);
     client.close();
   });

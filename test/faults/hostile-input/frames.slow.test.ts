@@ -2,10 +2,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MetadataRequest } from '../../../src/common/protocol/messages/03-metadata.ts';
 import { API_VERSIONS, ApiVersionsRequest } from '../../../src/common/protocol/messages/18-api-versions.ts';
 import { brokerHandlers } from '../../../src/broker/server/handlers/index.ts';
-import { framed, requestFrame } from '../../unit/broker/server/fake-network.ts';
-import type { RawClient } from '../../unit/broker/server/raw-client.ts';
 import { HostileHarness, securedListeners, type Way, WAYS } from './hostile-harness.ts';
 import { SEED } from '../../support/seed.ts';
+import { framed, requestFrame } from '../../support/wire/frames.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 
 /** Frames, headers and bodies that are not what they say, on each kind of listener. */
 
@@ -34,7 +34,7 @@ function metadataFrame(version: number, body: Buffer): Buffer {
 
 async function expectClosedAfter(way: Way, ...bytes: Buffer[]): Promise<void> {
   const client = await harness.connect(way);
-  client.send(...bytes);
+  client.writeBytes(...bytes);
   await client.expectClosed();
 }
 
@@ -51,11 +51,11 @@ describe.each(WAYS)('%s', way => {
     );
 
     test('many connections that declare 100 MiB each and send nothing cost next to nothing', async () => {
-      const clients: RawClient[] = [];
+      const clients: WireClient[] = [];
       await harness.survives(async () => {
         for (let i = 0; i < (isCostly ? 20 : 100); i++) {
           const client = await harness.connect(way);
-          client.send(int32(100 * 1024 * 1024), Buffer.alloc(1000));
+          client.writeBytes(int32(100 * 1024 * 1024), Buffer.alloc(1000));
           clients.push(client);
         }
         await new Promise(resolve => setTimeout(resolve, 100));
@@ -123,12 +123,12 @@ describe.each(WAYS)('%s', way => {
           11,
         );
         frame.writeInt16BE(version, 6);
-        client.send(frame);
+        client.writeBytes(frame);
         const answer = (await client.receive())!;
         expect(answer.readInt32BE(0)).toBe(11);
         expect(answer.readInt16BE(4)).toBe(35);
         // The same connection goes on.
-        expect((await client.ask(API_VERSIONS, 0, {}))!.errorCode).toBe(0);
+        expect((await client.send(API_VERSIONS, 0, {})).errorCode).toBe(0);
         client.close();
       },
     );
@@ -146,8 +146,8 @@ describe.each(WAYS)('%s', way => {
       ]) {
         const client = await harness.connect(way);
         const body = { clientSoftwareName: 'a', clientSoftwareVersion: '1' };
-        const answer = await client.ask(API_VERSIONS, 3, body, clientId);
-        expect(answer!.errorCode).toBe(0);
+        const answer = await client.send(API_VERSIONS, 3, body, clientId);
+        expect(answer.errorCode).toBe(0);
         client.close();
       }
     });
@@ -173,7 +173,7 @@ describe.each(WAYS)('%s', way => {
             frame.writeInt16BE(version, 2);
             const client = await harness.connect(way);
             // Produce with acks=0 has no answer; the length behind the request closes the connection.
-            client.send(framed(frame), int32(-1));
+            client.writeBytes(framed(frame), int32(-1));
             while ((await client.receive()) !== undefined);
           }
         }
@@ -191,7 +191,7 @@ describe.each(WAYS)('%s', way => {
     test('a request that comes byte by byte is answered', async () => {
       const client = await harness.connect(way);
       for (const byte of requestFrame(ApiVersionsRequest, 0, {})) {
-        client.send(Buffer.from([byte]));
+        client.writeBytes(Buffer.from([byte]));
         await new Promise(resolve => setImmediate(resolve));
       }
       expect(await client.receive()).toBeDefined();
@@ -210,7 +210,7 @@ describe.each(WAYS)('%s', way => {
           noise.writeInt16BE(next(100), 0);
           noise.writeInt16BE(next(12), 2);
           const client = await harness.connect(way);
-          client.send(framed(noise), int32(-1));
+          client.writeBytes(framed(noise), int32(-1));
           // Noise may be a request by chance; the length behind it is not.
           while ((await client.receive()) !== undefined);
         }

@@ -6,10 +6,10 @@ import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versi
 import { SASL_HANDSHAKE } from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
 import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
 import { SASL_AUTHENTICATE } from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
-import { RawClient } from '../../unit/broker/server/raw-client.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { TestBroker } from '../../support/test-broker.ts';
 import { ownTimeMs, TURN_MAX_MS } from '../../support/turn-bound.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 
 const MIB = 1024 * 1024;
 
@@ -49,10 +49,10 @@ export function securedListeners(): Record<string, string> {
 }
 
 /** Logs in by PLAIN. Returns the error code of the broker; `undefined` if it closed the connection. */
-export async function logIn(client: RawClient, password = 'secret'): Promise<number | undefined> {
-  await client.ask(SASL_HANDSHAKE, 1, { mechanism: 'PLAIN' });
+export async function logIn(client: WireClient, password = 'secret'): Promise<number | undefined> {
+  await client.trySend(SASL_HANDSHAKE, 1, { mechanism: 'PLAIN' });
   const authBytes = Buffer.from(`\0alice\0${password}`);
-  const answer = await client.ask(SASL_AUTHENTICATE, 2, { authBytes });
+  const answer = await client.trySend(SASL_AUTHENTICATE, 2, { authBytes });
   return answer?.errorCode;
 }
 
@@ -69,21 +69,21 @@ export class HostileHarness {
   static async start(properties: Readonly<Record<string, string>> = {}): Promise<HostileHarness> {
     const logger = new MemoryLogger();
     const broker = await TestBroker.start({ logger, properties });
-    const client = await RawClient.connect(broker.port);
+    const client = await WireClient.open(broker.port);
     const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-    const created = await client.ask(CREATE_TOPICS, 7, {
+    const created = await client.send(CREATE_TOPICS, 7, {
       topics,
       timeoutMs: 5000,
     });
-    expect(created!.topics[0]!.errorCode).toBe(0);
+    expect(created.topics[0]!.errorCode).toBe(0);
     client.close();
     return new HostileHarness(broker, logger);
   }
 
-  async connect(way: Way = 'in plain text'): Promise<RawClient> {
+  async connect(way: Way = 'in plain text'): Promise<WireClient> {
     const port = this.broker.portOf(LISTENERS[way]);
     if (way === 'over TLS') return connectTls(port);
-    const client = await RawClient.connect(port);
+    const client = await WireClient.open(port);
     if (way === 'after a login') expect(await logIn(client)).toBe(0);
     return client;
   }
@@ -106,8 +106,8 @@ export class HostileHarness {
     const watching = (async () => {
       while (!done) {
         const startMs = ownTimeMs();
-        const answer = await bystander.ask(API_VERSIONS, 0, {});
-        expect(answer?.errorCode).toBe(0);
+        const answer = await bystander.send(API_VERSIONS, 0, {});
+        expect(answer.errorCode).toBe(0);
         slowestMs = Math.max(slowestMs, ownTimeMs() - startMs);
         memoryMax = Math.max(memoryMax, process.memoryUsage().arrayBuffers);
         await new Promise(resolve => setTimeout(resolve, 2));
@@ -132,8 +132,8 @@ export class HostileHarness {
 /** One for all clients: making a context takes milliseconds on the event loop that the broker shares with the test. */
 const secureContext = tls.createSecureContext();
 
-export async function connectTls(port: number): Promise<RawClient> {
+export async function connectTls(port: number): Promise<WireClient> {
   const socket = tls.connect({ port, host: '127.0.0.1', rejectUnauthorized: false, secureContext });
   await once(socket, 'secureConnect');
-  return new RawClient(socket.setNoDelay(true));
+  return new WireClient(socket.setNoDelay(true));
 }

@@ -10,8 +10,8 @@ import {
   SASL_AUTHENTICATE,
   SaslAuthenticateRequest,
 } from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
-import { framed, requestFrame } from '../../unit/broker/server/fake-network.ts';
-import { RawClient } from '../../unit/broker/server/raw-client.ts';
+import { framed, requestFrame } from '../../support/wire/frames.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { connectTls, HostileHarness, logIn, securedListeners } from './hostile-harness.ts';
 
 /** Handshakes of TLS and logins by SASL that are not what they should be. */
@@ -88,7 +88,7 @@ describe('a listener with TLS', () => {
         sockets.push(socket);
       }
       const client = await connectTls(harness.broker.portOf('SSL'));
-      expect((await client.ask(API_VERSIONS, 0, {}))?.errorCode).toBe(0);
+      expect((await client.send(API_VERSIONS, 0, {})).errorCode).toBe(0);
       client.close();
     });
     for (const socket of sockets) socket.destroy();
@@ -98,8 +98,8 @@ describe('a listener with TLS', () => {
     const socket = await open('SSL');
     const secured = tls.connect({ socket: byteByByte(socket), rejectUnauthorized: false });
     await once(secured, 'secureConnect');
-    const client = new RawClient(secured as unknown as Socket);
-    expect((await client.ask(API_VERSIONS, 0, {}))?.errorCode).toBe(0);
+    const client = new WireClient(secured as unknown as Socket);
+    expect((await client.send(API_VERSIONS, 0, {})).errorCode).toBe(0);
     client.close();
     socket.destroy();
   });
@@ -107,8 +107,8 @@ describe('a listener with TLS', () => {
   test('closes connections without TLS, and says so in one line', async () => {
     await harness.survives(async () => {
       for (let i = 0; i < 20; i++) {
-        const client = await RawClient.connect(harness.broker.portOf('SSL'));
-        client.send(requestFrame(ApiVersionsRequest, 0, {}));
+        const client = await WireClient.open(harness.broker.portOf('SSL'));
+        client.writeBytes(requestFrame(ApiVersionsRequest, 0, {}));
         await client.expectClosed();
       }
     });
@@ -135,19 +135,19 @@ describe('a listener with TLS', () => {
 });
 
 describe.each(['SASL_PLAINTEXT', 'SASL_SSL'])('a login on a listener with %s', listener => {
-  const start = (): Promise<RawClient> => {
+  const start = (): Promise<WireClient> => {
     const port = harness.broker.portOf(listener);
-    return listener === 'SASL_SSL' ? connectTls(port) : RawClient.connect(port);
+    return listener === 'SASL_SSL' ? connectTls(port) : WireClient.open(port);
   };
 
   test.each(['PLAIN', 'SCRAM-SHA-256'])('by %s ends with a token that is too large', async mechanism => {
     await harness.survives(async () => {
       for (const size of [600_000, 100_000_000]) {
         const client = await start();
-        await client.ask(SASL_HANDSHAKE, 1, { mechanism });
+        await client.send(SASL_HANDSHAKE, 1, { mechanism });
         const token = requestFrame(SaslAuthenticateRequest, 2, { authBytes: Buffer.alloc(600_000, 'a') });
         token.writeInt32BE(size, 0);
-        client.send(token);
+        client.writeBytes(token);
         await client.expectClosed();
       }
     }, 8);
@@ -157,9 +157,9 @@ describe.each(['SASL_PLAINTEXT', 'SASL_SSL'])('a login on a listener with %s', l
     for (const mechanism of ['PLAIN', 'SCRAM-SHA-256']) {
       for (const authBytes of [Buffer.alloc(0), Buffer.alloc(500_000), Buffer.from('n,,n=\ud800,r=')]) {
         const client = await start();
-        await client.ask(SASL_HANDSHAKE, 1, { mechanism });
-        const answer = await client.ask(SASL_AUTHENTICATE, 2, { authBytes });
-        expect(answer?.errorCode).toBe(Errors.SASL_AUTHENTICATION_FAILED);
+        await client.send(SASL_HANDSHAKE, 1, { mechanism });
+        const answer = await client.send(SASL_AUTHENTICATE, 2, { authBytes });
+        expect(answer.errorCode).toBe(Errors.SASL_AUTHENTICATION_FAILED);
         await client.expectClosed();
       }
     }
@@ -168,7 +168,7 @@ describe.each(['SASL_PLAINTEXT', 'SASL_SSL'])('a login on a listener with %s', l
   test('by a mechanism that is not enabled is told those that are', async () => {
     for (const mechanism of ['GSSAPI', 'plain', '', '__proto__', 'x'.repeat(32_767), '\u0000\n']) {
       const client = await start();
-      const answer = await client.ask(SASL_HANDSHAKE, 1, { mechanism });
+      const answer = await client.send(SASL_HANDSHAKE, 1, { mechanism });
       expect(answer).toEqual({
         errorCode: Errors.UNSUPPORTED_SASL_MECHANISM,
         mechanisms: ['PLAIN', 'SCRAM-SHA-256'],
@@ -189,7 +189,7 @@ describe.each(['SASL_PLAINTEXT', 'SASL_SSL'])('a login on a listener with %s', l
         expect(await logIn(client, 'a guess')).toBe(Errors.SASL_AUTHENTICATION_FAILED);
         expect(performance.now() - startMs).toBeGreaterThanOrEqual(FAILURE_DELAY_MS - 1);
         // What else the client has to say is not heard.
-        client.send(framed(Buffer.alloc(100)));
+        client.writeBytes(framed(Buffer.alloc(100)));
         await client.expectClosed();
       });
       await Promise.all(attempts);

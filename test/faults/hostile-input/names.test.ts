@@ -11,7 +11,7 @@ import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-t
 import { DELETE_TOPICS } from '../../../src/common/protocol/messages/20-delete-topics.ts';
 import { DESCRIBE_CONFIGS } from '../../../src/common/protocol/messages/32-describe-configs.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
-import type { RawClient } from '../../unit/broker/server/raw-client.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 import { HostileHarness } from './hostile-harness.ts';
 
 /** Names that want to be a path, a pattern or the key of an object. */
@@ -46,7 +46,7 @@ const ILLEGAL = [
 ];
 
 let harness: HostileHarness;
-let client: RawClient;
+let client: WireClient;
 
 beforeAll(async () => {
   harness = await HostileHarness.start();
@@ -60,11 +60,11 @@ afterAll(async () => {
 
 async function create(name: string): Promise<number> {
   const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
-  const answer = await client.ask(CREATE_TOPICS, 7, {
+  const answer = await client.send(CREATE_TOPICS, 7, {
     topics,
     timeoutMs: 5000,
   });
-  return answer!.topics[0]!.errorCode;
+  return answer.topics[0]!.errorCode;
 }
 
 async function produce(name: string): Promise<{ errorCode: number; baseOffset: unknown }> {
@@ -72,8 +72,8 @@ async function produce(name: string): Promise<{ errorCode: number; baseOffset: u
     .append({ timestamp: 1, key: null, value: Buffer.from(name) })
     .build();
   const body = { acks: -1, timeoutMs: 5000, topicData: [{ name, partitionData: [{ index: 0, records }] }] };
-  const answer = await client.ask(PRODUCE, 9, body);
-  return answer!.responses[0]!.partitionResponses[0]!;
+  const answer = await client.send(PRODUCE, 9, body);
+  return answer.responses[0]!.partitionResponses[0]!;
 }
 
 describe('names of topics', () => {
@@ -82,19 +82,19 @@ describe('names of topics', () => {
       expect(await create(name)).toBe(0);
       expect(await create(name)).toBe(Errors.TOPIC_ALREADY_EXISTS);
       expect(await produce(name)).toMatchObject({ errorCode: 0, baseOffset: 0 });
-      const found = await client.ask(METADATA, 9, { topics: [{ name }] });
-      expect(found!.topics).toMatchObject([{ name, errorCode: 0, partitions: [{ leaderId: 1 }] }]);
-      const configs = await client.ask(DESCRIBE_CONFIGS, 4, {
+      const found = await client.send(METADATA, 9, { topics: [{ name }] });
+      expect(found.topics).toMatchObject([{ name, errorCode: 0, partitions: [{ leaderId: 1 }] }]);
+      const configs = await client.send(DESCRIBE_CONFIGS, 4, {
         resources: [
           { resourceType: 2, resourceName: name, configurationKeys: ['__proto__', 'retention.ms'] },
         ],
       });
-      expect(configs!.results[0]!.configs.map(each => each.name)).toEqual(['retention.ms']);
-      const deleted = await client.ask(DELETE_TOPICS, 5, {
+      expect(configs.results[0]!.configs.map(each => each.name)).toEqual(['retention.ms']);
+      const deleted = await client.send(DELETE_TOPICS, 5, {
         topicNames: [name],
         timeoutMs: 5000,
       });
-      expect(deleted!.responses[0]!.errorCode).toBe(0);
+      expect(deleted.responses[0]!.errorCode).toBe(0);
     });
     expect(await produce(name)).toMatchObject({ errorCode: Errors.UNKNOWN_TOPIC_OR_PARTITION });
   });
@@ -106,17 +106,17 @@ describe('names of topics', () => {
     const before = entries();
     await harness.survives(async () => {
       expect(await create(name)).toBe(Errors.INVALID_TOPIC_EXCEPTION);
-      const found = await client.ask(METADATA, 9, {
+      const found = await client.send(METADATA, 9, {
         topics: [{ name }],
         allowAutoTopicCreation: true,
       });
-      expect(found!.topics[0]!.errorCode).toBe(Errors.INVALID_TOPIC_EXCEPTION);
+      expect(found.topics[0]!.errorCode).toBe(Errors.INVALID_TOPIC_EXCEPTION);
       if (name !== '') expect((await produce(name)).errorCode).not.toBe(0);
-      const deleted = await client.ask(DELETE_TOPICS, 5, {
+      const deleted = await client.send(DELETE_TOPICS, 5, {
         topicNames: [name],
         timeoutMs: 5000,
       });
-      expect(deleted!.responses[0]!.errorCode).not.toBe(0);
+      expect(deleted.responses[0]!.errorCode).not.toBe(0);
     });
     expect(entries()).toEqual(before);
   });
@@ -127,13 +127,13 @@ describe('names of groups', () => {
     '%j is a group',
     async groupId => {
       await harness.survives(async () => {
-        const coordinator = await client.ask(FIND_COORDINATOR, 4, {
+        const coordinator = await client.send(FIND_COORDINATOR, 4, {
           keyType: 0,
           coordinatorKeys: [groupId],
         });
-        expect([0, Errors.COORDINATOR_NOT_AVAILABLE]).toContain(coordinator!.coordinators[0]!.errorCode);
+        expect([0, Errors.COORDINATOR_NOT_AVAILABLE]).toContain(coordinator.coordinators[0]!.errorCode);
         const commit = () =>
-          client.ask(OFFSET_COMMIT, 8, {
+          client.send(OFFSET_COMMIT, 8, {
             groupId,
             generationIdOrMemberEpoch: -1,
             memberId: '',
@@ -159,15 +159,15 @@ describe('names of groups', () => {
         }
         expect([0, Errors.OFFSET_METADATA_TOO_LARGE]).toContain(code);
         if (code !== 0) return;
-        const fetched = await client.ask(OFFSET_FETCH, 7, {
+        const fetched = await client.send(OFFSET_FETCH, 7, {
           groupId,
           topics: [{ name: 'orders', partitionIndexes: [0] }],
         });
-        expect(fetched!.topics[0]!.partitions[0]).toMatchObject({ committedOffset: 42, errorCode: 0 });
-        const described = await client.ask(DESCRIBE_GROUPS, 5, {
+        expect(fetched.topics[0]!.partitions[0]).toMatchObject({ committedOffset: 42, errorCode: 0 });
+        const described = await client.send(DESCRIBE_GROUPS, 5, {
           groups: [groupId],
         });
-        expect(described!.groups).toMatchObject([{ groupId, errorCode: 0 }]);
+        expect(described.groups).toMatchObject([{ groupId, errorCode: 0 }]);
       });
     },
   );

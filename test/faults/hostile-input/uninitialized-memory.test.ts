@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Input, Message } from '../../../src/common/protocol/schema.ts';
 import { brokerHandlers } from '../../../src/broker/server/handlers/index.ts';
-import { requestFrame } from '../../unit/broker/server/fake-network.ts';
+import { requestFrame } from '../../support/wire/frames.ts';
 import { sampleRequest } from '../../unit/broker/server/sample-request.ts';
 import { HostileHarness } from './hostile-harness.ts';
 
@@ -42,7 +42,7 @@ describe('uncleared memory', () => {
       for (let version = handler.minVersion; version <= handler.maxVersion; version++) {
         const client = await harness.connect();
         const body = sampleRequest(handler.request, version, harness.ordersId) as Input<Message>;
-        client.send(requestFrame(handler.request, version, body));
+        client.writeBytes(requestFrame(handler.request, version, body));
         const answer = await client.receive();
         expect(answer).toBeDefined();
         expect(holdsPoison(answer!)).toBe(false);

@@ -5,7 +5,7 @@ import { temporaryFolder } from '../../support/broker-target.ts';
 import { makeOld } from '../../support/old-broker.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { TURN_MAX_MS } from '../../support/turn-bound.ts';
-import { askOnce } from '../../unit/broker/server/raw-client.ts';
+import { sendOnce } from '../../support/wire/wire-client.ts';
 import { LoopWatch } from './loop-watch.ts';
 
 /* Background jobs on segments with long indexes keep the turns of the event loop short, and their memory small. */
@@ -43,7 +43,7 @@ async function configure(topic: string, ...settings: string[]): Promise<void> {
 }
 
 async function offsetAt(name: string, timestamp: number) {
-  const { topics } = await askOnce(watch.broker.port, LIST_OFFSETS, 8, {
+  const { topics } = await sendOnce(watch.broker.port, LIST_OFFSETS, 8, {
     replicaId: -1,
     topics: [{ name, partitions: [{ partitionIndex: 0, timestamp }] }],
   });

@@ -6,7 +6,8 @@ import { Errors } from '../../../src/common/protocol/errors.ts';
 import { JOIN_GROUP, type JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
 import { SYNC_GROUP } from '../../../src/common/protocol/messages/14-sync-group.ts';
 import { subscriptionTo } from '../../support/consumer-subscription.ts';
-import { type BenchConnection, check } from '../../bench/bench-connection.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
+import { check } from '../../bench/bench-connection.ts';
 
 const SESSION_MS = 45_000;
 const REBALANCE_MS = 60_000;
@@ -21,7 +22,7 @@ interface GroupShape {
 }
 
 export async function joinClassic(
-  connection: BenchConnection,
+  connection: WireClient,
   { groupId, topic, sessionMs = SESSION_MS }: Pick<GroupShape, 'groupId' | 'topic' | 'sessionMs'>,
   memberId = '',
 ): Promise<JoinGroupResponse> {
@@ -42,7 +43,7 @@ export async function joinClassic(
 
 /** The partitions of the member; `undefined` if it has to join again. The leader shares them out. */
 export async function syncClassic(
-  connection: BenchConnection,
+  connection: WireClient,
   { groupId, topic, partitions }: Pick<GroupShape, 'groupId' | 'topic' | 'partitions'>,
   { memberId, generationId, leader, members }: JoinGroupResponse,
 ): Promise<readonly number[] | undefined> {

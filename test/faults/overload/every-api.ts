@@ -13,8 +13,8 @@ import {
 } from '../../../src/broker/server/handlers/index.ts';
 import type { Handler } from '../../../src/broker/server/network/served-api.ts';
 import { freePort } from '../../support/free-ports.ts';
-import { requestFrame } from '../../unit/broker/server/fake-network.ts';
-import { RawClient } from '../../unit/broker/server/raw-client.ts';
+import { requestFrame } from '../../support/wire/frames.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { errorCodes } from '../../unit/broker/server/sample-request.ts';
 import { names, PARTITION_COUNT, type Topic, type Values } from './large-requests.ts';
 import { type LoadFigures, LoopWatch } from './loop-watch.ts';
@@ -55,8 +55,8 @@ export function errorsOf(answer: Values): string[] {
 export class ApiBroker {
   readonly watch: LoopWatch;
   readonly loginPort: number;
-  admin!: RawClient;
-  controller!: RawClient;
+  admin!: WireClient;
+  controller!: WireClient;
   private readonly controllerPort: number;
 
   private constructor(watch: LoopWatch, controllerPort: number, loginPort: number) {
@@ -98,8 +98,8 @@ export class ApiBroker {
 
   /** Call it again after a restart. */
   async connect(): Promise<void> {
-    this.admin = await RawClient.connect(this.watch.broker.port);
-    this.controller = await RawClient.connect(this.controllerPort);
+    this.admin = await WireClient.open(this.watch.broker.port);
+    this.controller = await WireClient.open(this.controllerPort);
   }
 
   async dispose(): Promise<void> {
@@ -117,9 +117,9 @@ export class ApiBroker {
 
   async ask(name: string | Api, body: Values, client = this.admin): Promise<Values> {
     const api = typeof name === 'string' ? apiNamed(name) : name;
-    const answer = await client.ask(api, api.maxVersion, body as Input<Message>);
+    const answer = await client.send(api, api.maxVersion, body as Input<Message>);
     expect(answer, `${api.name} is answered`).toBeDefined();
-    return answer!;
+    return answer;
   }
 
   /** Asks until the answer has no error: coordinators create their topics and load them first. */
@@ -155,7 +155,7 @@ export class ApiBroker {
     const { request, maxVersion } = apiNamed('OffsetCommit');
     const offsets = [{ topicId: topics[0]!.topicId, partitions: [{ partitionIndex: 0 }] }];
     const groupIds = names('group');
-    this.admin.send(
+    this.admin.writeBytes(
       Buffer.concat(
         groupIds.map(groupId =>
           requestFrame(request, maxVersion, { groupId, topics: offsets } as Input<Message>),

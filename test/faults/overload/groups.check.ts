@@ -6,10 +6,11 @@ import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages
 import { LIST_GROUPS } from '../../../src/common/protocol/messages/16-list-groups.ts';
 import { LEAVE_GROUP } from '../../../src/common/protocol/messages/13-leave-group.ts';
 import { CONSUMER_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
-import { BenchConnection, check, waitForCoordinators } from '../../bench/bench-connection.ts';
+import { check, openPingedClient, waitForCoordinators } from '../../bench/bench-connection.ts';
 import { joinClassic, syncClassic } from './classic-member.ts';
 import { consumerMember, type Member, settle, streamsThread } from './large-groups.ts';
 import { TURN_MAX_MS } from '../../support/turn-bound.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 import { LoopWatch } from './loop-watch.ts';
 
 /** All this work is divided over turns, so it must stay far below the bound. */
@@ -24,7 +25,7 @@ const WIDE_PARTITIONS = 50;
 const SHORT_SESSION_MS = 4_000;
 
 let watch: LoopWatch;
-const connections: BenchConnection[] = [];
+const connections: WireClient[] = [];
 
 beforeAll(async () => {
   watch = await LoopWatch.start('large-groups', {
@@ -38,7 +39,7 @@ beforeAll(async () => {
       'group.streams.num.standby.replicas': '1',
     },
   });
-  for (let i = 0; i < MEMBERS; i++) connections.push(await BenchConnection.open(watch.broker.port));
+  for (let i = 0; i < MEMBERS; i++) connections.push(await openPingedClient(watch.broker.port));
   const topics = [
     ...TOPICS.map(name => ({ name, numPartitions: PARTITIONS, replicationFactor: 1 })),
     ...['wide', 'wide-changelog'].map(name => ({

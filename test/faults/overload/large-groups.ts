@@ -8,7 +8,8 @@ import {
   STREAMS_GROUP_HEARTBEAT,
   type StreamsGroupHeartbeatRequest,
 } from '../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
-import { type BenchConnection, check, isComing } from '../../bench/bench-connection.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
+import { check, isComing } from '../../bench/bench-connection.ts';
 
 /** Between two rounds of heartbeats, ms. */
 const ROUND_MS = 250;
@@ -48,7 +49,7 @@ async function answered<T extends { errorCode: number }>(send: () => Promise<T>)
 }
 
 export function consumerMember(
-  connection: BenchConnection,
+  connection: WireClient,
   groupId: string,
   subscribedTopicNames: string[],
   serverAssignor: string,
@@ -94,7 +95,7 @@ export interface StreamsThread extends Member {
 
 /** A thread of an application with `application.server`, whose client is too old for warm-up tasks. */
 export function streamsThread(
-  connection: BenchConnection,
+  connection: WireClient,
   groupId: string,
   processId: string,
   topology: Topology,

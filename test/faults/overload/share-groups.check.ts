@@ -15,10 +15,11 @@ import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../src/common/protocol/messa
 import { SHARE_FETCH } from '../../../src/common/protocol/messages/78-share-fetch.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { AcknowledgeType } from '../../../src/broker/share-delivery/record-state.ts';
-import { BenchConnection, check, isComing, waitForCoordinators } from '../../bench/bench-connection.ts';
+import { check, isComing, openPingedClient, waitForCoordinators } from '../../bench/bench-connection.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { scrape } from '../../unit/broker/server/metrics/scrape.ts';
 import { TURN_MAX_MS } from '../../support/turn-bound.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 import { LoopWatch } from './loop-watch.ts';
 
 /** All this work is divided over turns, so it must stay far below the bound. */
@@ -28,9 +29,9 @@ const ROUNDS_MAX = 100;
 const { ACCEPT, REJECT } = AcknowledgeType;
 
 let watch: LoopWatch;
-let admin: BenchConnection;
+let admin: WireClient;
 let metricsPort: number;
-const connections: BenchConnection[] = [];
+const connections: WireClient[] = [];
 
 beforeAll(async () => {
   metricsPort = await freePort();
@@ -52,8 +53,8 @@ afterAll(async () => {
   await watch?.dispose();
 });
 
-async function connect(): Promise<BenchConnection> {
-  connections.push(await BenchConnection.open(watch.broker.port));
+async function connect(): Promise<WireClient> {
+  connections.push(await openPingedClient(watch.broker.port));
   return connections.at(-1)!;
 }
 
@@ -110,12 +111,12 @@ class Member {
   epoch = 0;
   topicIds: Uuid[] = [];
   partitionCount = 0;
-  private readonly connection: BenchConnection;
+  private readonly connection: WireClient;
   private readonly ids: { readonly groupId: string; readonly memberId: string };
   private readonly topics: readonly string[];
   private sessionEpoch = 0;
 
-  constructor(connection: BenchConnection, groupId: string, memberId: string, topics: readonly string[]) {
+  constructor(connection: WireClient, groupId: string, memberId: string, topics: readonly string[]) {
     this.connection = connection;
     this.ids = { groupId, memberId };
     this.topics = topics;

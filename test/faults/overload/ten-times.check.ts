@@ -4,8 +4,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Input, Message } from '../../../src/common/protocol/schema.ts';
 import { logIn } from '../hostile-input/hostile-harness.ts';
 import { TURN_MAX_MS } from '../../support/turn-bound.ts';
-import { requestFrame } from '../../unit/broker/server/fake-network.ts';
-import { RawClient } from '../../unit/broker/server/raw-client.ts';
+import { requestFrame } from '../../support/wire/frames.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { ApiBroker, APIS, apiNamed, errorsOf } from './every-api.ts';
 import {
   entryCount,
@@ -75,7 +75,7 @@ describe('at ten times the usual size', () => {
 
 describe('far above the usual size', () => {
   test('Metadata with 100,000 denied names is answered, and the audit log stays short', async () => {
-    const alice = await RawClient.connect(node.loginPort);
+    const alice = await WireClient.open(node.loginPort);
     await logIn(alice);
     const logBytes = statSync(node.watch.broker.logFile).size;
     let answer: Values = {};
@@ -98,10 +98,10 @@ describe('far above the usual size', () => {
     async count => {
       const { request, maxVersion } = apiNamed('DescribeGroups');
       const frame = requestFrame(request, maxVersion, { groups: names('unknown', count) } as Input<Message>);
-      const deaf = await RawClient.connect(node.watch.broker.port);
+      const deaf = await WireClient.open(node.watch.broker.port);
       deaf.socket.pause();
       const figures = await node.measure(`${count} ids`, async () => {
-        deaf.send(frame, frame, frame, frame, frame);
+        deaf.writeBytes(frame, frame, frame, frame, frame);
         // Wait until the broker has done all that it will do for them.
         for (let before = -1; node.watch.broker.cpuSeconds() - before > 0.08; ) {
           before = node.watch.broker.cpuSeconds();

@@ -1,7 +1,7 @@
 import { type ConnectionOptions, connect, type SecureContext } from 'node:tls';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import { askMetadata } from '../../support/cluster-process.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { PASSWORD, type SoakSecurity, USER } from './soak-security.ts';
 
 const PATIENCE_MS = 20_000;
@@ -49,7 +49,10 @@ export class ChurnConnections {
     const socket = connect(options).on('session', session => this.sessions.set(secureContext, session));
     if (port === this.watched.tls || port === this.watched.controller)
       socket.once('secureConnect', () => this.count++);
-    const client = await WireClient.over(socket, PATIENCE_MS, this.newName('client'));
+    const client = await WireClient.over(socket, {
+      patienceMs: PATIENCE_MS,
+      clientId: this.newName('client'),
+    });
     return work(client).finally(() => client.close());
   }
 

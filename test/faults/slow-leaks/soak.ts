@@ -4,7 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
-import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { type ClusterNode, ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
 import { createTopic, electPreferredLeaders, leadersOf } from '../../support/cluster-process-admin.ts';
@@ -15,6 +14,7 @@ import { LiveMemory } from '../../support/live-memory.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
 import { KNOWS_MALLOC } from '../../support/used-memory.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { Churn } from './churn.ts';
 import { ChurnConnections } from './churn-connections.ts';
 import { numberIn, PartitionHistory, type SoakRecord, type TopicPolicy } from './partition-history.ts';
@@ -215,7 +215,7 @@ class Soak {
     const { pid } = node.process;
     const startedAt = performance.now();
     const run = async () => {
-      const client = await WireClient.open(node.process.port, PING_PATIENCE_MS);
+      const client = await WireClient.open(node.process.port, { patienceMs: PING_PATIENCE_MS });
       const { liveMemory, lookEverySeconds, connections } = this.watch;
       let nextLookSeconds = 0;
       try {
@@ -306,7 +306,7 @@ class Soak {
 
 /** Where the log of a partition starts, and its high watermark; `undefined` if the node says that it does not lead. */
 async function offsetsAt(node: ClusterNode, topic: string, partition: number) {
-  const client = await WireClient.open(node.process.port, 3_000);
+  const client = await WireClient.open(node.process.port, { patienceMs: 3_000 });
   try {
     const found: number[] = [];
     for (const timestamp of [EARLIEST, LATEST]) {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
-import { FETCH, FetchRequest } from '../../../src/common/protocol/messages/01-fetch.ts';
+import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
 import { JOIN_GROUP } from '../../../src/common/protocol/messages/11-join-group.ts';
@@ -23,9 +23,9 @@ import {
   RecordBatchBuilder,
   type RecordBatchOptions,
 } from '../../../src/common/record/record-batch-builder.ts';
-import type { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import { askMetadata } from '../../support/cluster-process.ts';
 import { subscriptionTo } from '../../support/consumer-subscription.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 import { accepted, anyOf, type ChurnConnections, KeyType } from './churn-connections.ts';
 import { USER } from './soak-security.ts';
 
@@ -154,7 +154,7 @@ function abandonFetchSession(to: ChurnConnections): Promise<void> {
     const fetch = { maxWaitMs: 0, minBytes: 1, topics: [{ topic: VISITED, partitions: [partition] }] };
     const { sessionId } = accepted(await client.send(FETCH, 12, { ...fetch, sessionEpoch: 0 }));
     // The connection closes while this fetch waits.
-    client.write(FetchRequest, 12, {
+    client.write(FETCH, 12, {
       ...fetch,
       sessionId,
       sessionEpoch: 1,

@@ -9,12 +9,12 @@ import {
   ToolSide,
   withoutNumbers,
 } from '../kafka-comparison/tool-side.ts';
-import { WireClient } from '../kafka-comparison/wire-client.ts';
 import { startKafkaTool } from '../../support/apache-kafka.ts';
 import { targetName } from '../../support/broker-target.ts';
 import { askMetadata, type ClusterNode, type TopicMetadata } from '../../support/cluster-process.ts';
 import { describeQuorum } from '../../support/cluster-process-admin.ts';
 import type { RunningCommand } from '../../support/run-command.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 
 /*
  * The tools of Apache Kafka 4.4 that are about a cluster: every command goes to three brokers of ours and to three of
@@ -120,7 +120,7 @@ async function untilGone(...names: readonly string[]): Promise<void> {
     sides.map(({ cluster, name }) =>
       cluster.eventually(`deletion of ${names} from ${name}`, PATIENCE_MS, async () => {
         const found = cluster.brokers.map(async ({ process }) => {
-          const client = await WireClient.open(process.port, PATIENCE_MS);
+          const client = await WireClient.open(process.port, { patienceMs: PATIENCE_MS });
           try {
             return (await askMetadata(client, names)).topics;
           } finally {

@@ -3,10 +3,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { ShareGroup } from '../kafka-comparison/share-group-requests.ts';
-import { WireClient } from '../kafka-comparison/wire-client.ts';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { buildFranzGoMember, compileJava, JAVA_FLAGS } from '../../support/client-tools.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { createTopic } from './records.ts';
 
 const GROUP = 'workers';
@@ -102,7 +102,7 @@ function mayHaveLostAnswer(offset: number): boolean {
 
 /** The number of records that are not finished, by the broker's stored state. */
 async function storedLag(): Promise<unknown> {
-  const client = await WireClient.open(target.broker.port, PATIENCE_MS);
+  const client = await WireClient.open(target.broker.port, { patienceMs: PATIENCE_MS });
   const topics = [{ topicName: TOPIC, partitions: [0] }];
   const [group] = await new ShareGroup(client, GROUP).offsets([{ groupId: GROUP, topics }]);
   client.close();
@@ -162,7 +162,7 @@ function findAnomalies(): string[] {
 }
 
 async function configure(values: Record<string, string>): Promise<void> {
-  const client = await WireClient.open(target.broker.port, 10_000);
+  const client = await WireClient.open(target.broker.port, { patienceMs: 10_000 });
   const configs = Object.entries(values).map(([name, value]) => ({ name, configOperation: 0, value }));
   const answer = await client.send(INCREMENTAL_ALTER_CONFIGS, 1, {
     resources: [{ resourceType: ConfigResourceType.GROUP, resourceName: GROUP, configs }],

@@ -2,7 +2,6 @@ import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { DESCRIBE_TRANSACTIONS } from '../../../src/common/protocol/messages/65-describe-transactions.ts';
-import { WireClient } from '../kafka-comparison/wire-client.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
 import {
@@ -15,6 +14,7 @@ import {
 } from '../../support/client-tools.ts';
 import { projectRoot } from '../../support/project.ts';
 import { untilPasses } from '../../support/until.ts';
+import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 import { checkKafkajs } from './kafkajs-transactions.ts';
 import { createTopic, tabbedLines } from './records.ts';
 import { runWithCrashes } from './run-with-crashes.ts';
@@ -93,7 +93,7 @@ async function committedOffsets(bootstrap: string, groupId: string, topic: strin
 
 /** kafkajs does not retry EndTxn, so it fails while the coordinator loads. */
 async function waitUntilOngoing(broker: BrokerProcess, transactionalId: string): Promise<void> {
-  const client = await WireClient.open(broker.port);
+  const client = await WireClient.open(broker.port, { patienceMs: BRIEF_PATIENCE_MS });
   const request = { transactionalIds: [transactionalId] };
   try {
     await untilPasses(

@@ -4,7 +4,7 @@ import { apacheKafka } from '../../support/apache-kafka.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { odradek } from '../../support/odradek-process.ts';
-import { NoAnswer, WireClient } from './wire-client.ts';
+import { BRIEF_PATIENCE_MS, NoAnswer, WireClient } from '../../support/wire/wire-client.ts';
 
 const CLUSTER_ID = 'b2RyYWRlay1hcGktdmVycw';
 const OWN_NODE_ID = 1;
@@ -27,7 +27,7 @@ afterAll(async () => {
 });
 
 async function errorOf(port: number, clusterId: string | null, nodeId: number): Promise<number | string> {
-  const client = await WireClient.open(port);
+  const client = await WireClient.open(port, { patienceMs: BRIEF_PATIENCE_MS });
   const software = { clientSoftwareName: 'wire', clientSoftwareVersion: '1' };
   const body = { ...software, clusterId, nodeId };
   try {

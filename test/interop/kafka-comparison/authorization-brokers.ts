@@ -16,9 +16,9 @@ import { errorCodes } from '../../unit/broker/server/sample-request.ts';
 import { type BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 import { type Acl, connectAs, type Ports, SUPER_USER } from './authorization-matrix.ts';
 import { fillGroups, GROUP_PROPERTIES, SHARE_STATE_GROUP } from './authorization-groups.ts';
-import type { WireClient } from './wire-client.ts';
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 

@@ -1,9 +1,9 @@
 import { INITIALIZE_SHARE_GROUP_STATE } from '../../../src/common/protocol/messages/83-initialize-share-group-state.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 import { subtopology } from '../../unit/broker/coordinator/group/streams/streams-members.ts';
 import { errorCodes } from '../../unit/broker/server/sample-request.ts';
 import { ShareGroup } from './share-group-requests.ts';
 import { StreamsBeats } from './streams-beats.ts';
-import type { WireClient } from './wire-client.ts';
 
 /** It has a member that reads the topic `orders`. */
 export const SHARE_GROUP = 'group-share';

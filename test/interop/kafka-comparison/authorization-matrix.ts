@@ -9,10 +9,10 @@ import {
 import type { Access, AclOperation, ResourceType } from '../../../src/broker/access/access.ts';
 import { OPERATION_CODES } from '../../../src/broker/access/authorized-operations.ts';
 import type { CreateAclsRequest } from '../../../src/common/protocol/messages/30-create-acls.ts';
+import { NoAnswer, WireClient } from '../../support/wire/wire-client.ts';
 import { sampleRequest } from '../../unit/broker/server/sample-request.ts';
 import { outlineOf } from './answer-outline.ts';
 import { type OwnNames, type RequestKind, requestKinds } from './authorization-requests.ts';
-import { NoAnswer, WireClient } from './wire-client.ts';
 
 export type Acl = CreateAclsRequest['creations'][number];
 
@@ -169,8 +169,8 @@ export async function ask(
 }
 
 export async function connectAs(ports: Ports, user: string, localAddress?: string): Promise<WireClient> {
-  if (user === ANONYMOUS) return WireClient.open(ports.anonymous, PATIENCE_MS, localAddress);
-  const client = await WireClient.open(ports.users, PATIENCE_MS, localAddress);
+  if (user === ANONYMOUS) return WireClient.open(ports.anonymous, { patienceMs: PATIENCE_MS, localAddress });
+  const client = await WireClient.open(ports.users, { patienceMs: PATIENCE_MS, localAddress });
   await client.logIn(user, user);
   return client;
 }

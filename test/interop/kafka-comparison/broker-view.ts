@@ -10,7 +10,7 @@ import { LIST_TRANSACTIONS } from '../../../src/common/protocol/messages/66-list
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { readTopic } from '../../support/kcat-records.ts';
 import { until } from '../../support/until.ts';
-import { WireClient } from './wire-client.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 
 const TOPIC = 2;
 const BROKER = 4;
@@ -44,7 +44,7 @@ export interface BrokerView {
 
 /** Looks at a running broker. Waits for coordinators that are still loading. */
 export async function viewOf(broker: BrokerProcess): Promise<BrokerView> {
-  const client = await WireClient.open(broker.port, PATIENCE_MS);
+  const client = await WireClient.open(broker.port, { patienceMs: PATIENCE_MS });
   try {
     const { topics } = await client.send(METADATA, 12, { topics: null });
     const sorted = topics

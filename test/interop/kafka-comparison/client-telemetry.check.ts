@@ -10,7 +10,7 @@ import { apacheKafka } from '../../support/apache-kafka.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { odradek } from '../../support/odradek-process.ts';
-import { WireClient } from './wire-client.ts';
+import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 
 const SET = 0;
 const GZIP = 1;
@@ -44,7 +44,7 @@ class PushingClient {
   }
 
   static async open(port: number): Promise<PushingClient> {
-    return new PushingClient(await WireClient.open(port));
+    return new PushingClient(await WireClient.open(port, { patienceMs: BRIEF_PATIENCE_MS }));
   }
 
   async subscriptions(clientInstanceId = this.instanceId): Promise<object> {
@@ -78,7 +78,7 @@ class PushingClient {
 
 /** Sets what one subscription is. */
 async function subscribe(port: number, values: Readonly<Record<string, string>>): Promise<void> {
-  const wire = await WireClient.open(port);
+  const wire = await WireClient.open(port, { patienceMs: BRIEF_PATIENCE_MS });
   const configs = Object.entries(values).map(([name, value]) => ({ name, configOperation: SET, value }));
   const resources = [{ resourceType: ConfigResourceType.CLIENT_METRICS, resourceName: 'wire', configs }];
   const body = { resources, validateOnly: false };

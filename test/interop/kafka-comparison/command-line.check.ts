@@ -8,10 +8,10 @@ import { type StartedTarget, startTarget, temporaryFolder } from '../../support/
 import { subscriptionTo } from '../../support/consumer-subscription.ts';
 import type { CommandResult } from '../../support/run-command.ts';
 import { runTool } from '../../support/tool-runner.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { subtopology } from '../../unit/broker/coordinator/group/streams/streams-members.ts';
 import { StreamsBeats } from './streams-beats.ts';
 import { MAIN_CLASSES } from './tool-classes.ts';
-import { WireClient } from './wire-client.ts';
 
 /*
  * Our command-line tools beside those of Apache Kafka 4.4, on one broker: the same arguments must give the same exit code
@@ -359,7 +359,7 @@ test('kafka-consumer-groups', async () => {
 
 test('kafka-consumer-groups --verbose for a group in which both protocols are spoken', async () => {
   const { bootstrap, port } = target.broker;
-  const client = await WireClient.open(port, 20_000);
+  const client = await WireClient.open(port, { patienceMs: 20_000 });
   for (const side of SIDES) {
     const groupId = `${side}-mixed`;
     await runTool(['topic', 'create', groupId, '-p', '12', '-b', bootstrap]);
@@ -685,7 +685,7 @@ test('kafka-transactions, kafka-client-metrics, kafka-groups and kafka-delegatio
 test('kafka-streams-groups', async () => {
   const at = ['--bootstrap-server', target.broker.bootstrap];
   const groups = (...words: string[]) => same('kafka-streams-groups', ...at, ...words);
-  const client = await WireClient.open(target.broker.port, 20_000);
+  const client = await WireClient.open(target.broker.port, { patienceMs: 20_000 });
   const applications: StreamsBeats[] = [];
   for (const side of ['side-a', 'side-b']) {
     const input = `${side}-in`;

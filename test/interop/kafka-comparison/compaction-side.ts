@@ -9,9 +9,9 @@ import type { BrokerProcess } from '../../support/broker-process.ts';
 import { type ReadRecord, readTopic } from '../../support/kcat-records.ts';
 import { activeSegmentStart, cleanedUpTo, segmentFiles } from '../../support/log-directory-files.ts';
 import { until } from '../../support/until.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { type DumpedBatch, dumpSegments, segmentBase } from './dumped-log.ts';
 import { BATCH_TIME, batch, type RawRecord } from './raw-batch.ts';
-import { WireClient } from './wire-client.ts';
 import { WireProducer, type WireProducerOptions } from './wire-producer.ts';
 
 /** Two topics with one history: what is to be deleted later goes with the next pass, or not for a day. */
@@ -116,7 +116,7 @@ export class CompactionSide {
 
   /** A batch of no producer. */
   async plain(records: Record<string, string | null>): Promise<number> {
-    const client = await WireClient.open(this.broker.port, PATIENCE_MS);
+    const client = await WireClient.open(this.broker.port, { patienceMs: PATIENCE_MS });
     try {
       return await this.writeEach(async ({ topic, ...written }) => {
         const answer = await client.send(PRODUCE, 11, {
@@ -202,7 +202,7 @@ export class CompactionSide {
   private async configure(
     changes: [type: number, resource: string, key: string, value: string][],
   ): Promise<void> {
-    const client = await WireClient.open(this.broker.port, PATIENCE_MS);
+    const client = await WireClient.open(this.broker.port, { patienceMs: PATIENCE_MS });
     try {
       const answer = await client.send(INCREMENTAL_ALTER_CONFIGS, 1, {
         resources: changes.map(([resourceType, resourceName, name, value]) => ({
@@ -220,7 +220,7 @@ export class CompactionSide {
   }
 
   private async describeProducers(topic: CompactedTopic) {
-    const client = await WireClient.open(this.broker.port, PATIENCE_MS);
+    const client = await WireClient.open(this.broker.port, { patienceMs: PATIENCE_MS });
     try {
       const topics = [{ name: topic, partitionIndexes: [0] }];
       const answer = await client.send(DESCRIBE_PRODUCERS, 0, { topics });

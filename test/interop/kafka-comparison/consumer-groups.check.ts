@@ -10,7 +10,7 @@ import { createTopic } from '../clients/records.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
-import { WireClient } from './wire-client.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 
 const PROPERTIES = { 'offsets.topic.num.partitions': '1', 'group.consumer.assignment.interval.ms': '0' };
 
@@ -96,7 +96,7 @@ test('members live in a group as with Apache Kafka, and go on when the broker is
     try {
       await broker.start();
       if (label === 'first') await createTopic(broker.bootstrap, 't', 4);
-      const client = await WireClient.open(broker.port, 20_000);
+      const client = await WireClient.open(broker.port, { patienceMs: 20_000 });
       const result = await use(client);
       client.close();
       return result;

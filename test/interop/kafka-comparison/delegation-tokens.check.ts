@@ -10,11 +10,11 @@ import { RENEW_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/39
 import { EXPIRE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/40-expire-delegation-token.ts';
 import { DESCRIBE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
 import { tokenHmac } from '../../../src/common/security/delegation-token.ts';
-import type { RawClient } from '../../unit/broker/server/raw-client.ts';
 import { logInByPlain, logInByScram } from '../../unit/broker/server/sasl-login.ts';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { lastSeen } from '../../support/until.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 
 /* The same requests for delegation tokens go to our broker and to Apache Kafka: the answers must be equal. */
 
@@ -62,16 +62,16 @@ class Transcript {
   private issued = 0;
 
   async ask<Q extends Message, A extends Message>(
-    client: RawClient,
+    client: WireClient,
     api: Api<Q, A>,
     version: number,
     body: Input<Q>,
   ): Promise<Infer<A>> {
-    const answer = await client.ask(api, version, body);
-    const { issueTimestampMs } = (answer ?? {}) as { issueTimestampMs?: number };
+    const answer = await client.send(api, version, body);
+    const { issueTimestampMs } = answer as { issueTimestampMs?: number };
     if (issueTimestampMs !== undefined && issueTimestampMs > 0) this.issued = issueTimestampMs;
     this.lines.push([api.request.name, this.masked(answer, '')]);
-    return answer!;
+    return answer;
   }
 
   private masked(value: unknown, name: string): unknown {
@@ -110,12 +110,12 @@ async function transcriptOf({ port }: Side, version: number): Promise<unknown[]>
     await logInByPlain(port, 'bob', 'secret'),
   ];
   const shared = Math.min(version, 2);
-  const create = (client: RawClient, changes: Partial<Input<typeof CreateDelegationTokenRequest>> = {}) => {
+  const create = (client: WireClient, changes: Partial<Input<typeof CreateDelegationTokenRequest>> = {}) => {
     const owner = version < 3 ? {} : { ownerPrincipalType: null, ownerPrincipalName: null };
     const body = { ...owner, renewers: [], maxLifetimeMs: -1, ...changes };
     return transcript.ask(client, CREATE_DELEGATION_TOKEN, version, body);
   };
-  const describe = (client: RawClient, owners: ReturnType<typeof user>[] | null) =>
+  const describe = (client: WireClient, owners: ReturnType<typeof user>[] | null) =>
     transcript.ask(client, DESCRIBE_DELEGATION_TOKEN, version, { owners });
 
   const token = await create(alice, { renewers: [user('bob'), user('bob')] });
@@ -139,7 +139,7 @@ async function transcriptOf({ port }: Side, version: number): Promise<unknown[]>
   };
   for (const client of [await logIn(short, 2), await logIn(token, 24)]) client.close();
   await settledAnswer(
-    async () => (await alice.ask(RENEW_DELEGATION_TOKEN, 2, { hmac: short.hmac, renewPeriodMs: -1 }))!,
+    async () => await alice.send(RENEW_DELEGATION_TOKEN, 2, { hmac: short.hmac, renewPeriodMs: -1 }),
     ({ errorCode }) => errorCode === Errors.NONE,
   );
   for (const owners of [[], [user('alice')], [user('bob')], [user('carol')]]) await describe(bob, owners);
@@ -168,7 +168,7 @@ async function transcriptOf({ port }: Side, version: number): Promise<unknown[]>
     await transcript.ask(alice, EXPIRE_DELEGATION_TOKEN, shared, { hmac: each.hmac, expiryTimePeriodMs: -1 });
   }
   await settledAnswer(
-    async () => (await alice.ask(DESCRIBE_DELEGATION_TOKEN, 3, { owners: null }))!,
+    async () => await alice.send(DESCRIBE_DELEGATION_TOKEN, 3, { owners: null }),
     answer => answer.tokens.length === 0,
   );
   await describe(alice, null);

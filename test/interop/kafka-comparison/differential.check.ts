@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
+import { BRIEF_PATIENCE_MS, NoAnswer, WireClient } from '../../support/wire/wire-client.ts';
 import { ALLOWED_DIFFERENCES } from './allowed-differences.ts';
 import { configCases } from './cases/config-cases.ts';
 import { dataCases } from './cases/data-cases.ts';
@@ -15,7 +16,6 @@ import { topicCases } from './cases/topic-cases.ts';
 import { transactionCases } from './cases/transaction-cases.ts';
 import { transactionLogCases } from './cases/transaction-log-cases.ts';
 import { advertisedVersions, type DifferentialCase, Session } from './session.ts';
-import { NoAnswer, WireClient } from './wire-client.ts';
 
 /**
  * Each case goes at every version of its API to our broker and to the newest Apache Kafka that still speaks that
@@ -63,7 +63,7 @@ afterAll(async () => {
 
 /** Waits until the offsets topic and the producer ids are there: the first questions are answered with "not yet". */
 async function warmUp(port: number): Promise<void> {
-  const client = await WireClient.open(port);
+  const client = await WireClient.open(port, { patienceMs: BRIEF_PATIENCE_MS });
   for (let attempt = 0; attempt < 200; attempt++) {
     const answer = await client.send(FIND_COORDINATOR, 2, {
       key: 'g',

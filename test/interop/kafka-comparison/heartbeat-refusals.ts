@@ -4,7 +4,7 @@ import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
 import { STREAMS_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
-import type { WireClient } from './wire-client.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 
 /** Heartbeats that a coordinator refuses, and the keys of the broker that they need. */
 export const heartbeatRefusals = {

@@ -11,7 +11,7 @@ import { launchOf, targetName, temporaryFolder } from '../../support/broker-targ
 import { ClusterProcess } from '../../support/cluster-process.ts';
 import { createTopic, reassign, waitForReassignment } from '../../support/cluster-process-admin.ts';
 import { compacted, DAY_MS, oldFormatLog, recordsIn } from '../../support/old-format-log.ts';
-import { WireClient } from './wire-client.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 
 /*
  * Node 1 is the controller. Brokers 2 and 3 get the same segments of the formats v0, v1 and v2, in topics of their own.
@@ -110,7 +110,7 @@ async function runApacheKafkaOn(apacheId: number): Promise<void> {
 }
 
 async function ask<T>(id: number, question: (client: WireClient) => Promise<T>): Promise<T> {
-  const client = await WireClient.open(running.get(id)!.port, 30_000);
+  const client = await WireClient.open(running.get(id)!.port, { patienceMs: 30_000 });
   return question(client).finally(() => client.close());
 }
 

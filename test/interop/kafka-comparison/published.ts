@@ -1,7 +1,7 @@
 import { DESCRIBE_CLIENT_QUOTAS } from '../../../src/common/protocol/messages/48-describe-client-quotas.ts';
 import { ALTER_CLIENT_QUOTAS } from '../../../src/common/protocol/messages/49-alter-client-quotas.ts';
+import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 import type { Session } from './session.ts';
-import { WireClient } from './wire-client.ts';
 
 const EXACT = 0;
 /** Nobody has the name of the marker, and no client comes near this rate. */
@@ -17,7 +17,7 @@ export async function untilPublished(session: Session): Promise<void> {
 
 /** As {@link untilPublished}, for a check that has no session. */
 export async function untilPublishedAt(port: number): Promise<void> {
-  const client = await WireClient.open(port);
+  const client = await WireClient.open(port, { patienceMs: BRIEF_PATIENCE_MS });
   await untilRead(client, 'marker').finally(() => client.close());
 }
 

@@ -19,9 +19,9 @@ import { freePorts } from '../../support/free-ports.ts';
 import { QUIRKS, quirkyKeySet, quirkyToken } from '../../support/provider-quirks.ts';
 import { runCommand } from '../../support/run-command.ts';
 import { AUDIENCE, ISSUER } from '../../support/token-issuer.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { heartbeatRefusals } from './heartbeat-refusals.ts';
 import { Session } from './session.ts';
-import { WireClient } from './wire-client.ts';
 
 const OAUTH = 'org.apache.kafka.common.security.oauthbearer';
 const PATIENCE_MS = 60_000;
@@ -91,19 +91,19 @@ describe.each([targetName(), 'apache-kafka-4.4.0'] as const)('%s', name => {
   });
 
   async function afterHandshake(): Promise<WireClient> {
-    const client = await WireClient.open(saslPort, PATIENCE_MS);
+    const client = await WireClient.open(saslPort, { patienceMs: PATIENCE_MS });
     await client.send(SASL_HANDSHAKE, 1, { mechanism: 'OAUTHBEARER' });
     return client;
   }
 
   test('a listener at 0.0.0.0 takes IPv6', async () => {
-    const client = await WireClient.openAt({ host: '::1', port: broker.port }, PATIENCE_MS);
+    const client = await WireClient.open({ host: '::1', port: broker.port }, { patienceMs: PATIENCE_MS });
     expect((await client.send(API_VERSIONS, 0, {})).errorCode).toBe(0);
     client.close();
   });
 
   test('a replica is created in the log directory that was named before its topic existed', async () => {
-    const client = await WireClient.open(broker.port, PATIENCE_MS);
+    const client = await WireClient.open(broker.port, { patienceMs: PATIENCE_MS });
     const session = new Session(broker.port, 'early', 0);
     const path = `${folder.path}/second`;
     const { results } = await client.send(ALTER_REPLICA_LOG_DIRS, 2, {
@@ -117,7 +117,7 @@ describe.each([targetName(), 'apache-kafka-4.4.0'] as const)('%s', name => {
   });
 
   test('a refused heartbeat says why', async () => {
-    const client = await WireClient.open(broker.port, PATIENCE_MS);
+    const client = await WireClient.open(broker.port, { patienceMs: PATIENCE_MS });
     const refusals = Object.values(await heartbeatRefusals.run(client));
     client.close();
     expect(refusals.map(({ code }) => code)).toEqual([
@@ -136,7 +136,7 @@ describe.each([targetName(), 'apache-kafka-4.4.0'] as const)('%s', name => {
     expect((await client.send<Message, typeof api.response>(api, 1, body)).errorCode).toBe(
       Errors.ILLEGAL_SASL_STATE,
     );
-    expect(await client.frame()).toBe('closed');
+    expect(await client.receive()).toBeUndefined();
   });
 
   test.each(QUIRKS)('a login by a token: $name', async quirk => {
@@ -160,7 +160,7 @@ describe.each([targetName(), 'apache-kafka-4.4.0'] as const)('%s', name => {
       { port, controllerPort: broker.controllerPort, properties },
       name,
     );
-    const client = await WireClient.open(broker.port, PATIENCE_MS);
+    const client = await WireClient.open(broker.port, { patienceMs: PATIENCE_MS });
     const codesOf = async (currentLeaderEpoch: number) => {
       const wanted = { partition: 0, partitionIndex: 0, currentLeaderEpoch };
       const fetched = await client.send(FETCH, 10, {

@@ -4,7 +4,6 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { CREATE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
-import type { RawClient } from '../../unit/broker/server/raw-client.ts';
 import { logInByScram } from '../../unit/broker/server/sasl-login.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
@@ -12,6 +11,7 @@ import { temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
 import { odradek } from '../../support/odradek-process.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 
 /* Two nodes of ours and one of Apache Kafka, each broker and controller, that log in to each other. */
 
@@ -109,7 +109,7 @@ test('a delegation token of any node is one of all of them', async () => {
     user: string,
     password: string,
     isToken: boolean,
-  ): Promise<RawClient> => {
+  ): Promise<WireClient> => {
     // Apache Kafka's broker may hear of a token a little later than the client does.
     for (let attempt = 0; ; attempt++) {
       try {
@@ -122,12 +122,12 @@ test('a delegation token of any node is one of all of them', async () => {
   };
   for (const port of loginPorts) {
     const owner = await logIn(port, 'node', 'secret', false);
-    const token = (await owner.ask(CREATE_DELEGATION_TOKEN, 3, forItself))!;
+    const token = await owner.send(CREATE_DELEGATION_TOKEN, 3, forItself);
     owner.close();
     expect(token).toMatchObject({ errorCode: 0, principalName: 'node' });
     for (const other of loginPorts) {
       const client = await logIn(other, token.tokenId, token.hmac.toString('base64'), true);
-      const refused = (await client.ask(CREATE_DELEGATION_TOKEN, 3, forItself))!;
+      const refused = await client.send(CREATE_DELEGATION_TOKEN, 3, forItself);
       expect(refused.errorCode).toBe(Errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
       client.close();
     }

@@ -4,8 +4,8 @@ import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offs
 import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
 import type { Api } from '../../../src/common/protocol/api.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
+import { BRIEF_PATIENCE_MS, NoAnswer, WireClient } from '../../support/wire/wire-client.ts';
 import { BATCH_TIME } from './raw-batch.ts';
-import { NoAnswer, WireClient } from './wire-client.ts';
 
 /** A request of the table: what is sent to both brokers, at each version that both know. */
 export interface DifferentialCase {
@@ -52,7 +52,7 @@ export class Session {
 
   /** A connection of its own; closed with the session. */
   async connect(): Promise<WireClient> {
-    const client = await WireClient.open(this.port);
+    const client = await WireClient.open(this.port, { patienceMs: BRIEF_PATIENCE_MS });
     this.clients.push(client);
     return client;
   }
@@ -210,7 +210,7 @@ function compareText(a: string, b: string): number {
 
 /** What a broker advertises: the range of versions of each API. */
 export async function advertisedVersions(port: number): Promise<Map<number, { min: number; max: number }>> {
-  const client = await WireClient.open(port);
+  const client = await WireClient.open(port, { patienceMs: BRIEF_PATIENCE_MS });
   const answer = await client.send(API_VERSIONS, 3, {
     clientSoftwareName: 'wire',
     clientSoftwareVersion: '1',

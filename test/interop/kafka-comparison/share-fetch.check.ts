@@ -9,8 +9,8 @@ import { RecordBatchBuilder } from '../../../src/common/record/record-batch-buil
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { ShareGroup } from './share-group-requests.ts';
-import { WireClient } from './wire-client.ts';
 
 const PROPERTIES = {
   'offsets.topic.num.partitions': '1',
@@ -117,7 +117,7 @@ async function listedBy(name: TargetName): Promise<Record<string, string[]>> {
   });
   try {
     await broker.start();
-    const client = await WireClient.open(broker.port, 20_000);
+    const client = await WireClient.open(broker.port, { patienceMs: 20_000 });
     return await listedPartitions(client).finally(() => client.close());
   } finally {
     await broker.dispose();

@@ -16,7 +16,7 @@ import {
 import { ALTER_SHARE_GROUP_OFFSETS } from '../../../src/common/protocol/messages/91-alter-share-group-offsets.ts';
 import { DELETE_SHARE_GROUP_OFFSETS } from '../../../src/common/protocol/messages/92-delete-share-group-offsets.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
-import type { WireClient } from './wire-client.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 
 /** The partitions of the topics; `t` has fewer than the group has members. */
 export const TOPICS = { t: 3, u: 4 };

@@ -5,8 +5,8 @@ import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-t
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { ShareGroup, TOPICS } from './share-group-requests.ts';
-import { WireClient } from './wire-client.ts';
 
 const PROPERTIES = {
   'offsets.topic.num.partitions': '1',
@@ -39,7 +39,7 @@ test('share groups live as with Apache Kafka, and go on when the broker is chang
     const broker = await BrokerProcess.create(await launchOf(name), options);
     try {
       await broker.start();
-      const client = await WireClient.open(broker.port, 20_000);
+      const client = await WireClient.open(broker.port, { patienceMs: 20_000 });
       if (label === 'first') await createTopics(client);
       await client.send(FIND_COORDINATOR, 4, { coordinatorKeys: ['probe'] });
       const probe = new ShareGroup(client, 'probe');

@@ -14,7 +14,7 @@ import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { segmentFiles } from '../../support/log-directory-files.ts';
-import { WireClient } from './wire-client.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 
 const STATE_TOPIC = '__share_group_state';
 const PROPERTIES = {
@@ -181,7 +181,7 @@ test('share groups have the same state as with Apache Kafka, also when the broke
     try {
       await broker.start();
       if (label === 'first') await createTopic(broker.bootstrap, 't', 4);
-      const client = await WireClient.open(broker.port, 20_000);
+      const client = await WireClient.open(broker.port, { patienceMs: 20_000 });
       const { topics } = await client.send(METADATA, 12, { topics: null });
       topicId = topics.find(each => each.name === 't')!.topicId;
       await use(client);

@@ -5,8 +5,8 @@ import {
 import { STREAMS_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/89-streams-group-describe.ts';
 import { STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE } from '../../../src/common/protocol/messages/93-streams-group-topology-description-update.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 import { subtopology } from '../../unit/broker/coordinator/group/streams/streams-members.ts';
-import type { WireClient } from './wire-client.ts';
 
 const TOPOLOGY = {
   epoch: 0,

@@ -4,8 +4,8 @@ import { createTopic } from '../clients/records.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { StreamsBeats } from './streams-beats.ts';
-import { WireClient } from './wire-client.ts';
 
 /*
  * The same heartbeats, good and bad, sent to Apache Kafka 4.4 and to ours: equal codes, epochs, statuses and tasks. The
@@ -39,7 +39,7 @@ test('threads of an application live in a group as with Apache Kafka, and go on 
     try {
       await broker.start();
       if (label === 'first') await createTopic(broker.bootstrap, 't', 4);
-      const client = await WireClient.open(broker.port, 20_000);
+      const client = await WireClient.open(broker.port, { patienceMs: 20_000 });
       await client.send(FIND_COORDINATOR, 4, { coordinatorKeys: ['probe'] });
       await new StreamsBeats(client, 'probe').ready();
       const result = await use(client);

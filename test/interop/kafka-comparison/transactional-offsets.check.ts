@@ -16,8 +16,8 @@ import { DELETE_GROUPS } from '../../../src/common/protocol/messages/42-delete-g
 import { OFFSET_DELETE } from '../../../src/common/protocol/messages/47-offset-delete.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
+import { BRIEF_PATIENCE_MS, NoAnswer, WireClient } from '../../support/wire/wire-client.ts';
 import { Session } from './session.ts';
-import { NoAnswer, WireClient } from './wire-client.ts';
 
 /**
  * Offsets in transactions, on our broker and on Apache Kafka 4.4.0: the same requests must have the same answers. The
@@ -51,7 +51,7 @@ afterAll(async () => {
 
 /** Waits until groups are served. */
 async function warmUp(port: number): Promise<void> {
-  const client = await WireClient.open(port);
+  const client = await WireClient.open(port, { patienceMs: BRIEF_PATIENCE_MS });
   for (let attempt = 0; attempt < 400; attempt++) {
     await client.send(FIND_COORDINATOR, 2, { key: 'g', keyType: 0 });
     const body = { groupId: 'warm', topics: null };

@@ -4,8 +4,8 @@ import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-
 import { ADD_PARTITIONS_TO_TXN } from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
 import { END_TXN } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import { until } from '../../support/until.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { type BatchOptions, batch } from './raw-batch.ts';
-import { WireClient } from './wire-client.ts';
 
 const FIND_VERSION = 3;
 const INIT_VERSION = 4;
@@ -56,7 +56,7 @@ export class WireProducer {
     transactionalId: string | null,
     options: WireProducerOptions = {},
   ): Promise<WireProducer> {
-    const client = await WireClient.open(port, PATIENCE_MS);
+    const client = await WireClient.open(port, { patienceMs: PATIENCE_MS });
     const producer = new WireProducer(client, transactionalId, options);
     if (transactionalId !== null) {
       // The question for the coordinator has the broker create the coordinators' topic.
@@ -86,7 +86,7 @@ export class WireProducer {
   /** Goes on where it was, with the broker that serves `port` now. */
   async reconnect(port: number): Promise<void> {
     this.client.close();
-    this.client = await WireClient.open(port, PATIENCE_MS);
+    this.client = await WireClient.open(port, { patienceMs: PATIENCE_MS });
   }
 
   private take({ producerId, producerEpoch }: { producerId: number | bigint; producerEpoch: number }): void {

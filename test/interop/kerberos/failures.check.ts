@@ -9,13 +9,14 @@ import type { ServiceTicket } from '../../../src/common/runtime/kerberos.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { TICKET_TAG } from '../../../src/common/security/kerberos/gssapi.ts';
 import { ServiceTickets } from '../../../src/common/security/kerberos/service-tickets.ts';
-import { WireClient } from '../kafka-comparison/wire-client.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { askMetadata } from '../../support/cluster-process.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
+import { framed } from '../../support/wire/frames.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { CACHE_CLIENT, command, createNode, NODE } from './nodes.ts';
 import { Realm } from './realm.ts';
 
@@ -66,7 +67,7 @@ async function ticketFor(service = 'kafka'): Promise<ServiceTicket> {
 
 /** A connection after its handshake. */
 async function connection(version = 1) {
-  const client = await WireClient.open(broker.port, NOT_HELD_UP_MS);
+  const client = await WireClient.open(broker.port, { patienceMs: NOT_HELD_UP_MS });
   onTestFinished(() => client.close());
   await client.send(SASL_HANDSHAKE, version, { mechanism: 'GSSAPI' });
   const send = (authBytes: Buffer) => client.send(SASL_AUTHENTICATE, 2, { authBytes });
@@ -126,9 +127,9 @@ describe('a listener', () => {
   test('does not answer the last message of a login without headers', async () => {
     const { client } = await connection(0);
     const { token, context } = await (await ticketFor()).beginLogin();
-    client.writeFrame(token);
-    expect(context.unwrap((await client.frame()) as Buffer)).toEqual(NO_LAYER);
-    client.writeFrame(context.wrap(NO_LAYER));
+    client.writeBytes(framed(token));
+    expect(context.unwrap((await client.receive())!)).toEqual(NO_LAYER);
+    client.writeBytes(framed(context.wrap(NO_LAYER)));
     expect((await askMetadata(client)).brokers).toHaveLength(1);
   });
 });

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
-import { WireClient } from '../kafka-comparison/wire-client.ts';
 import { type BrokerLaunch, type BrokerOptions, BrokerProcess } from '../../support/broker-process.ts';
 import { propertiesOf, snippetWith } from '../../support/document-snippets.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import type { CommandResult } from '../../support/run-command.ts';
 import { runTool } from '../../support/tool-runner.ts';
+import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 import { REALM, type Realm } from './realm.ts';
 
 /** The principal of all nodes. */
@@ -50,7 +50,7 @@ export async function createNode(
 async function answersVersions(port: number): Promise<boolean> {
   let client: WireClient | undefined;
   try {
-    client = await WireClient.open(port);
+    client = await WireClient.open(port, { patienceMs: BRIEF_PATIENCE_MS });
     await client.send(API_VERSIONS, 0, {});
     return true;
   } catch {

@@ -10,12 +10,12 @@ import { PatternType } from '../../../src/common/security/acl/acl.ts';
 import type { Access } from '../../../src/broker/access/access.ts';
 import { createBroker, type SecuredBroker } from '../kafka-comparison/authorization-brokers.ts';
 import { aclFor, connectAs, SUPER_USER } from '../kafka-comparison/authorization-matrix.ts';
-import type { WireClient } from '../kafka-comparison/wire-client.ts';
 import { errorCodes } from '../../unit/broker/server/sample-request.ts';
 import { targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { compileConformanceProgram, fetchKafkaStreams, JAVA_FLAGS } from '../../support/client-tools.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
 import { until } from '../../support/until.ts';
+import type { WireClient } from '../../support/wire/wire-client.ts';
 import { type ConnectorStatus, ConnectWorker } from './connect-worker.ts';
 
 /* Kafka Streams and Kafka Connect, unmodified, as users with no other rights than Apache Kafka's manual asks for. */

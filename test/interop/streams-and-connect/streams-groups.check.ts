@@ -1,11 +1,11 @@
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { STREAMS_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/89-streams-group-describe.ts';
-import { WireClient } from '../kafka-comparison/wire-client.ts';
 import type { ClusterProcess } from '../../support/cluster-process.ts';
 import { targetName } from '../../support/broker-target.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
 import { startTransactionalCluster } from '../../support/transactional-cluster.ts';
 import { untilPasses } from '../../support/until.ts';
+import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 import { INPUTS, RESULTS, ShopLedger, shopRecord } from './shop-ledger.ts';
 import {
   Instance,
@@ -50,7 +50,7 @@ afterEach(async () => {
 /** Until all threads have as many active tasks. Tasks are named with their members. */
 async function waitForEvenTasks(cluster: ClusterProcess): Promise<{ warmedUp: string[]; active: string[] }> {
   const warmedUp = new Set<string>();
-  const client = await WireClient.open(cluster.brokers[0]!.process.port);
+  const client = await WireClient.open(cluster.brokers[0]!.process.port, { patienceMs: BRIEF_PATIENCE_MS });
   onTestFinished(() => client.close());
   return untilPasses(
     async () => {

@@ -6,8 +6,8 @@ import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { DESCRIBE_PRODUCERS } from '../../../src/common/protocol/messages/61-describe-producers.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { WireClient } from '../kafka-comparison/wire-client.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 
 const COMMITTED = 1;
 const LATEST = -1;
@@ -98,7 +98,7 @@ export async function withClient<T>(
   broker: BrokerProcess,
   use: (client: WireClient) => Promise<T>,
 ): Promise<T> {
-  const client = await WireClient.openAt(broker, 40_000);
+  const client = await WireClient.open(broker, { patienceMs: 40_000 });
   try {
     return await use(client);
   } finally {

@@ -4,7 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ALTER_REPLICA_LOG_DIRS } from '../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
 import { createTopic } from '../clients/records.ts';
-import { WireClient } from '../kafka-comparison/wire-client.ts';
 import { GROUP_PROPERTIES, LiveGroups } from '../../release/compatibility/live-groups.ts';
 import { onSameDirectory } from '../../release/compatibility/same-directory.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
@@ -16,6 +15,7 @@ import { builtRelease, RELEASES } from '../../support/released-odradek.ts';
 import { filesIn } from '../../support/restore-site.ts';
 import { askRegistry, recordSchema } from '../../support/test-registry.ts';
 import { runTool } from '../../support/tool-runner.ts';
+import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 
 /* This version acts on a release's files of self-healing, its delays and back-offs, and its registry's topic. */
 
@@ -125,7 +125,7 @@ describe.each(RELEASES.filter(({ format }) => format === 6))(
 
       // A move writes the removals that this version has read.
       const path = logDirs.find(each => each !== dirname(dirname(setAside!)))!;
-      const client = await WireClient.open(port);
+      const client = await WireClient.open(port, { patienceMs: BRIEF_PATIENCE_MS });
       onTestFinished(() => client.close());
       const dirs = [{ path, topics: [{ name: 'state', partitions: [0] }] }];
       await client.send(ALTER_REPLICA_LOG_DIRS, 2, { dirs });

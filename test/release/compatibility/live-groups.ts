@@ -22,9 +22,9 @@ import type { Input } from '../../../src/common/protocol/schema.ts';
 import { createTopic } from '../../interop/clients/records.ts';
 import { ShareGroup, TOPICS } from '../../interop/kafka-comparison/share-group-requests.ts';
 import { StreamsBeats } from '../../interop/kafka-comparison/streams-beats.ts';
-import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { writeTopic } from '../../support/kcat-records.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 
 const PATIENCE_MS = 90_000;
 /** No member expires during a test. */
@@ -82,7 +82,7 @@ export class LiveGroups {
   /** Connects, and waits until the group coordinator has loaded its partition. */
   async reconnect(): Promise<void> {
     this.client?.close();
-    this.client = await WireClient.open(this.port, PATIENCE_MS);
+    this.client = await WireClient.open(this.port, { patienceMs: PATIENCE_MS });
     this.shareSessionEpoch = 0;
     const errors = async () => {
       const found = await this.client.send(FIND_COORDINATOR, 4, {

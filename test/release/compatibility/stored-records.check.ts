@@ -8,9 +8,9 @@ import { deleteRecords } from '../../support/delete-records.ts';
 import { writeTopic } from '../../support/kcat-records.ts';
 import { activeSegmentStart, cleanedUpTo } from '../../support/log-directory-files.ts';
 import { GATE_RELEASES } from '../../support/released-odradek.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { type BrokerView, viewOf } from '../../interop/kafka-comparison/broker-view.ts';
 import { fillBroker } from '../../interop/kafka-comparison/fill-broker.ts';
-import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import { WireProducer } from '../../interop/kafka-comparison/wire-producer.ts';
 import { onSameDirectory } from './same-directory.ts';
 
@@ -87,7 +87,7 @@ async function transact({ bootstrap, port }: BrokerProcess) {
 
 /** Quotas of each kind of entity, and values for a topic, a broker and all brokers. */
 async function configure(port: number): Promise<void> {
-  const client = await WireClient.open(port, PATIENCE_MS);
+  const client = await WireClient.open(port, { patienceMs: PATIENCE_MS });
   const quota = (entityType: string, entityName: string | null, key: string, value: number) => ({
     entity: [{ entityType, entityName }],
     ops: [{ key, value, remove: false }],

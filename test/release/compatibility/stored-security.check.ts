@@ -7,12 +7,11 @@ import { CREATE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/3
 import { DESCRIBE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
 import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
 import { createTopic } from '../../interop/clients/records.ts';
-import { WireClient } from '../../interop/kafka-comparison/wire-client.ts';
 import type { BrokerOptions, BrokerProcess } from '../../support/broker-process.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { builtRelease, GATE_RELEASES } from '../../support/released-odradek.ts';
 import { runCommand } from '../../support/run-command.ts';
-import type { RawClient } from '../../unit/broker/server/raw-client.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { logInByScram } from '../../unit/broker/server/sasl-login.ts';
 import { onSameDirectory } from './same-directory.ts';
 
@@ -71,7 +70,7 @@ async function fill(commit: string, { bootstrap }: BrokerProcess): Promise<void>
 async function createToken(loginPort: number): Promise<[string, string]> {
   const { client } = await logInByScram(loginPort, 'alice', 'first');
   const body = { renewers: [{ principalType: 'User', principalName: 'bob' }], maxLifetimeMs: -1 };
-  const token = (await client.ask(CREATE_DELEGATION_TOKEN, 2, body))!;
+  const token = await client.send(CREATE_DELEGATION_TOKEN, 2, body);
   client.close();
   expect(errorName(token.errorCode)).toBe('NONE');
   return [token.tokenId, Buffer.from(token.hmac).toString('base64')];
@@ -79,7 +78,7 @@ async function createToken(loginPort: number): Promise<[string, string]> {
 
 /** The users and ACLs as the administrator sees them, each as a line of JSON. */
 async function listings({ port }: BrokerProcess) {
-  const client = await WireClient.open(port, PATIENCE_MS);
+  const client = await WireClient.open(port, { patienceMs: PATIENCE_MS });
   const users = await client.send(DESCRIBE_USER_SCRAM_CREDENTIALS, 0, { users: null });
   const acls = await client.send(DESCRIBE_ACLS, 3, {
     resourceTypeFilter: ANY,
@@ -97,17 +96,17 @@ async function listings({ port }: BrokerProcess) {
 
 async function tokensOfAlice(loginPort: number) {
   const { client } = await logInByScram(loginPort, 'alice', 'first');
-  const answer = await client.ask(DESCRIBE_DELEGATION_TOKEN, 3, {
+  const answer = await client.send(DESCRIBE_DELEGATION_TOKEN, 3, {
     owners: null,
   });
   client.close();
-  return answer!.tokens;
+  return answer.tokens;
 }
 
-async function visibleTopics(client: RawClient): Promise<string[]> {
-  const answer = await client.ask(METADATA, 12, { topics: null });
+async function visibleTopics(client: WireClient): Promise<string[]> {
+  const answer = await client.send(METADATA, 12, { topics: null });
   client.close();
-  return answer!.topics.map(({ name }) => name!).sort();
+  return answer.topics.map(({ name }) => name!).sort();
 }
 
 /** The topics that each login may see. */

@@ -15,9 +15,9 @@ import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages
 import { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { NodeDisk } from '../../../src/common/runtime/node/disk/node-disk.ts';
 import { NodeTimers } from '../../../src/common/runtime/node/node-clock.ts';
-import { RawClient } from '../broker/server/raw-client.ts';
 import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
 import { until } from '../../support/until.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 
 const PATIENCE = { timeout: 120_000 };
 
@@ -332,13 +332,13 @@ describe('a cluster in this process', () => {
       const { resources } = await admin.describeConfigs({ resources: [resource], includeSynonyms: false });
       return resources[0]!.configEntries[0]!.configValue;
     };
-    const client = await RawClient.connect(one.port);
+    const client = await WireClient.open(one.port);
     const configs = [{ name: 'root', configOperation: 0, value: 'FATAL' }];
-    const changed = await client.ask(INCREMENTAL_ALTER_CONFIGS, 1, {
+    const changed = await client.send(INCREMENTAL_ALTER_CONFIGS, 1, {
       resources: [{ resourceType: ConfigResourceType.BROKER_LOGGER, resourceName: String(one.id), configs }],
     });
     client.close();
-    expect(changed?.responses[0]?.errorCode).toBe(0);
+    expect(changed.responses[0]?.errorCode).toBe(0);
     const admin = await connectAdmin(cluster);
     // kafkajs does not know a broker again at once that was away.
     const expectLevel = (node: Node, level: string) =>

@@ -16,10 +16,10 @@ import {
   DESCRIBE_USER_SCRAM_CREDENTIALS,
   DescribeUserScramCredentialsRequest,
 } from '../../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
+import type { WireClient } from '../../../support/wire/wire-client.ts';
 import { batch } from '../raw-batch.ts';
 import { untilPublished } from '../published.ts';
 import type { DifferentialCase, Session } from '../session.ts';
-import type { WireClient } from '../wire-client.ts';
 
 type Part = readonly [entityType: string, entityName: string | null];
 /** A key with its value; null removes it. */

@@ -12,8 +12,8 @@ import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
 import { testConfig } from '../controller/support/controller-harness.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { until } from '../../../support/until.ts';
+import { sendOnce } from '../../../support/wire/wire-client.ts';
 import { broker, partition, topic } from '../server/handlers/cluster-image.ts';
-import { askOnce } from '../server/raw-client.ts';
 
 const ROLES = ['broker,controller', 'broker', 'broker'] as const;
 
@@ -59,7 +59,7 @@ test('a replication factor that the configuration sets is kept, and who waits fo
   const [node] = cluster.nodes;
   await node!.server.start();
   const find = () =>
-    askOnce(node!.port, FIND_COORDINATOR, 6, {
+    sendOnce(node!.port, FIND_COORDINATOR, 6, {
       coordinatorKeys: ['g'],
     });
   let message: string | null = null;

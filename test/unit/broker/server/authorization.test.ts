@@ -4,7 +4,7 @@ import { CREATE_ACLS } from '../../../../src/common/protocol/messages/30-create-
 import { fetchHandler } from '../../../../src/broker/server/handlers/01-fetch.ts';
 import type { RequestContext } from '../../../../src/broker/server/network/request-context.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
-import { askOnce } from './raw-client.ts';
+import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 /* What users may do who have logged in, with kafkajs over real sockets. */
 
@@ -40,7 +40,7 @@ describe('a user who may write to one topic', () => {
     await admin.disconnect();
     const acl = { resourceType: 2, resourceName: 'orders', principal: 'User:alice', host: '*', operation: 4 };
     const body = { creations: [{ ...acl, permissionType: 3 }] };
-    await askOnce(broker.port, CREATE_ACLS, 3, body);
+    await sendOnce(broker.port, CREATE_ACLS, 3, body);
     kafka = new Kafka({
       brokers: [`127.0.0.1:${broker.portOf('CLIENTS')}`],
       sasl: { mechanism: 'plain', username: 'alice', password: 'a secret' },

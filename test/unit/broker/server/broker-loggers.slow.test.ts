@@ -9,7 +9,7 @@ import { ALTER_CONFIGS } from '../../../../src/common/protocol/messages/33-alter
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
 import { until } from '../../../support/until.ts';
-import { askOnce } from './raw-client.ts';
+import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 /* The levels of the loggers of running nodes, over the wire. */
 
@@ -31,7 +31,7 @@ type Resource = readonly [type: number, name: string, changes: readonly Change[]
 
 /** The error codes, in the order of the answer, which must be that of the request. */
 async function alter(port: number, version: number, ...resources: Resource[]): Promise<number[]> {
-  const { responses } = await askOnce(port, INCREMENTAL_ALTER_CONFIGS, version, {
+  const { responses } = await sendOnce(port, INCREMENTAL_ALTER_CONFIGS, version, {
     resources: resources.map(([resourceType, resourceName, changes]) => ({
       resourceType,
       resourceName,
@@ -45,7 +45,7 @@ async function alter(port: number, version: number, ...resources: Resource[]): P
 }
 
 async function describeLoggers(port: number, resourceName: string, version = 4) {
-  const { results } = await askOnce(port, DESCRIBE_CONFIGS, version, {
+  const { results } = await sendOnce(port, DESCRIBE_CONFIGS, version, {
     resources: [{ resourceType: BROKER_LOGGER, resourceName, configurationKeys: null }],
   });
   return results[0]!;
@@ -98,7 +98,7 @@ describe.each([
   test('have levels of their own, whoever leads, and what else is in the request is done too', async () => {
     cluster = await TestCluster.start({ roles });
     const [one, two] = [cluster.nodes[0]!, cluster.nodes[1]!];
-    await askOnce(one.port, CREATE_TOPICS, 7, {
+    await sendOnce(one.port, CREATE_TOPICS, 7, {
       topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }],
       timeoutMs: 10_000,
     });
@@ -193,7 +193,7 @@ test('the old AlterConfigs knows no loggers', async () => {
   cluster = await TestCluster.start({ roles: ['broker,controller'] });
   const { port } = cluster.nodes[0]!;
   for (const version of [0, 1, 2]) {
-    const { responses } = await askOnce(port, ALTER_CONFIGS, version, {
+    const { responses } = await sendOnce(port, ALTER_CONFIGS, version, {
       resources: [
         { resourceType: BROKER_LOGGER, resourceName: '1', configs: [{ name: 'root', value: 'WARN' }] },
       ],

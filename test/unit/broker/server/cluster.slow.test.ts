@@ -13,7 +13,7 @@ import { UPDATE_FEATURES } from '../../../../src/common/protocol/messages/57-upd
 import { DESCRIBE_CLUSTER } from '../../../../src/common/protocol/messages/60-describe-cluster.ts';
 import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
 import { until } from '../../../support/until.ts';
-import { askOnce } from './raw-client.ts';
+import { sendOnce } from '../../../support/wire/wire-client.ts';
 import { sampleRecords } from './sample-request.ts';
 
 const COMBINED = ['broker,controller', 'broker,controller', 'broker,controller'] as const;
@@ -28,7 +28,7 @@ afterEach(async () => {
 });
 
 const createTopic = (node: TestNode, name: string, replicationFactor: number, timeoutMs = 10_000) =>
-  askOnce(node.port, CREATE_TOPICS, 7, {
+  sendOnce(node.port, CREATE_TOPICS, 7, {
     topics: [{ name, numPartitions: 3, replicationFactor }],
     timeoutMs,
   });
@@ -62,12 +62,12 @@ describe('three nodes that are broker and controller', () => {
         const { brokers } = node.server.metadata()!.cluster;
         return brokers.size === 3 && [...brokers.values()].every(({ fenced }) => !fenced);
       });
-      const answer = await askOnce(node.port, METADATA, 12, {
+      const answer = await sendOnce(node.port, METADATA, 12, {
         topics: [],
       });
       expect(answer.clusterId).toBe(cluster.clusterId);
       expect(answer.brokers.map(each => each.port)).toEqual(cluster.nodes.map(each => each.port));
-      const controllers = await askOnce(node.server.port('CONTROLLER')!, DESCRIBE_CLUSTER, 1, {
+      const controllers = await sendOnce(node.server.port('CONTROLLER')!, DESCRIBE_CLUSTER, 1, {
         endpointType: 2,
       });
       expect(controllers).toMatchObject({
@@ -97,13 +97,13 @@ describe('three nodes that are broker and controller', () => {
   test('raise kraft.version when they are asked to, and say so', { timeout: 60_000 }, async () => {
     cluster = await TestCluster.start({ roles: COMBINED });
     const upgrade = async (node: TestNode, validateOnly: boolean) =>
-      askOnce(node.port, UPDATE_FEATURES, 2, {
+      sendOnce(node.port, UPDATE_FEATURES, 2, {
         timeoutMs: 10_000,
         featureUpdates: [{ feature: 'kraft.version', maxVersionLevel: 1, upgradeType: 1 }],
         validateOnly,
       });
     const levelAt = async (port: number): Promise<number | undefined> => {
-      const { finalizedFeatures } = await askOnce(port, API_VERSIONS, 4, SOFTWARE);
+      const { finalizedFeatures } = await sendOnce(port, API_VERSIONS, 4, SOFTWARE);
       return finalizedFeatures.find(each => each.name === 'kraft.version')?.maxVersionLevel;
     };
     const follower = cluster.nodes.find(node => !node.isActiveController)!;
@@ -134,7 +134,7 @@ describe('three nodes that are broker and controller', () => {
     cluster = await TestCluster.start({ roles: COMBINED });
     const ids = new Set();
     for (const node of [...cluster.nodes, ...cluster.nodes]) {
-      const answer = await askOnce(node.port, INIT_PRODUCER_ID, 4, {
+      const answer = await sendOnce(node.port, INIT_PRODUCER_ID, 4, {
         transactionalId: null,
         producerId: -1,
         producerEpoch: -1,
@@ -148,7 +148,7 @@ describe('three nodes that are broker and controller', () => {
   test('coordinate each group at one broker, which all name, and others refuse it', async () => {
     cluster = await TestCluster.start({ roles: COMBINED });
     const find = (node: TestNode) =>
-      askOnce(node.port, FIND_COORDINATOR, 3, {
+      sendOnce(node.port, FIND_COORDINATOR, 3, {
         key: 'group',
         keyType: 0,
       });
@@ -160,7 +160,7 @@ describe('three nodes that are broker and controller', () => {
     const coordinator = answers[0]!.nodeId;
     expect(answers[0]).toMatchObject({ errorCode: 0, port: cluster.node(coordinator).port });
     for (const node of cluster.nodes) {
-      const { groups } = await askOnce(node.port, DESCRIBE_GROUPS, 5, {
+      const { groups } = await sendOnce(node.port, DESCRIBE_GROUPS, 5, {
         groups: ['group'],
       });
       const codes =
@@ -178,7 +178,7 @@ describe('three nodes that are broker and controller', () => {
       resourceName,
       configurationKeys: null,
     }));
-    const { results } = await askOnce(cluster.node(2).port, DESCRIBE_CONFIGS, 4, { resources });
+    const { results } = await sendOnce(cluster.node(2).port, DESCRIBE_CONFIGS, 4, { resources });
     expect(results.map(each => each.errorCode)).toEqual([Errors.INVALID_REQUEST, Errors.NONE]);
   });
 
@@ -253,7 +253,7 @@ describe('three nodes that are broker and controller', () => {
     const topic = cluster.node(1).server.metadata()!.topics.topic('orders')!;
     const { leader } = topic.partitions[0]!;
     const other = cluster.nodes.find(node => node.id !== leader)!;
-    const { responses } = await askOnce(other.port, PRODUCE, 12, {
+    const { responses } = await sendOnce(other.port, PRODUCE, 12, {
       acks: -1,
       timeoutMs: 1000,
       topicData: [{ name: 'orders', partitionData: [{ index: 0, records: sampleRecords() }] }],
@@ -286,7 +286,7 @@ describe('a controller and two brokers', () => {
   test('each kind of listener serves its own APIs', async () => {
     cluster = await TestCluster.start({ roles: SEPARATE });
     const keysAt = async (port: number): Promise<number[]> => {
-      const answer = await askOnce(port, API_VERSIONS, 3, {
+      const answer = await sendOnce(port, API_VERSIONS, 3, {
         clientSoftwareName: 'test',
         clientSoftwareVersion: '1',
       });

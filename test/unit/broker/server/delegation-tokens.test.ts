@@ -16,7 +16,7 @@ import {
   PatternType,
 } from '../../../../src/common/security/acl/acl.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
-import { askOnce, type RawClient } from './raw-client.ts';
+import { sendOnce, type WireClient } from '../../../support/wire/wire-client.ts';
 import { logInByPlain, logInByScram } from './sasl-login.ts';
 
 /* Delegation tokens, over real sockets: alice and bob log in by PLAIN, and by SCRAM with their tokens. */
@@ -25,10 +25,10 @@ const SECRET = 'the secret of the cluster';
 const ANY_HMAC = Buffer.alloc(64);
 
 const logger = new MemoryLogger();
-const clients: RawClient[] = [];
+const clients: WireClient[] = [];
 let broker: TestBroker;
-let alice: RawClient;
-let bob: RawClient;
+let alice: WireClient;
+let bob: WireClient;
 
 beforeAll(async () => {
   const users = ['alice', 'bob'].map(user => `user_${user}="secret"`).join(' ');
@@ -53,7 +53,7 @@ afterAll(async () => {
   await broker?.close();
 });
 
-async function logInAs(user: string): Promise<RawClient> {
+async function logInAs(user: string): Promise<WireClient> {
   const client = await logInByPlain(broker.portOf('CLIENTS'), user, 'secret');
   clients.push(client);
   return client;
@@ -73,14 +73,14 @@ async function logInWith({ tokenId, hmac }: Token, mechanismName = 'SCRAM-SHA-25
 
 const user = (principalName: string) => ({ principalType: 'User', principalName });
 
-async function create(client: RawClient, changes: Partial<CreateDelegationTokenRequest> = {}, version = 3) {
+async function create(client: WireClient, changes: Partial<CreateDelegationTokenRequest> = {}, version = 3) {
   const body = { renewers: [], maxLifetimeMs: -1, ...changes };
   const owner = version < 3 ? {} : { ownerPrincipalType: null, ownerPrincipalName: null };
-  return (await client.ask(CREATE_DELEGATION_TOKEN, version, { ...owner, ...body }))!;
+  return await client.send(CREATE_DELEGATION_TOKEN, version, { ...owner, ...body });
 }
 
-async function described(client: RawClient, owners: ReturnType<typeof user>[] | null = null) {
-  const { tokens } = (await client.ask(DESCRIBE_DELEGATION_TOKEN, 3, { owners }))!;
+async function described(client: WireClient, owners: ReturnType<typeof user>[] | null = null) {
+  const { tokens } = await client.send(DESCRIBE_DELEGATION_TOKEN, 3, { owners });
   return tokens.map(({ tokenId }) => tokenId);
 }
 
@@ -95,7 +95,7 @@ test.each([0, 1, 2, 3])('a token is created, described, renewed and removed at v
     Number(token.issueTimestampMs) + day,
     Number(token.issueTimestampMs) + 7 * day,
   ]);
-  const { tokens } = (await bob.ask(DESCRIBE_DELEGATION_TOKEN, version, { owners: [user('alice')] }))!;
+  const { tokens } = await bob.send(DESCRIBE_DELEGATION_TOKEN, version, { owners: [user('alice')] });
   expect(tokens).toMatchObject([
     {
       ...user('alice'),
@@ -109,11 +109,11 @@ test.each([0, 1, 2, 3])('a token is created, described, renewed and removed at v
   ]);
   const shared = Math.min(version, 2);
   const { hmac } = token;
-  const renewed = (await bob.ask(RENEW_DELEGATION_TOKEN, shared, { hmac, renewPeriodMs: 1000 }))!;
+  const renewed = await bob.send(RENEW_DELEGATION_TOKEN, shared, { hmac, renewPeriodMs: 1000 });
   expect(renewed.errorCode).toBe(0);
   expect(renewed.expiryTimestampMs).toBeLessThan(Number(token.expiryTimestampMs));
   expect(
-    (await alice.ask(EXPIRE_DELEGATION_TOKEN, shared, { hmac, expiryTimePeriodMs: -1 }))!.errorCode,
+    (await alice.send(EXPIRE_DELEGATION_TOKEN, shared, { hmac, expiryTimePeriodMs: -1 })).errorCode,
   ).toBe(0);
   expect(await described(alice)).toEqual([]);
 });
@@ -126,7 +126,7 @@ describe('a login with a token', () => {
       expect(lifetimeMs).toBeGreaterThan(0);
       expect(lifetimeMs).toBeLessThanOrEqual(60_000);
     }
-    await alice.ask(EXPIRE_DELEGATION_TOKEN, 2, { hmac: token.hmac, expiryTimePeriodMs: -1 });
+    await alice.send(EXPIRE_DELEGATION_TOKEN, 2, { hmac: token.hmac, expiryTimePeriodMs: -1 });
   });
 
   test('gives no tokens, and shows none', async () => {
@@ -135,23 +135,23 @@ describe('a login with a token', () => {
     const { hmac } = token;
     const answers = [
       await create(client),
-      (await client.ask(RENEW_DELEGATION_TOKEN, 2, { hmac, renewPeriodMs: -1 }))!,
-      (await client.ask(EXPIRE_DELEGATION_TOKEN, 2, { hmac, expiryTimePeriodMs: -1 }))!,
-      (await client.ask(DESCRIBE_DELEGATION_TOKEN, 3, { owners: null }))!,
+      await client.send(RENEW_DELEGATION_TOKEN, 2, { hmac, renewPeriodMs: -1 }),
+      await client.send(EXPIRE_DELEGATION_TOKEN, 2, { hmac, expiryTimePeriodMs: -1 }),
+      await client.send(DESCRIBE_DELEGATION_TOKEN, 3, { owners: null }),
     ];
     expect(new Set(answers.map(errorOf))).toEqual(new Set(['DELEGATION_TOKEN_REQUEST_NOT_ALLOWED']));
-    await alice.ask(EXPIRE_DELEGATION_TOKEN, 2, { hmac, expiryTimePeriodMs: -1 });
+    await alice.send(EXPIRE_DELEGATION_TOKEN, 2, { hmac, expiryTimePeriodMs: -1 });
   });
 
   test('fails with another HMAC, with a token that was removed, and with one that has ended', async () => {
     const token = await create(alice);
     await expect(logInWith({ ...token, hmac: ANY_HMAC })).rejects.toThrow(/invalid credentials/);
-    await alice.ask(EXPIRE_DELEGATION_TOKEN, 2, { hmac: token.hmac, expiryTimePeriodMs: -1 });
+    await alice.send(EXPIRE_DELEGATION_TOKEN, 2, { hmac: token.hmac, expiryTimePeriodMs: -1 });
     await expect(logInWith(token)).rejects.toThrow(/invalid credentials/);
     const short = await create(alice, { maxLifetimeMs: 1 });
     while (Date.now() <= Number(short.maxTimestampMs)) await new Promise(resolve => setTimeout(resolve, 1));
     await expect(logInWith(short)).rejects.toThrow(/invalid credentials/);
-    await alice.ask(EXPIRE_DELEGATION_TOKEN, 2, { hmac: short.hmac, expiryTimePeriodMs: -1 });
+    await alice.send(EXPIRE_DELEGATION_TOKEN, 2, { hmac: short.hmac, expiryTimePeriodMs: -1 });
   });
 
   test('works after a restart of the broker', async () => {
@@ -159,10 +159,10 @@ describe('a login with a token', () => {
     await broker.restart();
     await logInWith(token);
     [alice, bob] = [await logInAs('alice'), await logInAs('bob')];
-    const expired = (await alice.ask(EXPIRE_DELEGATION_TOKEN, 2, {
+    const expired = await alice.send(EXPIRE_DELEGATION_TOKEN, 2, {
       hmac: token.hmac,
       expiryTimePeriodMs: -1,
-    }))!;
+    });
     expect(expired.errorCode).toBe(0);
   });
 });
@@ -171,10 +171,10 @@ test('tokens are refused on a listener without authentication', async () => {
   const body = { ownerPrincipalType: null, ownerPrincipalName: null, renewers: [], maxLifetimeMs: -1 };
   for (const port of [broker.port, broker.controllerPort]) {
     const answers = [
-      await askOnce(port, CREATE_DELEGATION_TOKEN, 3, body),
-      await askOnce(port, RENEW_DELEGATION_TOKEN, 2, { hmac: ANY_HMAC, renewPeriodMs: -1 }),
-      await askOnce(port, EXPIRE_DELEGATION_TOKEN, 2, { hmac: ANY_HMAC, expiryTimePeriodMs: -1 }),
-      await askOnce(port, DESCRIBE_DELEGATION_TOKEN, 3, { owners: null }),
+      await sendOnce(port, CREATE_DELEGATION_TOKEN, 3, body),
+      await sendOnce(port, RENEW_DELEGATION_TOKEN, 2, { hmac: ANY_HMAC, renewPeriodMs: -1 }),
+      await sendOnce(port, EXPIRE_DELEGATION_TOKEN, 2, { hmac: ANY_HMAC, expiryTimePeriodMs: -1 }),
+      await sendOnce(port, DESCRIBE_DELEGATION_TOKEN, 3, { owners: null }),
     ];
     expect(new Set(answers.map(errorOf))).toEqual(new Set(['DELEGATION_TOKEN_REQUEST_NOT_ALLOWED']));
     expect(answers[0]).toMatchObject({ expiryTimestampMs: -1, tokenId: '', ...user('ANONYMOUS') });
@@ -196,7 +196,7 @@ describe('a token for somebody else', () => {
       resourcePatternType: PatternType.LITERAL,
       permissionType: AclPermission.ALLOW,
     };
-    const { results } = await askOnce(broker.port, CREATE_ACLS, 3, { creations: [creation] });
+    const { results } = await sendOnce(broker.port, CREATE_ACLS, 3, { creations: [creation] });
     expect(results.map(errorOf)).toEqual(['NONE']);
   }
 
@@ -218,7 +218,7 @@ describe('a token for somebody else', () => {
     expect(await described(alice)).toEqual([token.tokenId]);
     const other = await create(bob);
     const { hmac } = other;
-    expect(errorOf((await alice.ask(RENEW_DELEGATION_TOKEN, 2, { hmac, renewPeriodMs: -1 }))!)).toBe(
+    expect(errorOf(await alice.send(RENEW_DELEGATION_TOKEN, 2, { hmac, renewPeriodMs: -1 }))).toBe(
       'DELEGATION_TOKEN_OWNER_MISMATCH',
     );
   });

@@ -12,16 +12,16 @@ import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messa
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { untilPasses } from '../../../support/until.ts';
-import { RawClient } from './raw-client.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 
 /** A broker whose configuration is changed while it runs, over the wire. */
 const logger = new MemoryLogger();
 let broker: TestBroker;
-let client: RawClient;
+let client: WireClient;
 
 beforeAll(async () => {
   broker = await TestBroker.start({ logger, properties: { 'log.retention.hours': '2' } });
-  client = await RawClient.connect(broker.port);
+  client = await WireClient.open(broker.port);
   await createTopic('plain', {});
   await createTopic('own', { 'retention.ms': '77', 'flush.messages': '3' });
 });
@@ -33,11 +33,11 @@ afterAll(async () => {
 
 async function createTopic(name: string, configs: Record<string, string>): Promise<void> {
   const pairs = Object.entries(configs).map(([key, value]) => ({ name: key, value }));
-  const answer = await client.ask(CREATE_TOPICS, 5, {
+  const answer = await client.send(CREATE_TOPICS, 5, {
     topics: [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: pairs }],
     timeoutMs: 5000,
   });
-  expect(answer?.topics[0]?.errorCode).toBe(Errors.NONE);
+  expect(answer.topics[0]?.errorCode).toBe(Errors.NONE);
 }
 
 /** Sets keys of a broker, or with the name '' of all; null deletes. Returns the error's code. */
@@ -47,10 +47,10 @@ async function alter(resourceName: string, values: Record<string, string | null>
     configOperation: value === null ? 1 : 0,
     value,
   }));
-  const answer = await client.ask(INCREMENTAL_ALTER_CONFIGS, 1, {
+  const answer = await client.send(INCREMENTAL_ALTER_CONFIGS, 1, {
     resources: [{ resourceType: ConfigResourceType.BROKER, resourceName, configs }],
   });
-  return answer!.responses[0]!.errorCode;
+  return answer.responses[0]!.errorCode;
 }
 
 function logOf(topic: string) {
@@ -64,18 +64,18 @@ async function produce(topic: string, bytes: number): Promise<number> {
 }
 
 async function produceBatch(topic: string, records: Buffer): Promise<number> {
-  const answer = await client.ask(PRODUCE, 9, {
+  const answer = await client.send(PRODUCE, 9, {
     acks: 1,
     timeoutMs: 5000,
     topicData: [{ name: topic, partitionData: [{ index: 0, records }] }],
   });
-  return answer!.responses[0]!.partitionResponses[0]!.errorCode;
+  return answer.responses[0]!.partitionResponses[0]!.errorCode;
 }
 
 /** Whether a client on a new connection is served: ApiVersions alone is answered above the limits too. */
 async function isLetIn(): Promise<boolean> {
-  const other = await RawClient.connect(broker.port);
-  const answer = await other.ask(METADATA, 9, { topics: [] });
+  const other = await WireClient.open(broker.port);
+  const answer = await other.trySend(METADATA, 9, { topics: [] });
   other.close();
   return answer !== undefined;
 }
@@ -128,7 +128,7 @@ test('connections are limited anew, by address, by listener and in all', async (
 test('what is set is shown with every place it could come from, the strongest first', async () => {
   await alter('', { 'log.retention.ms': '5000' });
   await alter('1', { 'log.retention.ms': '6000' });
-  const answer = await client.ask(DESCRIBE_CONFIGS, 4, {
+  const answer = await client.send(DESCRIBE_CONFIGS, 4, {
     resources: [
       { resourceType: ConfigResourceType.BROKER, resourceName: '1', configurationKeys: ['log.retention.ms'] },
       { resourceType: ConfigResourceType.TOPIC, resourceName: 'own', configurationKeys: ['retention.ms'] },
@@ -141,7 +141,7 @@ test('what is set is shown with every place it could come from, the strongest fi
     { name: 'log.retention.hours', value: '2', source: 4 },
     { name: 'log.retention.hours', value: '168', source: 5 },
   ];
-  expect(answer!.results.map(result => result.configs[0]!.synonyms)).toEqual([
+  expect(answer.results.map(result => result.configs[0]!.synonyms)).toEqual([
     broken,
     [{ name: 'retention.ms', value: '77', source: 1 }, ...broken],
   ]);
@@ -155,11 +155,11 @@ test('a secret that was set is in no log line and no answer', async () => {
   expect(await alter('1', { 'sasl.jaas.config': 'hunter2', 'num.io.threads': 'x' })).toBe(
     Errors.INVALID_REQUEST,
   );
-  const answer = await client.ask(DESCRIBE_CONFIGS, 4, {
+  const answer = await client.send(DESCRIBE_CONFIGS, 4, {
     resources: [{ resourceType: ConfigResourceType.BROKER, resourceName: '1', configurationKeys: [key] }],
     includeSynonyms: true,
   });
-  expect(answer!.results[0]!.configs).toMatchObject([{ name: key, value: null, isSensitive: true }]);
+  expect(answer.results[0]!.configs).toMatchObject([{ name: key, value: null, isSensitive: true }]);
   expect(JSON.stringify(answer)).not.toContain('hunter2');
   expect(JSON.stringify(logger.entries)).not.toContain('hunter2');
   expect(logger.entries).toContainEqual(
@@ -170,11 +170,11 @@ test('a secret that was set is in no log line and no answer', async () => {
 
 test('a broker whose directories are all cordoned gets no new partitions, and gets them again', async () => {
   const created = async (name: string): Promise<number> => {
-    const answer = await client.ask(CREATE_TOPICS, 5, {
+    const answer = await client.send(CREATE_TOPICS, 5, {
       topics: [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
       timeoutMs: 5000,
     });
-    return answer!.topics[0]!.errorCode;
+    return answer.topics[0]!.errorCode;
   };
   const cordonedInImage = () => broker.services.metadata().cluster.broker(1)!.cordonedDirectories ?? [];
   expect(await alter('1', { 'cordoned.log.dirs': '*' })).toBe(Errors.NONE);
@@ -200,7 +200,7 @@ test('a start loads each log with the configuration that its topic has in the me
   });
   client.close();
   await broker.restart();
-  client = await RawClient.connect(broker.port);
+  client = await WireClient.open(broker.port);
   spy.mockRestore();
   expect(loaded).toEqual([
     [5000, 2 ** 63],

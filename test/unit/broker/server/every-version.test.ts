@@ -7,8 +7,8 @@ import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { metadata } from '../../../../src/broker/server/handlers/03-metadata.ts';
 import { brokerHandlers, ownHandlers } from '../../../../src/broker/server/handlers/index.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
-import { framed, requestFrame, responseBody } from './fake-network.ts';
-import { RawClient } from './raw-client.ts';
+import { framed, requestFrame, responseBody } from '../../../support/wire/frames.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 import { sampleRecords, sampleRequest } from './sample-request.ts';
 
 let broker: TestBroker;
@@ -17,12 +17,12 @@ const logger = new MemoryLogger();
 
 beforeAll(async () => {
   broker = await TestBroker.start({ logger, properties: { 'group.initial.rebalance.delay.ms': '0' } });
-  const client = await RawClient.connect(broker.port);
+  const client = await WireClient.open(broker.port);
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-  await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+  await client.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   topicId = broker.services.metadata().topics.topic('orders')!.id;
   const topicData = [{ topicId, partitionData: [{ index: 0, records: sampleRecords() }] }];
-  await client.ask(PRODUCE, 13, { acks: -1, timeoutMs: 5000, topicData });
+  await client.send(PRODUCE, 13, { acks: -1, timeoutMs: 5000, topicData });
   client.close();
 });
 
@@ -39,9 +39,9 @@ describe('every API that is served', () => {
     '%s answers at each of its versions, and its answer is of that version',
     async (_name, handler) => {
       for (let version = handler.minVersion; version <= handler.maxVersion; version++) {
-        const client = await RawClient.connect(broker.port);
+        const client = await WireClient.open(broker.port);
         const body = sampleRequest(handler.request, version, topicId) as Input<Message>;
-        const answer = await client.ask(handler, version, body);
+        const answer = await client.send(handler, version, body);
         expect(logger.entries.filter(entry => entry.level !== 'info' && entry.level !== 'debug')).toEqual([]);
         expect(answer, `version ${version}`).toBeDefined();
         client.close();
@@ -50,10 +50,10 @@ describe('every API that is served', () => {
   );
 
   test("all topics are listed by librdkafka's Metadata requests, which end with surplus bytes", async () => {
-    const client = await RawClient.connect(broker.port);
+    const client = await WireClient.open(broker.port);
     for (let version = 1; version <= metadata.maxVersion; version++) {
       const frame = requestFrame(MetadataRequest, version, { topics: null }, version);
-      client.send(framed(Buffer.concat([frame.subarray(4), Buffer.alloc(3)])));
+      client.writeBytes(framed(Buffer.concat([frame.subarray(4), Buffer.alloc(3)])));
       const answer = responseBody(MetadataResponse, version, framed((await client.receive())!));
       expect(answer.topics.map(({ name }) => name)).toContain('orders');
     }

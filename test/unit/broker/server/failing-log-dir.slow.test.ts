@@ -20,7 +20,7 @@ import { createTopicsWithLeaders } from '../../../support/kafkajs-topics.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
 import { until } from '../../../support/until.ts';
-import { RawClient } from './raw-client.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 
 /*
  * S8 of a whole broker: a log directory that fails goes offline alone, what was acknowledged is there again when the
@@ -31,7 +31,7 @@ const PARTITIONS = 4;
 
 let folder = '';
 let broker: TestBroker | undefined;
-let client: RawClient | undefined;
+let client: WireClient | undefined;
 /** Puts the machine in order again. */
 const repairs: (() => void)[] = [];
 const logger = new MemoryLogger();
@@ -74,16 +74,16 @@ async function start({ logDirs, metadataLogDir, disk, durability }: BrokerUnderT
       'log.dirs.min.free.bytes': '0',
     },
   });
-  client = await RawClient.connect(broker.port);
+  client = await WireClient.open(broker.port);
   return broker;
 }
 
 async function createTopic(name: string, numPartitions = PARTITIONS): Promise<string> {
   const topics = [{ name, numPartitions, replicationFactor: 1 }];
   const body = { topics, timeoutMs: 5000 };
-  const answer = await client!.ask(CREATE_TOPICS, 7, body);
-  expect(answer!.topics[0]!.errorCode).toBe(Errors.NONE);
-  return answer!.topics[0]!.topicId;
+  const answer = await client!.send(CREATE_TOPICS, 7, body);
+  expect(answer.topics[0]!.errorCode).toBe(Errors.NONE);
+  return answer.topics[0]!.topicId;
 }
 
 /** The error code of one record, sent with acks=all. */
@@ -92,16 +92,16 @@ async function produce(topicId: string, partition: number, key: string): Promise
   builder.append({ timestamp: Date.now(), key: Buffer.from(key), value: Buffer.from(key), headers: [] });
   const topicData = [{ topicId, partitionData: [{ index: partition, records: builder.build() }] }];
   const body = { acks: -1, timeoutMs: 5000, topicData };
-  const answer = await client!.ask(PRODUCE, 13, body);
-  return answer!.responses[0]!.partitionResponses[0]!.errorCode;
+  const answer = await client!.send(PRODUCE, 13, body);
+  return answer.responses[0]!.partitionResponses[0]!.errorCode;
 }
 
 /** The keys of what is in a partition, or the error code. */
 async function read(topicId: string, partition: number): Promise<string[] | number> {
   const partitions = [{ partition, fetchOffset: 0, partitionMaxBytes: 100_000 }];
   const body = { maxWaitMs: 0, minBytes: 0, maxBytes: 100_000, topics: [{ topicId, partitions }] };
-  const answer = await client!.ask(FETCH, 17, body);
-  const { errorCode, records } = answer!.responses[0]!.partitions[0]!;
+  const answer = await client!.send(FETCH, 17, body);
+  const { errorCode, records } = answer.responses[0]!.partitions[0]!;
   if (errorCode !== Errors.NONE) return errorCode;
   return [...batchesOf(records ?? Buffer.alloc(0))].flatMap(batch =>
     [...batch.records()].map(record => record.key!.toString()),
@@ -111,16 +111,16 @@ async function read(topicId: string, partition: number): Promise<string[] | numb
 /** Of each log directory, its error code. */
 async function describedDirs(): Promise<Record<string, number>> {
   const body = { topics: null };
-  const answer = await client!.ask(DESCRIBE_LOG_DIRS, 4, body);
-  return Object.fromEntries(answer!.results.map(({ logDir, errorCode }) => [logDir, errorCode]));
+  const answer = await client!.send(DESCRIBE_LOG_DIRS, 4, body);
+  return Object.fromEntries(answer.results.map(({ logDir, errorCode }) => [logDir, errorCode]));
 }
 
 /** The partitions that have a leader. */
 async function ledPartitions(name: string): Promise<number[]> {
   const topics = [{ topicId: null as unknown as string, name }];
   const body = { topics: topics.map(each => ({ name: each.name })), allowAutoTopicCreation: false };
-  const answer = await client!.ask(METADATA, 12, body);
-  return answer!.topics[0]!.partitions.filter(({ leaderId }) => leaderId >= 0)
+  const answer = await client!.send(METADATA, 12, body);
+  return answer.topics[0]!.partitions.filter(({ leaderId }) => leaderId >= 0)
     .map(({ partitionIndex }) => partitionIndex)
     .sort((a, b) => a - b);
 }
@@ -176,7 +176,7 @@ const offlineLines = (): unknown[] =>
 async function expectAllThere({ id, failing, other }: Awaited<ReturnType<typeof filled>>): Promise<void> {
   client!.close();
   await broker!.restart();
-  client = await RawClient.connect(broker!.port);
+  client = await WireClient.open(broker!.port);
   for (const partition of failing) {
     await expect.poll(() => read(id, partition), { timeout: 15_000 }).toEqual([`${partition}-before`]);
     expect(await produce(id, partition, 'again')).toBe(Errors.NONE);
@@ -219,7 +219,7 @@ describe('a broker in memory, one of whose log directories fails', { timeout: 60
       disk.fault = undefined;
       client!.close();
       await broker!.restart();
-      client = await RawClient.connect(broker!.port);
+      client = await WireClient.open(broker!.port);
       for (const partition of topic.other) {
         const found = await read(topic.id, partition);
         expect(found).toEqual(expect.arrayContaining([`${partition}-before`, `${partition}-after`]));
@@ -248,7 +248,7 @@ describe('a broker in memory, one of whose log directories fails', { timeout: 60
     client!.close();
     disk.fault = (_operation, path) => (path.startsWith('/disk-1') ? { code: 'EIO' } : undefined);
     await broker!.restart();
-    client = await RawClient.connect(broker!.port);
+    client = await WireClient.open(broker!.port);
     await expect.poll(() => ledPartitions('orders'), { timeout: 15_000 }).toEqual(topic.other);
     await expectOneGone(topic, logDirs);
   });

@@ -13,7 +13,7 @@ import { hasNativeBatchCheck } from '../../../../src/common/runtime/node/disk/na
 import { NodeDiskFile } from '../../../../src/common/runtime/node/disk/node-disk-file.ts';
 import { SimRandom } from '../../../simulation/sim-random.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
-import { askOnce, RawClient } from './raw-client.ts';
+import { sendOnce, WireClient } from '../../../support/wire/wire-client.ts';
 
 /*
  * Fetch answers are ranges of files, or views of pooled memory, which Produce frames and reads from disk use again. Each
@@ -36,7 +36,7 @@ const random = new SimRandom(SEED);
 const logger = new MemoryLogger();
 const endOffsets = PARTITIONS.map(() => 0);
 let broker: TestBroker;
-let producer: RawClient;
+let producer: WireClient;
 let checkedBytes = 0;
 
 beforeAll(async () => {
@@ -46,8 +46,8 @@ beforeAll(async () => {
     numPartitions: PARTITIONS.length,
     replicationFactor: 1,
   }));
-  await askOnce(broker.port, CREATE_TOPICS, 7, { topics, timeoutMs: 30_000 });
-  producer = await RawClient.connect(broker.port);
+  await sendOnce(broker.port, CREATE_TOPICS, 7, { topics, timeoutMs: 30_000 });
+  producer = await WireClient.open(broker.port);
   for (let count = 0; count < FIRST_BATCHES; count++) await produce('read', 160 * KIB);
 });
 
@@ -64,8 +64,8 @@ async function produce(name: string, valueBytes: number): Promise<void> {
     builder.append({ timestamp: 1_700_000_000_000, key: null, value, headers: [] });
     const topicData = [{ name, partitionData: [{ index, records: builder.build() }] }];
     const body = { acks: 1, timeoutMs: 30_000, topicData };
-    const answer = await producer.ask(PRODUCE, 9, body);
-    expect(answer!.responses[0]!.partitionResponses[0]!.errorCode).toBe(Errors.NONE);
+    const answer = await producer.send(PRODUCE, 9, body);
+    expect(answer.responses[0]!.partitionResponses[0]!.errorCode).toBe(Errors.NONE);
     if (name === 'read') endOffsets[index]!++;
   }
 }
@@ -92,7 +92,7 @@ function expectBytesOfLog(answer: FetchResponse, offsets: readonly number[], lab
 }
 
 async function playRound(label: string, replicaId: number): Promise<void> {
-  const { sessionId } = await askOnce(broker.port, FETCH, 12, fetchBody(0, 0, endOffsets));
+  const { sessionId } = await sendOnce(broker.port, FETCH, 12, fetchBody(0, 0, endOffsets));
   // The first batches are on disk only. The last ones are in the tail cache, and leave it while they are sent.
   const offsets = endOffsets.map(end =>
     random.below(4) === 0 ? end - 1 - random.below(4) : random.below(4),
@@ -101,15 +101,15 @@ async function playRound(label: string, replicaId: number): Promise<void> {
     random.pick(['quick', 'slow', 'slow', 'leaves']),
   );
   habits[random.below(habits.length)] = 'quick';
-  const clients = await Promise.all(habits.map(() => RawClient.connect(broker.port)));
+  const clients = await Promise.all(habits.map(() => WireClient.open(broker.port)));
   // After one exchange the broker reads from each connection, so that the requests below arrive in one turn.
-  for (const client of clients) await client.ask(FETCH, 12, fetchBody(0, -1, []));
+  for (const client of clients) await client.send(FETCH, 12, fetchBody(0, -1, []));
   const readers = clients.map((client, index) => {
     if (habits[index] !== 'quick') client.socket.pause();
     return {
       client,
       habit: habits[index],
-      answer: client.ask(FETCH, 12, { ...fetchBody(sessionId, index + 1, offsets), replicaId }),
+      answer: client.send(FETCH, 12, { ...fetchBody(sessionId, index + 1, offsets), replicaId }),
     };
   });
   for (const { client, habit } of readers) if (habit === 'leaves' && random.below(2) === 0) client.close();
@@ -137,7 +137,7 @@ test('every byte of an answer is that of the log, with slow readers, shared sess
 async function isSentFromFiles(version: number, replicaId: number): Promise<boolean> {
   const send = vi.spyOn(NodeDiskFile.prototype, 'sendCached');
   try {
-    const answer = await askOnce(broker.port, FETCH, version, { ...fetchBody(0, -1, [0]), replicaId });
+    const answer = await sendOnce(broker.port, FETCH, version, { ...fetchBody(0, -1, [0]), replicaId });
     expect(answer.responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(PARTITION_MAX_BYTES / 2);
     return send.mock.results.some(({ value }) => value > 0);
   } finally {
@@ -164,13 +164,13 @@ test.each([
 
 test('a consumer that reads late gets its answer or a closed connection if its topic is deleted', async () => {
   const offsets = PARTITIONS.map(() => 0);
-  const expected = await askOnce(broker.port, FETCH, 12, fetchBody(0, -1, offsets));
-  const client = await RawClient.connect(broker.port);
+  const expected = await sendOnce(broker.port, FETCH, 12, fetchBody(0, -1, offsets));
+  const client = await WireClient.open(broker.port);
   client.socket.pause();
-  const answer = client.ask(FETCH, 12, fetchBody(0, -1, offsets));
+  const answer = client.trySend(FETCH, 12, fetchBody(0, -1, offsets));
   await expect.poll(() => client.socket.readableLength).toBeGreaterThan(0);
   const deletion = { topicNames: ['read'], timeoutMs: 30_000 };
-  await askOnce(broker.port, DELETE_TOPICS, 5, deletion);
+  await sendOnce(broker.port, DELETE_TOPICS, 5, deletion);
   await expect.poll(() => broker.services.replicaManager.partition('read', 0)).toBeUndefined();
   client.socket.resume();
   const recordsOf = (each: FetchResponse) =>

@@ -14,7 +14,7 @@ import { DELETE_TOPICS } from '../../../../src/common/protocol/messages/20-delet
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
-import { RawClient } from './raw-client.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 
 const MIB = 1024 * 1024;
 const TOTAL_MIB = 32;
@@ -36,7 +36,7 @@ function mountTmpfs(): boolean {
 const isMounted = mountTmpfs();
 const logger = new MemoryLogger();
 let broker: TestBroker;
-let client: RawClient;
+let client: WireClient;
 
 beforeAll(async () => {
   if (!isMounted) return;
@@ -50,7 +50,7 @@ beforeAll(async () => {
       'log.segment.delete.delay.ms': '0',
     },
   });
-  client = await RawClient.connect(broker.port);
+  client = await WireClient.open(broker.port);
 });
 
 afterAll(async () => {
@@ -68,12 +68,12 @@ function freeBytes(): number {
 
 async function createTopic(name: string): Promise<string> {
   const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
-  const answer = await client.ask(CREATE_TOPICS, 7, {
+  const answer = await client.send(CREATE_TOPICS, 7, {
     topics,
     timeoutMs: 5000,
   });
-  expect(answer!.topics[0]!.errorCode).toBe(Errors.NONE);
-  return answer!.topics[0]!.topicId;
+  expect(answer.topics[0]!.errorCode).toBe(Errors.NONE);
+  return answer.topics[0]!.topicId;
 }
 
 /** A record of `valueBytes` that cannot be compressed away; `text` says which one it is. */
@@ -82,12 +82,12 @@ async function produce(topicId: string, text: string, valueBytes: number) {
   const builder = new RecordBatchBuilder({});
   builder.append({ timestamp: Date.now(), key: Buffer.from(text), value, headers: [] });
   const topicData = [{ topicId, partitionData: [{ index: 0, records: builder.build() }] }];
-  const answer = await client.ask(PRODUCE, 13, {
+  const answer = await client.send(PRODUCE, 13, {
     acks: -1,
     timeoutMs: 5000,
     topicData,
   });
-  return answer!.responses[0]!.partitionResponses[0]!;
+  return answer.responses[0]!.partitionResponses[0]!;
 }
 
 /** The keys of all records of the topic, in their order. */
@@ -96,8 +96,8 @@ async function readAll(topicId: string): Promise<string[]> {
   for (;;) {
     const partitions = [{ partition: 0, fetchOffset: keys.length, partitionMaxBytes: 4 * MIB }];
     const body = { maxWaitMs: 0, minBytes: 0, maxBytes: 4 * MIB, topics: [{ topicId, partitions }] };
-    const answer = await client.ask(FETCH, 17, body);
-    const { errorCode, records } = answer!.responses[0]!.partitions[0]!;
+    const answer = await client.send(FETCH, 17, body);
+    const { errorCode, records } = answer.responses[0]!.partitions[0]!;
     expect(errorCode).toBe(Errors.NONE);
     if (records === null || records.length === 0) return keys;
     for (const batch of batchesOf(records)) {
@@ -116,8 +116,8 @@ async function commitOffset(offset: number, metadataBytes = 0): Promise<number> 
     memberId: '',
     topics: [{ name: 'orders', partitions }],
   };
-  const answer = await client.ask(OFFSET_COMMIT, 8, body);
-  return answer!.topics[0]!.partitions[0]!.errorCode;
+  const answer = await client.send(OFFSET_COMMIT, 8, body);
+  return answer.topics[0]!.partitions[0]!.errorCode;
 }
 
 const messages = () =>
@@ -132,8 +132,8 @@ describe('a broker on a file system that fills up', () => {
       const key = { keyType: 0, coordinatorKeys: ['g'] };
       await expect
         .poll(async () => {
-          const found = await client.ask(FIND_COORDINATOR, 4, key);
-          return found!.coordinators[0]!.errorCode;
+          const found = await client.send(FIND_COORDINATOR, 4, key);
+          return found.coordinators[0]!.errorCode;
         })
         .toBe(Errors.NONE);
       await expect.poll(() => commitOffset(0)).toBe(Errors.NONE);
@@ -152,8 +152,8 @@ describe('a broker on a file system that fills up', () => {
       for (let offset = 1; offset <= 20; offset++) expect(await commitOffset(offset)).toBe(Errors.NONE);
       await createTopic('later');
       const deletion = { topics: [{ name: 'later' }], timeoutMs: 5_000 };
-      const deleted = await client.ask(DELETE_TOPICS, 6, deletion);
-      expect(deleted!.responses[0]!.errorCode).toBe(Errors.NONE);
+      const deleted = await client.send(DELETE_TOPICS, 6, deletion);
+      expect(deleted.responses[0]!.errorCode).toBe(Errors.NONE);
       expect(broker.services.logManager.hasOfflineLogDirs).toBe(false);
       expect(messages()).toEqual([expect.stringContaining('short of space')]);
 
@@ -195,7 +195,7 @@ describe('a broker on a file system that fills up', () => {
       expect(messages().at(-1)).toContain('room again');
       await broker.restart();
       client.close();
-      client = await RawClient.connect(broker.port);
+      client = await WireClient.open(broker.port);
       expect(await readAll(old)).toContain('again');
     },
     60_000,

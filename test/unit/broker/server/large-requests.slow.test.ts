@@ -8,18 +8,18 @@ import { type ArrayType, f, type Input, type Message } from '../../../../src/com
 import { brokerHandlers } from '../../../../src/broker/server/handlers/index.ts';
 import { names, type Values } from '../../../faults/overload/large-requests.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
-import { requestFrame } from './fake-network.ts';
-import { RawClient } from './raw-client.ts';
+import { requestFrame } from '../../../support/wire/frames.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 import { errorCodes, sampleRequest } from './sample-request.ts';
 
 const ENTRIES_MAX = 100_000;
 const logger = new MemoryLogger();
 let broker: TestBroker;
-let client: RawClient;
+let client: WireClient;
 
 beforeAll(async () => {
   broker = await TestBroker.start({ logger });
-  client = await RawClient.connect(broker.port);
+  client = await WireClient.open(broker.port);
 });
 
 afterAll(async () => {
@@ -30,7 +30,7 @@ afterAll(async () => {
 const apiNamed = (name: string) => brokerHandlers.find(handler => handler.name === name)!;
 
 async function ask(name: string, body: Values, version = apiNamed(name).maxVersion) {
-  return (await client.ask(apiNamed(name), version, body as Input<Message>)) as Record<string, Values[]>;
+  return (await client.send(apiNamed(name), version, body as Input<Message>)) as Record<string, Values[]>;
 }
 
 /** `count` times `entry` for a top-level list. The entry is encoded once, which keeps the test quick. */
@@ -121,7 +121,7 @@ describe('a long list that is served in parts', () => {
     const topics = names('new', 30).map(name => ({ name, numPartitions: 1, replicationFactor: 1 }));
     const creation = apiNamed('CreateTopics');
     const deletion = apiNamed('DeleteTopics');
-    client.send(
+    client.writeBytes(
       requestFrame(creation.request, 7, { topics } as Input<Message>),
       requestFrame(deletion.request, 6, { topics: [{ name: 'new-29' }] } as Input<Message>),
     );

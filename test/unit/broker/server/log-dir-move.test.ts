@@ -8,14 +8,14 @@ import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-creat
 import { ALTER_REPLICA_LOG_DIRS } from '../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
 import { DESCRIBE_LOG_DIRS } from '../../../../src/common/protocol/messages/35-describe-log-dirs.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
-import { RawClient } from './raw-client.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 import { sampleRecords } from './sample-request.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'odradek-move-'));
 const DIRS = ['one', 'two'].map(name => join(folder, name));
 
 let broker: TestBroker;
-let client: RawClient;
+let client: WireClient;
 
 afterEach(async () => {
   client?.close();
@@ -25,8 +25,8 @@ afterEach(async () => {
 
 /** Where DescribeLogDirs shows the replica, and whether that is a copy on its way. */
 async function shown(): Promise<string[]> {
-  const answer = await client.ask(DESCRIBE_LOG_DIRS, 4, { topics: [{ topic: 'orders', partitions: [0] }] });
-  return answer!.results.flatMap(({ logDir, topics }) =>
+  const answer = await client.send(DESCRIBE_LOG_DIRS, 4, { topics: [{ topic: 'orders', partitions: [0] }] });
+  return answer.results.flatMap(({ logDir, topics }) =>
     topics.flatMap(topic => topic.partitions.map(each => `${logDir}${each.isFutureKey ? ' future' : ''}`)),
   );
 }
@@ -35,33 +35,33 @@ test('a replica moves to another log directory while it is written, the metadata
   broker = await TestBroker.start({
     properties: { 'log.dirs': DIRS.join(','), 'metadata.log.dir': DIRS[0]! },
   });
-  client = await RawClient.connect(broker.port);
+  client = await WireClient.open(broker.port);
   const configs = [{ name: 'file.delete.delay.ms', value: '0' }];
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, configs }];
-  const created = await client.ask(CREATE_TOPICS, 7, {
+  const created = await client.send(CREATE_TOPICS, 7, {
     topics,
     timeoutMs: 5000,
   });
-  const { topicId } = created!.topics[0]!;
+  const { topicId } = created.topics[0]!;
   let count = 0;
-  const produce = async (to: RawClient) => {
+  const produce = async (to: WireClient) => {
     const topicData = [{ topicId, partitionData: [{ index: 0, records: sampleRecords() }] }];
     const body = { acks: -1, timeoutMs: 5000, topicData };
-    const answer = await to.ask(PRODUCE, 13, body);
-    expect(answer!.responses[0]!.partitionResponses[0]!.errorCode).toBe(Errors.NONE);
+    const answer = await to.send(PRODUCE, 13, body);
+    expect(answer.responses[0]!.partitionResponses[0]!.errorCode).toBe(Errors.NONE);
     count++;
   };
   for (let i = 0; i < 100; i++) await produce(client);
   const [from] = await shown();
   const to = DIRS.find(dir => dir !== from)!;
-  const writer = await RawClient.connect(broker.port);
+  const writer = await WireClient.open(broker.port);
   let stopped = false;
   const writing = (async () => {
     while (!stopped) await produce(writer);
   })();
   const dirs = [{ path: to, topics: [{ name: 'orders', partitions: [0] }] }];
-  const answer = await client.ask(ALTER_REPLICA_LOG_DIRS, 2, { dirs });
-  expect(answer!.results[0]!.partitions[0]!.errorCode).toBe(Errors.NONE);
+  const answer = await client.send(ALTER_REPLICA_LOG_DIRS, 2, { dirs });
+  expect(answer.results[0]!.partitions[0]!.errorCode).toBe(Errors.NONE);
   await expect.poll(shown, { timeout: 20_000 }).toEqual([to]);
   const wanted = broker.services.logManager.directoryIdOf(to);
   const directory = () => broker.services.metadata().topics.partition('orders', 0)!.directories[0];
@@ -73,7 +73,7 @@ test('a replica moves to another log directory while it is written, the metadata
   const end = broker.services.logManager.getLog({ topic: 'orders', partition: 0 })!.logEndOffset;
   await broker.restart();
   client.close();
-  client = await RawClient.connect(broker.port);
+  client = await WireClient.open(broker.port);
   expect(await shown()).toEqual([to]);
   const log = broker.services.logManager.getLog({ topic: 'orders', partition: 0 })!;
   expect(log.logEndOffset).toBe(end);

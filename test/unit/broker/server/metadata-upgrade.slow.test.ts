@@ -9,7 +9,7 @@ import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-creat
 import { UPDATE_FEATURES } from '../../../../src/common/protocol/messages/57-update-features.ts';
 import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
 import { until } from '../../../support/until.ts';
-import { askOnce } from './raw-client.ts';
+import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 const TOPIC = 'events';
 const PARTITIONS = 6;
@@ -31,7 +31,7 @@ async function everyNode(what: string, holds: (node: TestNode) => boolean): Prom
 /** Raises `metadata.version`, as soon as every controller has registered what it supports. */
 async function upgradeTo(level: number): Promise<void> {
   for (;;) {
-    const { errorCode, errorMessage } = await askOnce(cluster.node(1).port, UPDATE_FEATURES, 2, {
+    const { errorCode, errorMessage } = await sendOnce(cluster.node(1).port, UPDATE_FEATURES, 2, {
       timeoutMs: 10_000,
       featureUpdates: [{ feature: 'metadata.version', maxVersionLevel: level, upgradeType: 1 }],
       validateOnly: false,
@@ -50,7 +50,7 @@ describe('a running cluster whose metadata.version is raised', () => {
   }, async () => {
     const roles = ['broker,controller', 'broker,controller', 'broker,controller'] as const;
     cluster = await TestCluster.start({ roles, releaseVersion: '3.3-IV3', logDirs: 2 });
-    const { topics } = await askOnce(cluster.node(1).port, CREATE_TOPICS, 7, {
+    const { topics } = await sendOnce(cluster.node(1).port, CREATE_TOPICS, 7, {
       topics: [{ name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 3 }],
       timeoutMs: 10_000,
     });

@@ -17,8 +17,8 @@ import { runOdradek } from '../../../../src/programs/tools/odradek/odradek-comma
 import { TestBroker } from '../../../support/test-broker.ts';
 import { TestCluster } from '../../../support/test-cluster.ts';
 import { AUDIENCE, ISSUER, TokenIssuer } from '../../../support/token-issuer.ts';
-import { framed, requestFrame, responseBody } from './fake-network.ts';
-import { askOnce, RawClient } from './raw-client.ts';
+import { framed, requestFrame, responseBody } from '../../../support/wire/frames.ts';
+import { sendOnce, WireClient } from '../../../support/wire/wire-client.ts';
 
 /* Logins with tokens, over real sockets. The identity provider is a server of this process. */
 
@@ -58,9 +58,9 @@ afterAll(async () => {
   issuer.close();
 });
 
-async function connect(): Promise<RawClient> {
-  const client = await RawClient.connect(broker.portOf('CLIENTS'));
-  expect((await client.ask(SASL_HANDSHAKE, 1, { mechanism: 'OAUTHBEARER' }))?.errorCode).toBe(0);
+async function connect(): Promise<WireClient> {
+  const client = await WireClient.open(broker.portOf('CLIENTS'));
+  expect((await client.send(SASL_HANDSHAKE, 1, { mechanism: 'OAUTHBEARER' })).errorCode).toBe(0);
   return client;
 }
 
@@ -78,7 +78,7 @@ describe('a client with a token', () => {
   test('is served as its user, also what it has sent before the answer', async () => {
     const client = await connect();
     const token = await issuer.token('alice');
-    client.send(
+    client.writeBytes(
       requestFrame(SaslAuthenticateRequest, 2, firstMessage(token), 90),
       requestFrame(MetadataRequest, 1, { topics: null }, 91),
     );
@@ -91,22 +91,26 @@ describe('a client with a token', () => {
   test('hears when the session ends: with its token', async () => {
     const client = await connect();
     const exp = Math.floor(Date.now() / 1000) + 100;
-    const answer = await client.ask(SASL_AUTHENTICATE, 2, firstMessage(await issuer.token('alice', { exp })));
-    expect(answer?.errorCode).toBe(0);
-    expect(Number(answer?.sessionLifetimeMs)).toBeGreaterThan(80_000);
-    expect(Number(answer?.sessionLifetimeMs)).toBeLessThanOrEqual(100_000);
+    const answer = await client.send(
+      SASL_AUTHENTICATE,
+      2,
+      firstMessage(await issuer.token('alice', { exp })),
+    );
+    expect(answer.errorCode).toBe(0);
+    expect(Number(answer.sessionLifetimeMs)).toBeGreaterThan(80_000);
+    expect(Number(answer.sessionLifetimeMs)).toBeLessThanOrEqual(100_000);
     client.close();
   });
 
   test('is refused in two steps, and only the log says why', async () => {
     const client = await connect();
-    const refused = await client.ask(
+    const refused = await client.send(
       SASL_AUTHENTICATE,
       2,
       firstMessage(await issuer.token('alice', { aud: 'shop' })),
     );
-    expect([refused?.errorCode, refused?.authBytes.toString()]).toEqual([0, '{"status":"invalid_token"}']);
-    const failed = await client.ask(SASL_AUTHENTICATE, 2, { authBytes: Buffer.from([1]) });
+    expect([refused.errorCode, refused.authBytes.toString()]).toEqual([0, '{"status":"invalid_token"}']);
+    const failed = await client.send(SASL_AUTHENTICATE, 2, { authBytes: Buffer.from([1]) });
     expect(failed).toMatchObject({
       errorCode: Errors.SASL_AUTHENTICATION_FAILED,
       errorMessage: '{"status":"invalid_token"}',
@@ -121,14 +125,14 @@ describe('a client with a token', () => {
     issuer.rotate('RS256');
     const before = issuer.asked.length;
     const client = await connect();
-    const answer = await client.ask(SASL_AUTHENTICATE, 2, firstMessage(await issuer.token('alice')));
-    expect(answer?.authBytes.toString()).toBe('');
+    const answer = await client.send(SASL_AUTHENTICATE, 2, firstMessage(await issuer.token('alice')));
+    expect(answer.authBytes.toString()).toBe('');
     client.close();
     const stranger = new TokenIssuer();
     for (let count = 0; count < 5; count++) {
       const other = await connect();
-      const refused = await other.ask(SASL_AUTHENTICATE, 2, firstMessage(await stranger.token('alice')));
-      expect(refused?.authBytes.toString()).toContain('invalid_token');
+      const refused = await other.send(SASL_AUTHENTICATE, 2, firstMessage(await stranger.token('alice')));
+      expect(refused.authBytes.toString()).toContain('invalid_token');
       other.close();
     }
     expect(issuer.asked.length - before).toBe(1);
@@ -188,7 +192,10 @@ test('where keys come from cannot change while the broker runs', async () => {
   const name = 'listener.name.clients.oauthbearer.sasl.oauthbearer.jwks.endpoint.url';
   const configs = [{ name, configOperation: 0, value: `${address}/other` }];
   const resources = [{ resourceType: 4, resourceName: '1', configs }];
-  const answer = await askOnce(broker.port, INCREMENTAL_ALTER_CONFIGS, 1, { resources, validateOnly: false });
+  const answer = await sendOnce(broker.port, INCREMENTAL_ALTER_CONFIGS, 1, {
+    resources,
+    validateOnly: false,
+  });
   expect(answer.responses[0]).toMatchObject({
     errorCode: Errors.INVALID_REQUEST,
     errorMessage: expect.stringMatching(/cannot change while the broker runs/),

@@ -15,7 +15,7 @@ import { DESCRIBE_TRANSACTIONS } from '../../../../src/common/protocol/messages/
 import { LIST_TRANSACTIONS } from '../../../../src/common/protocol/messages/66-list-transactions.ts';
 import { CONSUMER_GROUP_DESCRIBE } from '../../../../src/common/protocol/messages/69-consumer-group-describe.ts';
 import { untilPasses } from '../../../support/until.ts';
-import { askOnce } from './raw-client.ts';
+import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 const OFFSETS = '__consumer_offsets';
 const PATIENCE = { timeout: 20_000, interval: 50 };
@@ -49,14 +49,14 @@ async function start(): Promise<[Node, Node, Node]> {
 function findCoordinator(keyType: number): Promise<void> {
   return untilPasses(async () => {
     expect(
-      (await askOnce(cluster.brokers[0]!.port, FIND_COORDINATOR, 1, { key: 'g', keyType })).errorCode,
+      (await sendOnce(cluster.brokers[0]!.port, FIND_COORDINATOR, 1, { key: 'g', keyType })).errorCode,
     ).toBe(0);
   }, PATIENCE);
 }
 
 async function commit({ port }: Node, committedOffset: number): Promise<string> {
   const topics = [{ name: 't', partitions: [{ partitionIndex: 0, committedOffset }] }];
-  const answer = await askOnce(port, OFFSET_COMMIT, 7, {
+  const answer = await sendOnce(port, OFFSET_COMMIT, 7, {
     groupId: 'g',
     topics,
   });
@@ -65,13 +65,13 @@ async function commit({ port }: Node, committedOffset: number): Promise<string> 
 
 async function offset({ port }: Node, requireStable = false): Promise<unknown> {
   const body = { groupId: 'g', topics: null, requireStable };
-  const { errorCode, topics } = await askOnce(port, OFFSET_FETCH, 7, body);
+  const { errorCode, topics } = await sendOnce(port, OFFSET_FETCH, 7, body);
   return errorCode === Errors.NONE ? topics[0]!.partitions[0]!.committedOffset : errorName(errorCode);
 }
 
 function untilIsr({ port }: Node, size: number): Promise<void> {
   return untilPasses(async () => {
-    const { topics } = await askOnce(port, METADATA, 4, {
+    const { topics } = await sendOnce(port, METADATA, 4, {
       topics: [{ name: OFFSETS }],
     });
     expect(topics[0]!.partitions[0]!.isrNodes).toHaveLength(size);
@@ -94,10 +94,10 @@ describe('a coordinator that is cut off', () => {
     const answers = await Promise.all([
       offset(old),
       offset(old, true),
-      askOnce(port, LIST_GROUPS, 4, {}).then(({ errorCode }) => errorName(errorCode)),
+      sendOnce(port, LIST_GROUPS, 4, {}).then(({ errorCode }) => errorName(errorCode)),
       ...[
-        askOnce(port, DESCRIBE_GROUPS, 5, { groups: ['g'] }),
-        askOnce(port, CONSUMER_GROUP_DESCRIBE, 0, { groupIds: ['g'] }),
+        sendOnce(port, DESCRIBE_GROUPS, 5, { groups: ['g'] }),
+        sendOnce(port, CONSUMER_GROUP_DESCRIBE, 0, { groupIds: ['g'] }),
       ].map(async answer => errorName((await answer).groups[0]!.errorCode)),
     ]);
     expect(answers).toEqual(answers.map(() => 'COORDINATOR_NOT_AVAILABLE'));
@@ -106,10 +106,10 @@ describe('a coordinator that is cut off', () => {
   it("closes the connection of a consumer's OffsetFetch, which makes every client retry", async () => {
     const [old] = await start();
     const body = { groupId: 'g', topics: [{ name: 't', partitionIndexes: [0] }] };
-    const ask = () => askOnce(old.port, OFFSET_FETCH, 7, body);
+    const ask = () => sendOnce(old.port, OFFSET_FETCH, 7, body);
     expect((await ask()).errorCode).toBe(Errors.NONE);
     cutOff(old);
-    expect(await ask()).toBeUndefined();
+    await expect(ask()).rejects.toMatchObject({ kind: 'closed' });
   });
 
   it('answers no read about transactions', async () => {
@@ -118,8 +118,8 @@ describe('a coordinator that is cut off', () => {
     const old = await cluster.leaderOf('__transaction_state');
     const codes = async () => {
       const [listed, described] = await Promise.all([
-        askOnce(old.port, LIST_TRANSACTIONS, 0, {}),
-        askOnce(old.port, DESCRIBE_TRANSACTIONS, 0, {
+        sendOnce(old.port, LIST_TRANSACTIONS, 0, {}),
+        sendOnce(old.port, DESCRIBE_TRANSACTIONS, 0, {
           transactionalIds: ['x'],
         }),
       ]);
@@ -144,17 +144,17 @@ describe('a coordinator that is cut off', () => {
     const transactionalId = 'x';
     const { producerId, producerEpoch } = await untilPasses(async () => {
       const body = { transactionalId, transactionTimeoutMs: 60_000 };
-      const answer = await askOnce(port, INIT_PRODUCER_ID, 1, body);
+      const answer = await sendOnce(port, INIT_PRODUCER_ID, 1, body);
       expect(answer.errorCode).toBe(Errors.NONE);
       return answer;
     }, PATIENCE);
     const producer = { transactionalId, producerId, producerEpoch };
-    await askOnce(port, ADD_OFFSETS_TO_TXN, 1, { ...producer, groupId: 'g' });
+    await sendOnce(port, ADD_OFFSETS_TO_TXN, 1, { ...producer, groupId: 'g' });
     const end = async () =>
-      errorName((await askOnce(port, END_TXN, 1, { ...producer, committed: true })).errorCode);
+      errorName((await sendOnce(port, END_TXN, 1, { ...producer, committed: true })).errorCode);
     const deleteOffset = async () => {
       const body = { groupId: 'g', topics: [{ name: 't', partitions: [{ partitionIndex: 7 }] }] };
-      return errorName((await askOnce(groups.port, OFFSET_DELETE, 0, body)).errorCode);
+      return errorName((await sendOnce(groups.port, OFFSET_DELETE, 0, body)).errorCode);
     };
     expect(await end()).toBe('NONE');
     await untilPasses(

@@ -19,17 +19,17 @@ import {
 } from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { untilPasses } from '../../../support/until.ts';
+import { framed, requestFrame, responseBody } from '../../../support/wire/frames.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 import { batchOf } from '../log/log-fixture.ts';
-import { framed, requestFrame, responseBody } from './fake-network.ts';
-import { RawClient } from './raw-client.ts';
 
 describe('requests that a client sends without waiting for answers', () => {
   let broker: TestBroker;
 
   /** Sends the requests in one write, and returns the first `count` answers. */
   async function pipeline(count: number, ...requests: Buffer[]): Promise<Buffer[]> {
-    const client = await RawClient.connect(broker.port);
-    client.send(Buffer.concat(requests));
+    const client = await WireClient.open(broker.port);
+    client.writeBytes(Buffer.concat(requests));
     const answers: Buffer[] = [];
     while (answers.length < count) answers.push(framed((await client.receive())!));
     client.close();
@@ -145,7 +145,7 @@ describe('requests that a client sends without waiting for answers', () => {
   });
 
   it('records with acks=0 behind a waiting request are stored although their client has left', async () => {
-    const client = await RawClient.connect(broker.port);
+    const client = await WireClient.open(broker.port);
     client.socket.end(Buffer.concat([fetch('left'), produce('left', 0)]));
     await untilPasses(() => expect(logOf('left')!.logEndOffset).toBeGreaterThan(0), { timeout: 10_000 });
     client.close();

@@ -3,7 +3,7 @@ import { Errors } from '../../../../src/common/protocol/errors.ts';
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { controllerHandlers } from '../../../../src/broker/server/handlers/index.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
-import { RawClient } from './raw-client.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 import { errorCodes, sampleRequest } from './sample-request.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
@@ -26,11 +26,11 @@ describe('a request to the controller with a timeout of 0 ms or less', () => {
     async (_name, handler) => {
       const { request, minVersion, maxVersion } = handler;
       for (const port of [broker.port, broker.controllerPort]) {
-        const client = await RawClient.connect(port);
+        const client = await WireClient.open(port);
         for (let version = minVersion; version <= maxVersion; version++) {
           for (const timeoutMs of [0, -1]) {
             const body = { ...sampleRequest(request, version, TOPIC_ID), timeoutMs } as Input<Message>;
-            const answer = await client.ask(handler, version, body);
+            const answer = await client.send(handler, version, body);
             expect(answer).toBeDefined();
             expect(errorCodes(answer), `version ${version}`).not.toContain(Errors.REQUEST_TIMED_OUT);
           }

@@ -5,17 +5,16 @@ import { PlainClient } from '../../../../src/common/security/sasl/plain.ts';
 import type { SaslClient } from '../../../../src/common/security/sasl/sasl-mechanism.ts';
 import { ScramClient } from '../../../../src/common/security/sasl/scram.ts';
 import { ScramPassword, scramMechanism } from '../../../../src/common/security/sasl/scram-credential.ts';
-import { RawClient } from './raw-client.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 
 /** Connects and logs in. Rejects with the text of the refusal. */
 export async function logIn(port: number, mechanism: string, login: SaslClient): Promise<LoggedIn> {
-  const client = await RawClient.connect(port);
+  const client = await WireClient.open(port);
   try {
-    await client.ask(SASL_HANDSHAKE, 1, { mechanism });
+    await client.send(SASL_HANDSHAKE, 1, { mechanism });
     let authBytes: Buffer | undefined = login.initialResponse();
     for (;;) {
-      const answer = await client.ask(SASL_AUTHENTICATE, 2, { authBytes });
-      if (answer === undefined) throw new Error('the connection was closed');
+      const answer = await client.send(SASL_AUTHENTICATE, 2, { authBytes });
       const { errorCode, errorMessage } = answer;
       if (errorCode !== Errors.NONE) throw new Error(errorMessage ?? errorName(errorCode));
       authBytes = login.evaluateChallenge(answer.authBytes);
@@ -28,12 +27,12 @@ export async function logIn(port: number, mechanism: string, login: SaslClient):
 }
 
 export interface LoggedIn {
-  readonly client: RawClient;
+  readonly client: WireClient;
   /** Of the session; 0 for no end. */
   readonly lifetimeMs: number;
 }
 
-export async function logInByPlain(port: number, user: string, password: string): Promise<RawClient> {
+export async function logInByPlain(port: number, user: string, password: string): Promise<WireClient> {
   return (await logIn(port, 'PLAIN', new PlainClient(user, password))).client;
 }
 

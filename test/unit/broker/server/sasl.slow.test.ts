@@ -17,8 +17,8 @@ import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts
 import { runOdradek } from '../../../../src/programs/tools/odradek/odradek-command.ts';
 import type { ToolContext } from '../../../../src/programs/tools/frame/tool-context.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
-import { framed } from './fake-network.ts';
-import { askOnce, RawClient } from './raw-client.ts';
+import { framed } from '../../../support/wire/frames.ts';
+import { sendOnce, WireClient } from '../../../support/wire/wire-client.ts';
 
 /* Logins of kafkajs, over real sockets. */
 
@@ -63,7 +63,7 @@ async function alter(request: {
   upsertions?: ReturnType<typeof upsertion>[];
 }) {
   const body = { deletions: [], upsertions: [], ...request };
-  const answer = await askOnce(broker.port, ALTER_USER_SCRAM_CREDENTIALS, 0, body);
+  const answer = await sendOnce(broker.port, ALTER_USER_SCRAM_CREDENTIALS, 0, body);
   return answer.results;
 }
 
@@ -120,17 +120,17 @@ describe('kafkajs', () => {
 });
 
 test('a client of old logs in by SCRAM with messages that have no header', async () => {
-  const client = await RawClient.connect(broker.portOf('CLIENTS'));
-  expect((await client.ask(SASL_HANDSHAKE, 0, { mechanism: 'SCRAM-SHA-256' }))?.errorCode).toBe(0);
+  const client = await WireClient.open(broker.portOf('CLIENTS'));
+  expect((await client.send(SASL_HANDSHAKE, 0, { mechanism: 'SCRAM-SHA-256' })).errorCode).toBe(0);
   const mechanism = scramMechanism('SCRAM-SHA-256')!;
   const scram = new ScramClient(mechanism, 'bob', new ScramPassword(mechanism, "bob's secret"), 'nonce');
   let message: Buffer | undefined = scram.initialResponse();
   while (message !== undefined) {
-    client.send(framed(message));
+    client.writeBytes(framed(message));
     message = scram.evaluateChallenge((await client.receive())!);
   }
-  const answer = await client.ask(METADATA, 1, { topics: null });
-  expect(answer?.topics.map(({ name }) => name)).toContain('events');
+  const answer = await client.send(METADATA, 1, { topics: null });
+  expect(answer.topics.map(({ name }) => name)).toContain('events');
   client.close();
 });
 
@@ -140,7 +140,7 @@ test('users of PLAIN come and go while the broker runs', async () => {
   const set = (value: string) => {
     const configs = [{ name: 'listener.name.clients.plain.sasl.jaas.config', configOperation: 0, value }];
     const resources = [{ resourceType: 4, resourceName: '1', configs }];
-    return askOnce(broker.port, INCREMENTAL_ALTER_CONFIGS, 1, { resources, validateOnly: false });
+    return sendOnce(broker.port, INCREMENTAL_ALTER_CONFIGS, 1, { resources, validateOnly: false });
   };
   expect((await set(`${LOGIN} user_alice="a secret" user_frank="new";`)).responses[0]!.errorCode).toBe(0);
   expect(await topicsFor(frank)).toEqual(['events']);

@@ -33,14 +33,14 @@ import { startProxy } from '../../../support/mock-proxy.ts';
 import { projectRoot } from '../../../support/project.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { AUDIENCE, ISSUER, type TokenClaims, TokenIssuer } from '../../../support/token-issuer.ts';
-import { RawClient } from './raw-client.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 import { logIn, logInByPlain, logInByScram } from './sasl-login.ts';
 
 /* Every security key has a row in KEYS. A key that restricts clients has a client that only its value keeps out. */
 
 /** Keys of a node. Names in capitals are its variables. */
 type Settings = Readonly<Record<string, string>>;
-type Client = (broker: TestBroker) => Promise<RawClient>;
+type Client = (broker: TestBroker) => Promise<WireClient>;
 type Row = (key: string) => void | Promise<void>;
 
 const folder = mkdtempSync(join(tmpdir(), 'odradek-security-keys-'));
@@ -173,7 +173,7 @@ const tls =
       ...options,
     });
     await once(socket, 'secureConnect');
-    return new RawClient(socket);
+    return new WireClient(socket);
   };
 const certificate = tls({ key: identity.privateKey, cert: identity.certificate });
 const ticket: Client = async broker =>
@@ -181,10 +181,10 @@ const ticket: Client = async broker =>
 const idle: Client = async broker => await setTimeout(5, await password()(broker));
 const delegated: Client = async broker => {
   const owner = await password()(broker);
-  const made = (await owner.ask(CREATE_DELEGATION_TOKEN, 2, {
+  const made = await owner.send(CREATE_DELEGATION_TOKEN, 2, {
     renewers: [],
     maxLifetimeMs: -1,
-  }))!;
+  });
   owner.close();
   const { services, controllerServices } = broker;
   await expect
@@ -226,7 +226,7 @@ async function outcomeOf(settings: Settings, client: Client): Promise<string> {
       timeoutMs: 60_000,
       validateOnly: true,
     };
-    const response = await connection.ask(CREATE_TOPICS, 4, request);
+    const response = await connection.trySend(CREATE_TOPICS, 4, request);
     connection.close();
     return response === undefined ? 'the connection was closed' : errorName(response.topics[0]!.errorCode);
   } catch (error) {
@@ -309,7 +309,7 @@ const KEYS: Readonly<Record<string, Row>> = {
   'listener.security.protocol.map': keepsOut(
     { ...PLAIN, ...nodeWith('PLAINTEXT') },
     nodeWith('SASL_PLAINTEXT')['listener.security.protocol.map']!,
-    broker => RawClient.connect(broker.portOf('APPS')),
+    broker => WireClient.open(broker.portOf('APPS')),
     CLOSED,
   ),
   'security.inter.broker.protocol': refuses(PLAIN, 'SSL', 'the listener among brokers, SSL'),
@@ -590,15 +590,15 @@ test('a right on the cluster does not bypass the module when a topic is deleted,
   const client = await password()(broker);
   const topicNames = ['Delete', 'other'];
   const topics = topicNames.map(name => ({ name, numPartitions: 1, replicationFactor: 1 }));
-  await client.ask(CREATE_TOPICS, 4, { topics, timeoutMs: 60_000 });
-  const deleted = await client.ask(DELETE_TOPICS, 3, {
+  await client.send(CREATE_TOPICS, 4, { topics, timeoutMs: 60_000 });
+  const deleted = await client.send(DELETE_TOPICS, 3, {
     topicNames,
     timeoutMs: 60_000,
   });
-  const asked = await client.ask(METADATA, 1, { topics: [{ name: 'Create' }] });
+  const asked = await client.send(METADATA, 1, { topics: [{ name: 'Create' }] });
   client.close();
   expect(
-    [...deleted!.responses, ...asked!.topics].map(each => `${each.name} ${errorName(each.errorCode)}`),
+    [...deleted.responses, ...asked.topics].map(each => `${each.name} ${errorName(each.errorCode)}`),
   ).toEqual(['other NONE', 'Delete TOPIC_AUTHORIZATION_FAILED', 'Create TOPIC_AUTHORIZATION_FAILED']);
 });
 

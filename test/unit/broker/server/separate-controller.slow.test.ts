@@ -9,7 +9,7 @@ import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messa
 import { DeadLetterChannel } from '../../../../src/broker/share-delivery/dead-letter-channel.ts';
 import { TestCluster } from '../../../support/test-cluster.ts';
 import { until } from '../../../support/until.ts';
-import { askOnce } from './raw-client.ts';
+import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 /** Node 1 is only a controller, and its file lacks the keys of the brokers 2, 3 and 4. */
 let cluster: TestCluster;
@@ -38,11 +38,11 @@ async function replicaCounts(name: string, of = cluster): Promise<number[]> {
 
 function askFor(name: string, of = cluster) {
   const request = { topics: [{ name }], allowAutoTopicCreation: true };
-  return askOnce(of.node(2).port, METADATA, 9, request);
+  return sendOnce(of.node(2).port, METADATA, 9, request);
 }
 
 async function create(name: string, numPartitions: number, replicationFactor: number): Promise<number> {
-  const answer = await askOnce(cluster.node(2).port, CREATE_TOPICS, 5, {
+  const answer = await sendOnce(cluster.node(2).port, CREATE_TOPICS, 5, {
     topics: [{ name, numPartitions, replicationFactor }],
     timeoutMs: 10_000,
   });
@@ -108,7 +108,7 @@ describe('dynamic configuration', () => {
         value,
       })),
     }));
-    const answer = await askOnce(port, INCREMENTAL_ALTER_CONFIGS, 1, {
+    const answer = await sendOnce(port, INCREMENTAL_ALTER_CONFIGS, 1, {
       resources,
     });
     return Object.fromEntries(
@@ -185,7 +185,7 @@ test('topics and partitions get three replicas while one of three brokers is sto
   await until('broker 4 is fenced', () => image().cluster.broker(4)!.fenced);
 
   expect(await create('meanwhile', 3, 3)).toBe(Errors.NONE);
-  const grown = await askOnce(cluster.node(2).port, CREATE_PARTITIONS, 2, {
+  const grown = await sendOnce(cluster.node(2).port, CREATE_PARTITIONS, 2, {
     topics: [{ name: 'meanwhile', count: 4, assignments: null }],
     timeoutMs: 10_000,
   });

@@ -14,7 +14,7 @@ import { WORKER_TASKS } from '../../../../src/broker/server/wiring/worker-tasks.
 import type { TestNode } from '../../../support/test-cluster.ts';
 import { runTool } from '../../../support/tool-runner.ts';
 import { until } from '../../../support/until.ts';
-import { RawClient } from './raw-client.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 
 /** Older than the default retention of seven days. */
 const OLD_TIMESTAMP = 1_600_000_000_000;
@@ -85,14 +85,14 @@ export async function createFilledTopic(node: TestNode, topic: string, ...config
 export async function produceOld(node: TestNode, topic: string): Promise<number> {
   const record = { timestamp: OLD_TIMESTAMP, key: Buffer.from('key'), value: Buffer.alloc(600) };
   const records = new RecordBatchBuilder({}).append(record).build();
-  const client = await RawClient.connect(node.port);
-  const answer = await client.ask(PRODUCE, 9, {
+  const client = await WireClient.open(node.port);
+  const answer = await client.send(PRODUCE, 9, {
     acks: -1,
     timeoutMs: 5000,
     topicData: [{ name: topic, partitionData: [{ index: 0, records }] }],
   });
   client.close();
-  return answer!.responses[0]!.partitionResponses[0]!.errorCode;
+  return answer.responses[0]!.partitionResponses[0]!.errorCode;
 }
 
 export function logOf(node: TestNode, topic: string) {

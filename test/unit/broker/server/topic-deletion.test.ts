@@ -6,24 +6,24 @@ import { FETCH } from '../../../../src/common/protocol/messages/01-fetch.ts';
 import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
 import { DELETE_TOPICS } from '../../../../src/common/protocol/messages/20-delete-topics.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
-import { RawClient } from './raw-client.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 import { sampleRecords } from './sample-request.ts';
 
 let broker: TestBroker;
-const clients: RawClient[] = [];
+const clients: WireClient[] = [];
 
 afterEach(async () => {
   for (const client of clients.splice(0)) client.close();
   await broker.close();
 });
 
-async function connect(): Promise<RawClient> {
-  const client = await RawClient.connect(broker.port);
+async function connect(): Promise<WireClient> {
+  const client = await WireClient.open(broker.port);
   clients.push(client);
   return client;
 }
 
-async function createTopic(client: RawClient): Promise<string> {
+async function createTopic(client: WireClient): Promise<string> {
   const topics = [
     {
       name: 'orders',
@@ -32,29 +32,29 @@ async function createTopic(client: RawClient): Promise<string> {
       configs: [{ name: 'file.delete.delay.ms', value: '300' }],
     },
   ];
-  const answer = await client.ask(CREATE_TOPICS, 7, {
+  const answer = await client.send(CREATE_TOPICS, 7, {
     topics,
     timeoutMs: 5000,
   });
-  expect(answer!.topics[0]!.errorCode).toBe(Errors.NONE);
-  return answer!.topics[0]!.topicId;
+  expect(answer.topics[0]!.errorCode).toBe(Errors.NONE);
+  return answer.topics[0]!.topicId;
 }
 
-async function produce(client: RawClient, topicId: string) {
+async function produce(client: WireClient, topicId: string) {
   const topicData = [{ topicId, partitionData: [{ index: 0, records: sampleRecords() }] }];
-  const answer = await client.ask(PRODUCE, 13, {
+  const answer = await client.send(PRODUCE, 13, {
     acks: -1,
     timeoutMs: 5000,
     topicData,
   });
-  return answer!.responses[0]!.partitionResponses[0]!;
+  return answer.responses[0]!.partitionResponses[0]!;
 }
 
-async function fetch(client: RawClient, topicId: string, fetchOffset: number, maxWaitMs: number) {
+async function fetch(client: WireClient, topicId: string, fetchOffset: number, maxWaitMs: number) {
   const topics = [{ topicId, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1_000_000 }] }];
   const body = { maxWaitMs, minBytes: 1, maxBytes: 1_000_000, topics };
-  const answer = await client.ask(FETCH, 17, body);
-  return answer!.responses[0]!.partitions[0]!;
+  const answer = await client.send(FETCH, 17, body);
+  return answer.responses[0]!.partitions[0]!;
 }
 
 /** The directories of the topic's partitions. */
@@ -82,8 +82,8 @@ test('a topic deleted while it is read and written ends both, and one of its nam
       answer = await fetch(consumer, oldId, Number(answer.highWatermark), 60_000);
     return answer.errorCode;
   })();
-  const deleted = await admin.ask(DELETE_TOPICS, 6, deletion);
-  expect(deleted!.responses[0]!.errorCode).toBe(Errors.NONE);
+  const deleted = await admin.send(DELETE_TOPICS, 6, deletion);
+  expect(deleted.responses[0]!.errorCode).toBe(Errors.NONE);
   const newId = await createTopic(admin);
   expect(newId).not.toBe(oldId);
   expect([Errors.UNKNOWN_TOPIC_ID, Errors.UNKNOWN_TOPIC_OR_PARTITION]).toContain(await reading);
@@ -105,8 +105,8 @@ test('the files of a deleted topic stay for file.delete.delay.ms under a name th
   broker = await TestBroker.start({ properties: { 'log.segment.delete.delay.ms': '600000' } });
   const client = await connect();
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-  await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+  await client.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   const deletion = { topics: [{ name: 'orders' }], timeoutMs: 5_000 };
-  await client.ask(DELETE_TOPICS, 6, deletion);
+  await client.send(DELETE_TOPICS, 6, deletion);
   expect(directories()).toEqual([expect.stringMatching(/^orders-0\.[0-9a-f]{32}-delete$/)]);
 });

@@ -12,14 +12,14 @@ import type { RecordBatchOptions } from '../../../../src/common/record/record-ba
 import { batchOf } from '../log/log-fixture.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { untilPasses } from '../../../support/until.ts';
-import { framed, requestFrame, responseBody } from './fake-network.ts';
-import { RawClient } from './raw-client.ts';
+import { framed, requestFrame, responseBody } from '../../../support/wire/frames.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 
 const LAST_VERSION = 12;
 
 describe('Produce of transactional records', () => {
   let broker: TestBroker;
-  let client: RawClient;
+  let client: WireClient;
   let asked: TransactionVerification[] = [];
   let answers: ((codes: readonly number[]) => void)[] = [];
   let producerId = 0;
@@ -34,15 +34,15 @@ describe('Produce of transactional records', () => {
     };
     const retry = () => ({ backoffMs: 20, forMs: 100 });
     Reflect.set(replicaManager, 'transactionalAppends', new TransactionalAppends(runtime, { verify }, retry));
-    const admin = await RawClient.connect(broker.port);
+    const admin = await WireClient.open(broker.port);
     const topics = [{ name: 'orders', numPartitions: 2, replicationFactor: 1 }];
-    await admin.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+    await admin.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     admin.close();
     await untilPasses(() => expect(replicaManager.partition('orders', 1)?.isLeader).toBe(true));
   });
 
   beforeEach(async () => {
-    client = await RawClient.connect(broker.port);
+    client = await WireClient.open(broker.port);
     asked = [];
     answers = [];
     producerId++;
@@ -73,15 +73,15 @@ describe('Produce of transactional records', () => {
   const told = (answer: ProduceResponse | undefined) =>
     answer!.responses.flatMap(({ partitionResponses }) => partitionResponses.map(each => each.errorCode));
 
-  const ask = (version: number, request: ReturnType<typeof body>) => client.ask(PRODUCE, version, request);
+  const ask = (version: number, request: ReturnType<typeof body>) => client.send(PRODUCE, version, request);
 
   it('appends five requests in flight in the order of their arrival, although the first is verified', async () => {
     const before = endOffset(0);
-    const other = await RawClient.connect(broker.port);
-    client.send(...[0, 1, 2, 3, 4].map(at => frame(LAST_VERSION, 100 + at, at)));
+    const other = await WireClient.open(broker.port);
+    client.writeBytes(...[0, 1, 2, 3, 4].map(at => frame(LAST_VERSION, 100 + at, at)));
     await untilPasses(() => expect(asked).toHaveLength(1));
     const plain = batchOf({ text: 'of nobody' });
-    const free = await other.ask(PRODUCE, LAST_VERSION, body(null, plain));
+    const free = await other.send(PRODUCE, LAST_VERSION, body(null, plain));
     expect(told(free)).toEqual([Errors.NONE]);
     expect(endOffset(0)).toBe(before + 1);
     answers[0]!([Errors.NONE]);
@@ -143,8 +143,8 @@ describe('Produce of transactional records', () => {
   });
 
   it('closes the connection if records with acks=0 cannot be verified', async () => {
-    const silent = await RawClient.connect(broker.port);
-    silent.send(requestFrame(ProduceRequest, LAST_VERSION, { ...body('pay', batch()), acks: 0 }));
+    const silent = await WireClient.open(broker.port);
+    silent.writeBytes(requestFrame(ProduceRequest, LAST_VERSION, { ...body('pay', batch()), acks: 0 }));
     await untilPasses(() => expect(asked).toHaveLength(1));
     answers[0]!([Errors.INVALID_TXN_STATE]);
     expect(await silent.receive()).toBeUndefined();

@@ -8,15 +8,15 @@ import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
 import { runTool } from '../../../support/tool-runner.ts';
 import { FLAWS, unreadableBatch } from '../../../support/unreadable-batches.ts';
 import { until, untilPasses } from '../../../support/until.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 import { keyedBatch } from '../log/cleaner/cleaner-fixture.ts';
-import { RawClient } from './raw-client.ts';
 
 /** The log has a good record at offset 0, then each flawed batch of three offsets followed by a good record. */
 const FLAWED_OFFSETS = FLAWS.map((_, index) => 1 + 4 * index);
 const END_OFFSET = 1 + 4 * FLAWS.length;
 
 let cluster: TestCluster;
-let client: RawClient;
+let client: WireClient;
 
 const run = (line: string) => runTool([...line.split(' '), '--bootstrap-server', cluster.node(1).bootstrap]);
 const logOf = (node: TestNode) => node.server.services?.logManager.getLog({ topic: 'orders', partition: 0 });
@@ -25,12 +25,12 @@ const good = () => keyedBatch([['key', 'good']], { timestamp: Date.now() });
 
 async function produce(records: Buffer): Promise<number> {
   const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
-  const answer = await client.ask(PRODUCE, 9, {
+  const answer = await client.send(PRODUCE, 9, {
     acks: -1,
     timeoutMs: 20_000,
     topicData,
   });
-  return answer!.responses[0]!.partitionResponses[0]!.errorCode;
+  return answer.responses[0]!.partitionResponses[0]!.errorCode;
 }
 
 beforeAll(async () => {
@@ -38,7 +38,7 @@ beforeAll(async () => {
   cluster = await TestCluster.start({ roles: ['broker,controller', 'broker'] });
   await run('kafka-topics --create --topic orders --replica-assignment 1:2');
   await until('the log exists', () => cluster.nodes.every(logOf));
-  client = await RawClient.connect(cluster.node(1).port);
+  client = await WireClient.open(cluster.node(1).port);
   await untilPasses(async () => expect(await produce(good())).toBe(Errors.NONE), { timeout: 20_000 });
   expect(await produce(unreadableBatch('is cut off', Date.now()))).toBe(Errors.INVALID_RECORD);
   await run(
@@ -115,7 +115,7 @@ test('a Fetch of an old format gets an error at such a batch, and records around
       { topic: 'orders', partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 500_000 }] },
     ];
     const request = { replicaId: -1, maxWaitMs: 0, minBytes: 0, maxBytes: 500_000, topics };
-    return (await client.ask(FETCH, 3, request))!.responses[0]!.partitions[0]!.errorCode;
+    return (await client.send(FETCH, 3, request)).responses[0]!.partitions[0]!.errorCode;
   };
   for (const [index, offset] of FLAWED_OFFSETS.entries()) {
     const isZstd = FLAWS[index] === 'expands to 8 GiB';

@@ -11,14 +11,14 @@ import { AcknowledgeType, RecordState } from '../../../../src/broker/share-deliv
 import { TestBroker } from '../../../support/test-broker.ts';
 import { runTool } from '../../../support/tool-runner.ts';
 import { untilPasses } from '../../../support/until.ts';
-import { RawClient } from '../server/raw-client.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 
 /* Share groups over real sockets, on a broker with its own share coordinator. */
 
 const GROUP = 'workers';
 
 let broker: TestBroker;
-let admin: RawClient;
+let admin: WireClient;
 let topicId = '';
 
 beforeAll(async () => {
@@ -31,19 +31,19 @@ beforeAll(async () => {
       'quota.window.size.seconds': '60',
     },
   });
-  admin = await RawClient.connect(broker.port);
+  admin = await WireClient.open(broker.port);
   const topics = [{ name: 'jobs', numPartitions: 1, replicationFactor: 1 }];
-  await admin.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+  await admin.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   const configs = Object.entries({ 'share.auto.offset.reset': 'earliest', 'share.key.order.enable': 'true' });
   const resource = {
     resourceType: ConfigResourceType.GROUP,
     resourceName: GROUP,
     configs: configs.map(([name, value]) => ({ name, value, configOperation: 0 })),
   };
-  const altered = await admin.ask(INCREMENTAL_ALTER_CONFIGS, 1, {
+  const altered = await admin.send(INCREMENTAL_ALTER_CONFIGS, 1, {
     resources: [resource],
   });
-  expect(altered?.responses[0]?.errorCode).toBe(Errors.NONE);
+  expect(altered.responses[0]?.errorCode).toBe(Errors.NONE);
   const { metadata, replicaManager, shareStatePersister } = broker.services;
   await untilPasses(() => expect(replicaManager.partition('jobs', 0)?.isLeader).toBe(true), {
     timeout: 10_000,
@@ -72,34 +72,34 @@ async function produce(...keys: string[]): Promise<void> {
   const builder = new RecordBatchBuilder();
   for (const key of keys)
     builder.append({ timestamp: Date.now(), key: Buffer.from(key), value: Buffer.from('job') });
-  const answer = await admin.ask(PRODUCE, 12, {
+  const answer = await admin.send(PRODUCE, 12, {
     acks: -1,
     timeoutMs: 5_000,
     topicData: [{ name: 'jobs', partitionData: [{ index: 0, records: builder.build() }] }],
   });
-  expect(answer?.responses[0]?.partitionResponses[0]?.errorCode).toBe(Errors.NONE);
+  expect(answer.responses[0]?.partitionResponses[0]?.errorCode).toBe(Errors.NONE);
 }
 
 /** A member with a connection of its own. */
 class Member {
-  readonly client: RawClient;
+  readonly client: WireClient;
   private readonly memberId: string;
   private epoch = 0;
   /** The throttle time of the last answer. */
   throttleMs = 0;
 
-  private constructor(client: RawClient, memberId: string) {
+  private constructor(client: WireClient, memberId: string) {
     this.client = client;
     this.memberId = memberId;
   }
 
   static async connect(memberId: string): Promise<Member> {
-    return new Member(await RawClient.connect(broker.port), memberId);
+    return new Member(await WireClient.open(broker.port), memberId);
   }
 
   /** The offsets that it acquires, as ranges with their delivery count. */
   async fetch(version = 2, fields: object = {}): Promise<string[]> {
-    const answer = await this.client.ask(
+    const answer = await this.client.send(
       SHARE_FETCH,
       version,
       {
@@ -116,7 +116,7 @@ class Member {
       },
       this.memberId,
     );
-    if (answer?.errorCode !== Errors.NONE) return [`error ${answer?.errorCode}`];
+    if (answer.errorCode !== Errors.NONE) return [`error ${answer.errorCode}`];
     this.throttleMs = answer.throttleTimeMs;
     this.epoch++;
     return answer.responses.flatMap(({ partitions }) =>
@@ -132,7 +132,7 @@ class Member {
 
   async acknowledge(type: number, first: number, last = first): Promise<number | undefined> {
     const acknowledgementBatches = [{ firstOffset: first, lastOffset: last, acknowledgeTypes: [type] }];
-    const answer = await this.client.ask(
+    const answer = await this.client.send(
       SHARE_ACKNOWLEDGE,
       2,
       {
@@ -143,8 +143,8 @@ class Member {
       },
       this.memberId,
     );
-    this.throttleMs = answer?.throttleTimeMs ?? 0;
-    return answer?.responses[0]?.partitions[0]?.errorCode;
+    this.throttleMs = answer.throttleTimeMs ?? 0;
+    return answer.responses[0]?.partitions[0]?.errorCode;
   }
 }
 
@@ -260,10 +260,10 @@ it('retention keeps a record whose dead letter waits, and no earlier one', async
     [ConfigResourceType.GROUP, GROUP, 'errors.deadletterqueue.topic.name', 'dlq.jobs'],
     [ConfigResourceType.TOPIC, 'jobs', 'retention.bytes', '0'],
   ] as const) {
-    const altered = await admin.ask(INCREMENTAL_ALTER_CONFIGS, 1, {
+    const altered = await admin.send(INCREMENTAL_ALTER_CONFIGS, 1, {
       resources: [{ resourceType, resourceName, configs: [{ name, value, configOperation: 0 }] }],
     });
-    expect(altered?.responses[0]?.errorCode).toBe(Errors.NONE);
+    expect(altered.responses[0]?.errorCode).toBe(Errors.NONE);
   }
   await untilPasses(() => expect(log.config.retentionBytes).toBe(0), { timeout: 10_000 });
   log.deleteOldSegments();

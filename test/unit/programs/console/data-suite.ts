@@ -9,7 +9,7 @@ import { AcknowledgeType, ShareConsumer } from '../../../../src/common/client/co
 import { ProducerTransaction } from '../../../../src/common/client/producer/producer-transaction.ts';
 import { RecordProducer } from '../../../../src/common/client/producer/record-producer.ts';
 import type { Change, Produce } from '../../../../src/programs/console/api.ts';
-import { BenchConnection } from '../../../bench/bench-connection.ts';
+import { openPingedClient } from '../../../bench/bench-connection.ts';
 import { consumerMember, settle, streamsThread } from '../../../faults/overload/large-groups.ts';
 import { ConsoleClient } from '../../../support/console-client.ts';
 import { springHeaders } from '../../../support/dead-letter-headers.ts';
@@ -500,7 +500,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
   describe('groups', () => {
     test('of all four kinds are listed and described', async () => {
       await filled('kinds', ['a', 'b']);
-      const connection = await BenchConnection.open(Number(bootstrap().split(':')[1]));
+      const connection = await openPingedClient(Number(bootstrap().split(':')[1]));
       onTestFinished(() => connection.close());
       const classic = new GroupMember(client, 'kind/../classic');
       await classic.join(['kinds']);

@@ -8,7 +8,7 @@ import {
   type ConsumerGroupHeartbeatRequest,
 } from '../../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
-import { RawClient } from '../../broker/server/raw-client.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 
 let cluster: Cluster;
 
@@ -32,8 +32,8 @@ function kafka(clientId: string): Kafka {
   return new Kafka({ brokers: [cluster.bootstrapServers], clientId, logLevel: logLevel.NOTHING, retry });
 }
 
-async function connect(): Promise<RawClient> {
-  const client = await RawClient.connect(cluster.brokers[0]!.port);
+async function connect(): Promise<WireClient> {
+  const client = await WireClient.open(cluster.brokers[0]!.port);
   onTestFinished(() => client.close());
   return client;
 }
@@ -97,13 +97,13 @@ describe('a consumer group', () => {
     let memberEpoch = 0;
     let owned: ConsumerGroupHeartbeatRequest['topicPartitions'] = [];
     const heartbeat = async () => {
-      const answer = await client.ask(CONSUMER_GROUP_HEARTBEAT, 1, {
+      const answer = await client.send(CONSUMER_GROUP_HEARTBEAT, 1, {
         ...{ groupId, memberId, memberEpoch, rebalanceTimeoutMs: 100_000 },
         ...{ subscribedTopicNames: ['orders'], topicPartitions: owned },
       });
-      if (answer!.errorCode !== Errors.NONE) return { errorCode: answer!.errorCode };
-      memberEpoch = answer!.memberEpoch;
-      owned = answer!.assignment!.topicPartitions;
+      if (answer.errorCode !== Errors.NONE) return { errorCode: answer.errorCode };
+      memberEpoch = answer.memberEpoch;
+      owned = answer.assignment!.topicPartitions;
       return { partitions: owned.flatMap(({ partitions }) => partitions).length };
     };
     return heartbeat;
@@ -135,14 +135,14 @@ test('a share group is refused', async () => {
   const client = await connect();
   const request = { groupId: 'jobs', memberId: 'alice', memberEpoch: 0, subscribedTopicNames: ['absent'] };
   await expect
-    .poll(() => client.ask(SHARE_GROUP_HEARTBEAT, 1, request))
+    .poll(() => client.send(SHARE_GROUP_HEARTBEAT, 1, request))
     .toMatchObject({ errorCode: Errors.NONE });
   await expect(cluster.rebalance('jobs')).rejects.toThrow('neither a classic group nor a consumer group');
 });
 
 test('a slow broker answers its clients late, until that is ended', async () => {
   const [broker] = cluster.brokers;
-  const ask = async () => (await connect()).ask(API_VERSIONS, 0, {});
+  const ask = async () => (await connect()).send(API_VERSIONS, 0, {});
   broker!.slowDown(300);
   const startMs = performance.now();
   await ask();

@@ -9,11 +9,11 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
 import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import { RawClient } from '../../broker/server/raw-client.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { projectRoot } from '../../../support/project.ts';
 import { type CommandResult, runCommand } from '../../../support/run-command.ts';
 import { builtFile } from '../../../support/built-program.ts';
+import { WireClient } from '../../../support/wire/wire-client.ts';
 
 const PROGRAM = builtFile('programs/tools/odradek.js');
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';
@@ -272,12 +272,12 @@ describe('the odradek command', () => {
         name,
       );
       const port = Number(/"PLAINTEXT":(\d+)/.exec(output())![1]);
-      const client = await RawClient.connect(port);
+      const client = await WireClient.open(port);
       const root = { resourceType: ConfigResourceType.BROKER_LOGGER, resourceName: '1' };
-      const shown = await client.ask(DESCRIBE_CONFIGS, 4, {
+      const shown = await client.send(DESCRIBE_CONFIGS, 4, {
         resources: [{ ...root, configurationKeys: ['root'] }],
       });
-      await client.ask(INCREMENTAL_ALTER_CONFIGS, 1, {
+      await client.send(INCREMENTAL_ALTER_CONFIGS, 1, {
         resources: [{ ...root, configs: [{ name: 'root', configOperation: 0, value: 'ERROR' }] }],
       });
       client.close();
@@ -286,7 +286,7 @@ describe('the odradek command', () => {
       expect(await ended).toBe(0);
       expect(output()).not.toContain('"msg":"stopped"');
       expect(output().includes('"level":"debug"')).toBe(name === 'debug');
-      return shown!.results[0]!.configs[0]!.value!;
+      return shown.results[0]!.configs[0]!.value!;
     };
     expect(await level('debug')).toBe('DEBUG');
     expect(await level('info')).toBe('INFO');

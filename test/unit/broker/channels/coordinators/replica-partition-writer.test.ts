@@ -9,7 +9,7 @@ import { ReplicaPartitionWriter } from '../../../../../src/broker/channels/coord
 import { batchOf } from '../../log/log-fixture.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { untilPasses } from '../../../../support/until.ts';
-import { RawClient } from '../../server/raw-client.ts';
+import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 const STATE = { topic: 'state', partition: 0 };
 
@@ -22,9 +22,9 @@ describe('what a coordinator writes in transactions', () => {
 
   beforeAll(async () => {
     broker = await TestBroker.start();
-    const client = await RawClient.connect(broker.port);
+    const client = await WireClient.open(broker.port);
     const topics = [{ name: 'state', numPartitions: 1, replicationFactor: 1 }];
-    await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+    await client.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     client.close();
     await untilPasses(() =>
       expect(broker.services.replicaManager.partition('state', 0)?.isLeader).toBe(true),

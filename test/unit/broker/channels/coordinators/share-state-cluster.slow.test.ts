@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
 import { TestCluster, type TestNode } from '../../../../support/test-cluster.ts';
 import { until } from '../../../../support/until.ts';
-import { askOnce } from '../../server/raw-client.ts';
+import { sendOnce } from '../../../../support/wire/wire-client.ts';
 
 const PARTITIONS = [0, 1, 2, 3, 4, 5, 6, 7, 8];
 const ROLES = ['broker,controller', 'broker,controller', 'broker,controller'] as const;
@@ -13,7 +13,7 @@ test('a broker finds the state of share groups wherever it is, also after a coor
   try {
     const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
     const topic = { name: 't', numPartitions: PARTITIONS.length, replicationFactor: 1 };
-    const { topics } = await askOnce(first.port, CREATE_TOPICS, 7, { topics: [topic], timeoutMs: 10_000 });
+    const { topics } = await sendOnce(first.port, CREATE_TOPICS, 7, { topics: [topic], timeoutMs: 10_000 });
     const topicId = topics[0]!.topicId!;
     const knowsTopic = (node: TestNode) => node.server.metadata()?.topics.topicById(topicId) !== undefined;
     await until('every broker knows the topic', () => cluster.nodes.every(knowsTopic));

@@ -21,7 +21,8 @@ import type { Input, Message } from '../../../../../src/common/protocol/schema.t
 import type { Runtime } from '../../../../../src/common/runtime/runtime.ts';
 import type { IfLate } from '../../../../../src/broker/channels/leader/leader-channel.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { FakeSocket, framed } from '../../server/fake-network.ts';
+import { framed } from '../../../../support/wire/frames.ts';
+import { FakeSocket } from '../../server/fake-network.ts';
 import { channelOf, imageOf, TIMEOUT_MS } from './fake-leaders.ts';
 
 const TOPIC = 'dHR0dHR0dHR0dHR0dHR0dA';

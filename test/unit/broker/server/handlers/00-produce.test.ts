@@ -12,8 +12,8 @@ import { produceHandler } from '../../../../../src/broker/server/handlers/00-pro
 import { batchOf } from '../../log/log-fixture.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { untilPasses } from '../../../../support/until.ts';
-import { framed, requestFrame, responseBody } from '../fake-network.ts';
-import { RawClient } from '../raw-client.ts';
+import { framed, requestFrame, responseBody } from '../../../../support/wire/frames.ts';
+import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 const INTERNAL_TOPICS = ['__consumer_offsets', '__transaction_state', '__share_group_state'];
 const FIRST_VERSION_BY_ID = 13;
@@ -21,9 +21,9 @@ const FIRST_VERSION_BY_ID = 13;
 describe('Produce of a batch that compresses well', () => {
   test('is accepted, and answered before the requests behind it on the connection', async () => {
     const broker = await TestBroker.start();
-    const client = await RawClient.connect(broker.port);
+    const client = await WireClient.open(broker.port);
     const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-    await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+    await client.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     await untilPasses(() =>
       expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true),
     );
@@ -36,7 +36,7 @@ describe('Produce of a batch that compresses well', () => {
       const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
       return requestFrame(ProduceRequest, 9, { acks: -1, timeoutMs: 5_000, topicData }, correlationId);
     };
-    client.send(frameOf(batchOf({}), 1), frameOf(large, 2), frameOf(batchOf({}), 3));
+    client.writeBytes(frameOf(batchOf({}), 1), frameOf(large, 2), frameOf(batchOf({}), 3));
     const offsets: unknown[] = [];
     for (let i = 0; i < 3; i++) {
       const answer = responseBody(ProduceResponse, 9, framed((await client.receive())!));
@@ -61,19 +61,19 @@ test.each([
   const broker = await TestBroker.start({
     interceptRequest: (_, api) => (api === 'Produce' ? faults.pop() : undefined),
   });
-  const send = async (client: RawClient, baseSequence: number) => {
+  const send = async (client: WireClient, baseSequence: number) => {
     const records = batchOf({ producerId: 1, producerEpoch: 0, baseSequence });
     const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
-    client.send(requestFrame(ProduceRequest, 9, { acks: -1, timeoutMs: 5_000, topicData }, 1));
+    client.writeBytes(requestFrame(ProduceRequest, 9, { acks: -1, timeoutMs: 5_000, topicData }, 1));
     const answer = await client.receive();
     return answer
       ? responseBody(ProduceResponse, 9, framed(answer)).responses[0]!.partitionResponses[0]
       : 'closed';
   };
-  const [first, second] = [await RawClient.connect(broker.port), await RawClient.connect(broker.port)];
+  const [first, second] = [await WireClient.open(broker.port), await WireClient.open(broker.port)];
   expect(await send(first, 0)).toMatchObject({ errorCode: fault ?? Errors.UNKNOWN_TOPIC_OR_PARTITION });
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-  await second.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+  await second.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   await untilPasses(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));
   expect(await send(first, 1)).toBe('closed');
   expect([await send(second, 0), await send(second, 1)]).toMatchObject([
@@ -86,11 +86,11 @@ test.each([
 
 describe('Produce to an internal topic', () => {
   let broker: TestBroker;
-  let client: RawClient;
+  let client: WireClient;
 
   beforeAll(async () => {
     broker = await TestBroker.start();
-    client = await RawClient.connect(broker.port);
+    client = await WireClient.open(broker.port);
   });
 
   afterAll(async () => {
@@ -112,8 +112,8 @@ describe('Produce to an internal topic', () => {
       timeoutMs: 5_000,
       topicData: [{ ...named, partitionData: [{ index: 0, records }] }],
     };
-    const answer = await client.ask(PRODUCE, version, body, clientId);
-    return answer!.responses[0]!.partitionResponses[0]!;
+    const answer = await client.send(PRODUCE, version, body, clientId);
+    return answer.responses[0]!.partitionResponses[0]!;
   }
 
   test('is UNKNOWN_TOPIC_OR_PARTITION while the topic does not exist', async () => {
@@ -128,7 +128,7 @@ describe('Produce to an internal topic', () => {
       numPartitions: 1,
       replicationFactor: 1,
     }));
-    await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+    await client.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     const { replicaManager } = broker.services;
     for (const { name } of topics) {
       await untilPasses(() => expect(replicaManager.partition(name, 0)?.isLeader).toBe(true));

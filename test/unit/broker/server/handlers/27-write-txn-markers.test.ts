@@ -13,8 +13,8 @@ import type { BrokerServices } from '../../../../../src/broker/server/services/b
 import { writeTxnMarkers } from '../../../../../src/broker/server/handlers/27-write-txn-markers.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { untilPasses } from '../../../../support/until.ts';
+import { WireClient } from '../../../../support/wire/wire-client.ts';
 import { batchOf } from '../../log/log-fixture.ts';
-import { RawClient } from '../raw-client.ts';
 import { ask } from './handler-harness.ts';
 
 const LAST_VERSION = 2;
@@ -43,17 +43,17 @@ function told(answer: WriteTxnMarkersResponse | undefined): string[] {
 
 describe('WriteTxnMarkers', () => {
   let broker: TestBroker;
-  let client: RawClient;
+  let client: WireClient;
 
   beforeAll(async () => {
     broker = await TestBroker.start();
-    client = await RawClient.connect(broker.port);
+    client = await WireClient.open(broker.port);
     const topics = ['orders', 'two', '__consumer_offsets'].map(name => ({
       name,
       numPartitions: 2,
       replicationFactor: 1,
     }));
-    await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+    await client.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     await untilPasses(() => {
       expect(broker.services.replicaManager.partition('__consumer_offsets', 1)?.isLeader).toBe(true);
     });
@@ -74,7 +74,8 @@ describe('WriteTxnMarkers', () => {
     replica.appendAsLeader(batchOf(ids), 1, { verificationGuard: guard });
   }
 
-  const send = (version: number, ...markers: Marker[]) => client.ask(WRITE_TXN_MARKERS, version, { markers });
+  const send = (version: number, ...markers: Marker[]) =>
+    client.send(WRITE_TXN_MARKERS, version, { markers });
 
   const entry = (producerId: ProducerId, topic = 'orders', index = 0) =>
     partition(topic, index).log!.producerState.activeProducers.get(producerId)!;

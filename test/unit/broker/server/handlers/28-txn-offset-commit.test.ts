@@ -21,7 +21,7 @@ import type { BrokerServices } from '../../../../../src/broker/server/services/b
 import { txnOffsetCommit } from '../../../../../src/broker/server/handlers/28-txn-offset-commit.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { untilPasses } from '../../../../support/until.ts';
-import { RawClient } from '../raw-client.ts';
+import { WireClient } from '../../../../support/wire/wire-client.ts';
 import { ask } from './handler-harness.ts';
 
 /** The last that needs no coordinator of transactions here: from v5 on it is asked whatever the configuration. */
@@ -38,7 +38,7 @@ function told(answer: TxnOffsetCommitResponse | undefined): string[] {
 
 describe('TxnOffsetCommit', () => {
   let broker: TestBroker;
-  let client: RawClient;
+  let client: WireClient;
 
   beforeAll(async () => {
     broker = await TestBroker.start({
@@ -48,13 +48,13 @@ describe('TxnOffsetCommit', () => {
         'transaction.partition.verification.enable': 'false',
       },
     });
-    client = await RawClient.connect(broker.port);
+    client = await WireClient.open(broker.port);
     const topics = ['t', '__consumer_offsets'].map((name, i) => ({
       name,
       numPartitions: i === 0 ? 2 : 1,
       replicationFactor: 1,
     }));
-    await client.ask(CREATE_TOPICS, 7, {
+    await client.send(CREATE_TOPICS, 7, {
       topics,
       timeoutMs: 5000,
     });
@@ -74,7 +74,7 @@ describe('TxnOffsetCommit', () => {
     fields: Partial<Commit> = {},
   ): Promise<string[]> {
     const partitions = [{ partitionIndex: 0, committedOffset: offset, committedMetadata: null }];
-    const answer = await client.ask(TXN_OFFSET_COMMIT, version, {
+    const answer = await client.send(TXN_OFFSET_COMMIT, version, {
       transactionalId: 'txn',
       groupId: `g${producerId}`,
       producerId,
@@ -87,7 +87,7 @@ describe('TxnOffsetCommit', () => {
   }
 
   async function end(producerId: number, isCommit: boolean, fields: Partial<Marker> = {}): Promise<string> {
-    const answer = await client.ask(WRITE_TXN_MARKERS, 2, {
+    const answer = await client.send(WRITE_TXN_MARKERS, 2, {
       markers: [
         {
           producerId,
@@ -99,17 +99,17 @@ describe('TxnOffsetCommit', () => {
         },
       ],
     });
-    return errorName(answer!.markers[0]!.topics[0]!.partitions[0]!.errorCode);
+    return errorName(answer.markers[0]!.topics[0]!.partitions[0]!.errorCode);
   }
 
   /** The offset of partition 0 for who asks for stable ones, or the name of an error. */
   async function fetch(group: string, requireStable: boolean): Promise<unknown> {
     const topics = [{ name: 't', partitionIndexes: [0] }];
-    const answer = await client.ask(OFFSET_FETCH, 8, {
+    const answer = await client.send(OFFSET_FETCH, 8, {
       groups: [{ groupId: group, topics }],
       requireStable,
     });
-    const [found] = answer!.groups;
+    const [found] = answer.groups;
     if (found!.errorCode !== Errors.NONE) return errorName(found!.errorCode);
     const { errorCode, committedOffset } = found!.topics[0]!.partitions[0]!;
     return errorCode === Errors.NONE ? committedOffset : errorName(errorCode);
@@ -239,7 +239,7 @@ describe('TxnOffsetCommit', () => {
     await commit(VERSION, 261, 3);
     client.close();
     await broker.restart();
-    client = await RawClient.connect(broker.port);
+    client = await WireClient.open(broker.port);
     await untilPasses(async () => expect(await stable('g260')).toBe(UNSTABLE), { timeout: 5000 });
     expect([await fetch('g260', false), await stable('g261'), await fetch('g261', false)]).toEqual([
       1,
@@ -254,7 +254,7 @@ describe('TxnOffsetCommit', () => {
 
 describe('TxnOffsetCommit with the coordinator of its transaction', () => {
   let broker: TestBroker;
-  let client: RawClient;
+  let client: WireClient;
   let topicId: string;
 
   beforeAll(async () => {
@@ -266,19 +266,19 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
         'transaction.state.log.min.isr': '1',
       },
     });
-    client = await RawClient.connect(broker.port);
+    client = await WireClient.open(broker.port);
     const topics = ['t', '__consumer_offsets'].map(name => ({
       name,
       numPartitions: 1,
       replicationFactor: 1,
     }));
-    const created = await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
-    topicId = created!.topics.find(({ name }) => name === 't')!.topicId;
+    const created = await client.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+    topicId = created.topics.find(({ name }) => name === 't')!.topicId;
     const key = { key: 'txn', keyType: 1 };
     await untilPasses(
       async () => {
-        const found = await client.ask(FIND_COORDINATOR, 2, key);
-        expect(found!.errorCode).toBe(Errors.NONE);
+        const found = await client.send(FIND_COORDINATOR, 2, key);
+        expect(found.errorCode).toBe(Errors.NONE);
       },
       { timeout: 5000 },
     );
@@ -293,9 +293,9 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
     const body = { transactionalId, transactionTimeoutMs: 60_000 };
     return untilPasses(
       async () => {
-        const answer = await client.ask(INIT_PRODUCER_ID, 4, body);
-        expect(errorName(answer!.errorCode)).toBe('NONE');
-        return { transactionalId, producerId: answer!.producerId, producerEpoch: answer!.producerEpoch };
+        const answer = await client.send(INIT_PRODUCER_ID, 4, body);
+        expect(errorName(answer.errorCode)).toBe('NONE');
+        return { transactionalId, producerId: answer.producerId, producerEpoch: answer.producerEpoch };
       },
       { timeout: 5000 },
     );
@@ -305,13 +305,13 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
     const topic = version >= 6 ? { topicId } : { name: 't' };
     const partitions = [{ partitionIndex: 0, committedOffset: version, committedMetadata: null }];
     const body = { groupId: group, memberId: '', topics: [{ ...topic, partitions }] };
-    return told(await client.ask(TXN_OFFSET_COMMIT, version, { ...body, ...ids } as Commit));
+    return told(await client.send(TXN_OFFSET_COMMIT, version, { ...body, ...ids } as Commit));
   }
 
   async function offsetOf(group: string): Promise<unknown> {
     const groups = [{ groupId: group, topics: [{ name: 't', partitionIndexes: [0] }] }];
-    const answer = await client.ask(OFFSET_FETCH, 8, { groups, requireStable: true });
-    const { errorCode, committedOffset } = answer!.groups[0]!.topics[0]!.partitions[0]!;
+    const answer = await client.send(OFFSET_FETCH, 8, { groups, requireStable: true });
+    const { errorCode, committedOffset } = answer.groups[0]!.topics[0]!.partitions[0]!;
     return errorCode === Errors.NONE ? committedOffset : errorName(errorCode);
   }
 
@@ -320,8 +320,8 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
     const group = `a${version}`;
     expect(await commit(version, group, ids)).toEqual(['NONE']);
     expect(await offsetOf(group)).toBe(UNSTABLE);
-    const ended = await client.ask(END_TXN, 5, { ...ids, committed: true });
-    expect(errorName(ended!.errorCode)).toBe('NONE');
+    const ended = await client.send(END_TXN, 5, { ...ids, committed: true });
+    expect(errorName(ended.errorCode)).toBe('NONE');
     await untilPasses(async () => expect(await offsetOf(group)).toBe(version), { timeout: 5000 });
     // A request that was under way on another connection (T8).
     expect(await commit(version, group, ids)).toEqual(['INVALID_PRODUCER_EPOCH']);
@@ -335,10 +335,10 @@ describe('TxnOffsetCommit with the coordinator of its transaction', () => {
     const ids = await begin(`added-${version}`);
     const group = `b${version}`;
     expect(await commit(version, group, ids)).toEqual([refusal]);
-    const added = await client.ask(ADD_OFFSETS_TO_TXN, 3, { ...ids, groupId: group });
-    expect(errorName(added!.errorCode)).toBe('NONE');
+    const added = await client.send(ADD_OFFSETS_TO_TXN, 3, { ...ids, groupId: group });
+    expect(errorName(added.errorCode)).toBe('NONE');
     expect(await commit(version, group, ids)).toEqual(['NONE']);
-    await client.ask(END_TXN, 4, { ...ids, committed: false });
+    await client.send(END_TXN, 4, { ...ids, committed: false });
     await untilPasses(async () => expect(await offsetOf(group)).toBe(-1), { timeout: 5000 });
   });
 });

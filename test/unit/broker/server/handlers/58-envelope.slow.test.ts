@@ -7,8 +7,8 @@ import { serializePrincipal } from '../../../../../src/broker/access/kafka-princ
 import { decodeResponse } from '../../../../../src/broker/server/network/request-codec.ts';
 import { TestCluster } from '../../../../support/test-cluster.ts';
 import { until } from '../../../../support/until.ts';
-import { requestFrame } from '../fake-network.ts';
-import { askOnce } from '../raw-client.ts';
+import { requestFrame } from '../../../../support/wire/frames.ts';
+import { sendOnce } from '../../../../support/wire/wire-client.ts';
 import { errorCodes, sampleRequest } from '../sample-request.ts';
 
 /** Apache Kafka answers these inside the envelope, and its admin client retries them. */
@@ -37,7 +37,7 @@ test.each(brokerHandlers.filter(({ forwarded }) => forwarded))(
     const standby = cluster.nodes.find(node => !node.isActiveController)!;
     const sample = sampleRequest(request, maxVersion, ZERO_UUID) as object;
     const body = VOTER_CHANGES.includes(name) ? { ...sample, clusterId: cluster.clusterId } : sample;
-    const { errorCode, responseData } = await askOnce(standby.server.port('CONTROLLER')!, ENVELOPE, 0, {
+    const { errorCode, responseData } = await sendOnce(standby.server.port('CONTROLLER')!, ENVELOPE, 0, {
       requestData: requestFrame(request, maxVersion, body, 7).subarray(4),
       requestPrincipal: serializePrincipal({ principal: 'User:admin', isTokenAuthenticated: false }),
       clientHostAddress: Buffer.from([127, 0, 0, 1]),

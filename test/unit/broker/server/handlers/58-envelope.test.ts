@@ -16,7 +16,7 @@ import type { RequestContext } from '../../../../../src/broker/server/network/re
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
 import { envelopeHandler } from '../../../../../src/broker/server/handlers/58-envelope.ts';
 import { serializePrincipal } from '../../../../../src/broker/access/kafka-principal.ts';
-import { requestFrame } from '../fake-network.ts';
+import { requestFrame } from '../../../../support/wire/frames.ts';
 import { ask } from './handler-harness.ts';
 
 let contexts: RequestContext[];

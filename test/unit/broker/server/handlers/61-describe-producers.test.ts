@@ -8,19 +8,19 @@ import { batchOf } from '../../log/log-fixture.ts';
 import { NOW_MS } from '../../../../support/manual-runtime.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { untilPasses } from '../../../../support/until.ts';
-import { RawClient } from '../raw-client.ts';
+import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 const WIDE = 2n ** 62n;
 
 describe('DescribeProducers', () => {
   let broker: TestBroker;
-  let client: RawClient;
+  let client: WireClient;
 
   beforeAll(async () => {
     broker = await TestBroker.start();
-    client = await RawClient.connect(broker.port);
+    client = await WireClient.open(broker.port);
     const topics = [{ name: 'orders', numPartitions: 2, replicationFactor: 1 }];
-    await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+    await client.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
     await untilPasses(() => expect(partition(1)?.isLeader).toBe(true));
   });
 
@@ -32,13 +32,13 @@ describe('DescribeProducers', () => {
   const partition = (index: number) => broker.services.replicaManager.partition('orders', index);
 
   const ask = (...topics: { name: string; partitionIndexes: number[] }[]) =>
-    client.ask(DESCRIBE_PRODUCERS, 0, { topics });
+    client.send(DESCRIBE_PRODUCERS, 0, { topics });
 
   it('tells the producers of a partition, their open transactions and who ended the last one', async () => {
     const idempotent = { producerId: 4, producerEpoch: 2, baseSequence: 0, count: 3, timestamp: NOW_MS };
     const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: batchOf(idempotent) }] }];
     const request = { transactionalId: null, acks: -1, timeoutMs: 5_000, topicData };
-    await client.ask(PRODUCE, 12, request);
+    await client.send(PRODUCE, 12, request);
     const leader = partition(0)!;
     const verificationGuard = leader.maybeStartTransactionVerification(WIDE, 7, 1, false);
     const open = { producerId: WIDE, producerEpoch: 1, baseSequence: 7, isTransactional: true };
@@ -77,7 +77,7 @@ describe('DescribeProducers', () => {
       topics,
       coordinatorEpoch: 9,
     };
-    await client.ask(WRITE_TXN_MARKERS, 1, { markers: [marker] });
+    await client.send(WRITE_TXN_MARKERS, 1, { markers: [marker] });
     const ended = (await ask({ name: 'orders', partitionIndexes: [0] }))!.topics[0]!.partitions[0]!;
     expect(ended.activeProducers[1]).toMatchObject({ coordinatorEpoch: 9, currentTxnStartOffset: -1 });
     expect(ended.activeProducers[1]!.lastSequence).toBe(7);

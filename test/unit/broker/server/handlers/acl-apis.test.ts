@@ -5,7 +5,7 @@ import { DESCRIBE_ACLS } from '../../../../../src/common/protocol/messages/29-de
 import { CREATE_ACLS } from '../../../../../src/common/protocol/messages/30-create-acls.ts';
 import { DELETE_ACLS } from '../../../../../src/common/protocol/messages/31-delete-acls.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
-import { askOnce } from '../raw-client.ts';
+import { sendOnce } from '../../../../support/wire/wire-client.ts';
 import { errorCodes } from '../sample-request.ts';
 
 const VERSIONS = [0, 1, 2, 3];
@@ -40,9 +40,9 @@ describe('without an authorizer', () => {
 
   test.each(VERSIONS)('ACLs are refused with SECURITY_DISABLED at version %i', async version => {
     for (const port of [broker.port, broker.controllerPort]) {
-      const described = await askOnce(port, DESCRIBE_ACLS, version, all);
-      const created = await askOnce(port, CREATE_ACLS, version, { creations: [acl, acl] });
-      const deleted = await askOnce(port, DELETE_ACLS, version, { filters: [all] });
+      const described = await sendOnce(port, DESCRIBE_ACLS, version, all);
+      const created = await sendOnce(port, CREATE_ACLS, version, { creations: [acl, acl] });
+      const deleted = await sendOnce(port, DELETE_ACLS, version, { filters: [all] });
       const codes = [described, created, deleted].flatMap(errorCodes);
       expect(codes).toEqual([1, 2, 3, 4].map(() => Errors.SECURITY_DISABLED));
     }
@@ -65,16 +65,16 @@ describe('with an authorizer', () => {
   });
 
   test.each(VERSIONS)('ACLs are created, listed and deleted at version %i', async version => {
-    const created = await askOnce(broker.port, CREATE_ACLS, version, { creations: [acl, acl] });
+    const created = await sendOnce(broker.port, CREATE_ACLS, version, { creations: [acl, acl] });
     expect(errorCodes(created)).toEqual([0, 0]);
-    const { resources } = await askOnce(broker.port, DESCRIBE_ACLS, version, all);
+    const { resources } = await sendOnce(broker.port, DESCRIBE_ACLS, version, all);
     const { principal, host, operation, permissionType } = acl;
     expect(resources).toMatchObject([
       { resourceType: 2, resourceName: 'orders', acls: [{ principal, host, operation, permissionType }] },
     ]);
-    const { filterResults } = await askOnce(broker.port, DELETE_ACLS, version, { filters: [all, all] });
+    const { filterResults } = await sendOnce(broker.port, DELETE_ACLS, version, { filters: [all, all] });
     expect(filterResults.map(({ matchingAcls }) => matchingAcls.length)).toEqual([1, 1]);
-    expect((await askOnce(broker.port, DESCRIBE_ACLS, version, all)).resources).toEqual([]);
+    expect((await sendOnce(broker.port, DESCRIBE_ACLS, version, all)).resources).toEqual([]);
   });
 
   test('their changes are in the audit log, with who made them', () => {
@@ -94,9 +94,9 @@ describe('with an authorizer', () => {
   });
 
   test('ACLs are there after a restart', async () => {
-    await askOnce(broker.port, CREATE_ACLS, 3, { creations: [acl] });
+    await sendOnce(broker.port, CREATE_ACLS, 3, { creations: [acl] });
     await broker.restart();
-    const { resources } = await askOnce(broker.port, DESCRIBE_ACLS, 3, all);
+    const { resources } = await sendOnce(broker.port, DESCRIBE_ACLS, 3, all);
     expect(resources.map(({ resourceName }) => resourceName)).toEqual(['orders']);
   });
 });

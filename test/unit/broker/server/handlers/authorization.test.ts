@@ -29,7 +29,7 @@ import type { AclOperation, ResourceType } from '../../../../../src/broker/acces
 import type { Handler } from '../../../../../src/broker/server/network/served-api.ts';
 import type { ListenerKind } from '../../../../../src/broker/server/network/request-context.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
-import { askOnce } from '../raw-client.ts';
+import { sendOnce } from '../../../../support/wire/wire-client.ts';
 import { errorCodes, sampleRequest } from '../sample-request.ts';
 import { ask } from './handler-harness.ts';
 
@@ -117,7 +117,7 @@ beforeAll(async () => {
     }
   }
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
-  await askOnce(broker.port, CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+  await sendOnce(broker.port, CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   topicId = broker.services.metadata().topics.topic('orders')!.id;
   const answer = await ask(createAcls, broker.controllerServices, CREATE_ACLS, 3, { creations });
   expect(new Set(errorCodes(answer))).toEqual(new Set([Errors.NONE]));
@@ -215,7 +215,7 @@ describe('a client that may describe one topic and one group', () => {
 
   beforeAll(async () => {
     const topics = ['orders', 'secret'].map(name => ({ name, numPartitions: 1, replicationFactor: 1 }));
-    await askOnce(broker.port, CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+    await sendOnce(broker.port, CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   });
 
   test('sees no other topic in lists, and is not told whether one that it names is there', async () => {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { heartbeatRefusals } from '../../../../interop/kafka-comparison/heartbeat-refusals.ts';
-import { WireClient } from '../../../../interop/kafka-comparison/wire-client.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
+import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 let broker: TestBroker;
 

@@ -15,7 +15,7 @@ import type { AuthorizingNode, Handler } from '../../../../../src/broker/server/
 import type { ListenerKind } from '../../../../../src/broker/server/network/request-context.ts';
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';
-import { requestFrame } from '../fake-network.ts';
+import { requestFrame } from '../../../../support/wire/frames.ts';
 
 /** The image that `records` give. */
 export function imageOf(...records: MetadataRecord[]): MetadataImage {

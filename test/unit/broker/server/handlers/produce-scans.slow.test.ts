@@ -15,10 +15,10 @@ import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime
 import type { Executor } from '../../../../../src/common/runtime/runtime.ts';
 import { WORKER_TASKS } from '../../../../../src/broker/server/wiring/worker-tasks.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
-import { framed, requestFrame, responseBody } from '../fake-network.ts';
-import { RawClient } from '../raw-client.ts';
 import { builtUrl } from '../../../../support/built-program.ts';
 import { untilPasses } from '../../../../support/until.ts';
+import { framed, requestFrame, responseBody } from '../../../../support/wire/frames.ts';
+import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 /** A runtime with the real worker threads of the built broker, which records the task of each result. */
 async function runtimeWithWorkers(finished: string[]): Promise<NodeRuntime> {
@@ -57,10 +57,10 @@ function withOneRecordMissing(records: Buffer): Buffer {
 test('batches of a producer keep their order when workers check some and the event loop checks the others', async () => {
   const finished: string[] = [];
   const broker = await TestBroker.start({ runtime: await runtimeWithWorkers(finished) });
-  const client = await RawClient.connect(broker.port);
+  const client = await WireClient.open(broker.port);
   const configs = [{ name: 'compression.type', value: 'gzip' }];
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, configs }];
-  await client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
+  await client.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5000 });
   await untilPasses(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));
 
   // To compress this value with gzip counts as enough work for a worker, however little load there was before.
@@ -77,7 +77,7 @@ test('batches of a producer keep their order when workers check some and the eve
     batches.push(batch(codec, sequence + 1, Buffer.from('short')));
     expected.push([Errors.INVALID_RECORD, -1], [0, sequence], [0, sequence + 1]);
   }
-  client.send(
+  client.writeBytes(
     ...batches.map((records, id) => {
       const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
       return requestFrame(ProduceRequest, 9, { acks: -1, timeoutMs: 30_000, topicData }, id);

@@ -7,7 +7,7 @@ import type { Input, Message } from '../../../../../src/common/protocol/schema.t
 import type { ListenerKind } from '../../../../../src/broker/server/network/request-context.ts';
 import { brokerHandlers, controllerHandlers } from '../../../../../src/broker/server/handlers/index.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
-import { askOnce, RawClient } from '../raw-client.ts';
+import { sendOnce, WireClient } from '../../../../support/wire/wire-client.ts';
 import { errorCodes, sampleRequest } from '../sample-request.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
@@ -36,10 +36,10 @@ describe('an API that is not served', () => {
     '%s on a %s listener is answered with %s at each version',
     async (_name, kind, _error, handler) => {
       const { request, minVersion, maxVersion, refusal } = handler;
-      const client = await RawClient.connect(portOf(kind));
+      const client = await WireClient.open(portOf(kind));
       for (let version = minVersion; version <= maxVersion; version++) {
         const body = sampleRequest(request, version, TOPIC_ID) as Input<Message>;
-        const answer = await client.ask(handler, version, body);
+        const answer = await client.send(handler, version, body);
         const codes = errorCodes(answer);
         expect(codes.length, `version ${version}`).toBeGreaterThan(0);
         expect(new Set(codes)).toEqual(new Set([refusal!.errorCode]));
@@ -55,7 +55,7 @@ describe('an API that is not served', () => {
   });
 
   test.each(KINDS)('is not advertised on a %s listener', async kind => {
-    const { apiKeys } = await askOnce(portOf(kind), API_VERSIONS, 5, {
+    const { apiKeys } = await sendOnce(portOf(kind), API_VERSIONS, 5, {
       clientSoftwareName: 'test',
       clientSoftwareVersion: '1',
     });

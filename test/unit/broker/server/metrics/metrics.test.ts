@@ -1,7 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestBroker } from '../../../../support/test-broker.ts';
-import { RawClient } from '../raw-client.ts';
+import { WireClient } from '../../../../support/wire/wire-client.ts';
 import { samplesOf, scrape } from './scrape.ts';
 
 /* One broker that publishes its metrics, with real clients. */
@@ -124,7 +124,7 @@ test('connections come and go in the metrics of their listener', async () => {
   const open = async () =>
     (await scrape(broker.metricsPort)).get(`kafka_server_socket_server_metrics_connection_count${labels}`)!;
   const before = await open();
-  const client = await RawClient.connect(broker.port);
+  const client = await WireClient.open(broker.port);
   await expect.poll(open).toBe(before + 1);
   client.socket.destroy();
   await expect.poll(open).toBe(before);

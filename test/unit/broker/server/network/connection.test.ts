@@ -21,7 +21,8 @@ import type { RequestContext } from '../../../../../src/broker/server/network/re
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { correlationIds, FakeSocket, framed, requestFrame, responseBody } from '../fake-network.ts';
+import { correlationIds, framed, requestFrame, responseBody } from '../../../../support/wire/frames.ts';
+import { FakeSocket } from '../fake-network.ts';
 
 interface Waiting {
   readonly context: RequestContext;

@@ -10,7 +10,8 @@ import { PRODUCE, ProduceRequest } from '../../../../../src/common/protocol/mess
 import { FETCH, FetchRequest } from '../../../../../src/common/protocol/messages/01-fetch.ts';
 import { HEARTBEAT, HeartbeatRequest } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { FakeSocket, requestFrame } from '../fake-network.ts';
+import { requestFrame } from '../../../../support/wire/frames.ts';
+import { FakeSocket } from '../fake-network.ts';
 
 const KIB = 1024;
 const CHUNK_BYTES = 8 * KIB;

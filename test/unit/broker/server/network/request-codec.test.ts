@@ -8,7 +8,7 @@ import {
   decodeResponse,
   encodeResponse,
 } from '../../../../../src/broker/server/network/request-codec.ts';
-import { requestFrame } from '../fake-network.ts';
+import { requestFrame } from '../../../../support/wire/frames.ts';
 import { sampleRequest } from '../sample-request.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';

@@ -31,8 +31,9 @@ import { RequestRouter } from '../../../../../src/broker/server/network/request-
 import { SaslListener } from '../../../../../src/broker/server/network/sasl-listener.ts';
 import { brokerConfig } from '../../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { framed, requestFrame, responseBody } from '../../../../support/wire/frames.ts';
 import { imageOf } from '../handlers/handler-harness.ts';
-import { FakeSocket, framed, requestFrame, responseBody } from '../fake-network.ts';
+import { FakeSocket } from '../fake-network.ts';
 
 const LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const KEYS = `sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256

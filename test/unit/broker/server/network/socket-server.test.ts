@@ -18,7 +18,8 @@ import {
 } from '../../../../../src/broker/server/network/socket-server.ts';
 import { LimitedLogger } from '../../../../../src/common/base/logger.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { FakeSocket, requestFrame } from '../fake-network.ts';
+import { requestFrame } from '../../../../support/wire/frames.ts';
+import { FakeSocket } from '../fake-network.ts';
 
 let runtime: ManualRuntime;
 let logger: MemoryLogger;

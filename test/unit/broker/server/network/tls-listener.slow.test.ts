@@ -16,7 +16,7 @@ import type { ToolContext } from '../../../../../src/programs/tools/frame/tool-c
 import { CertificateAuthority, type Issued } from '../../../../support/certificate-authority.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { untilPasses } from '../../../../support/until.ts';
-import { requestFrame } from '../fake-network.ts';
+import { requestFrame } from '../../../../support/wire/frames.ts';
 
 const authority = new CertificateAuthority();
 const hosts = ['localhost', '127.0.0.1'];

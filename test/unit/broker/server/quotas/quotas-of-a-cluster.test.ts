@@ -4,7 +4,7 @@ import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-cr
 import { DESCRIBE_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/48-describe-client-quotas.ts';
 import { ALTER_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import { TestCluster } from '../../../../support/test-cluster.ts';
-import { RawClient } from '../raw-client.ts';
+import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 let cluster: TestCluster;
 
@@ -16,28 +16,28 @@ afterAll(async () => {
   await cluster?.close();
 });
 
-function create(client: RawClient, version: number, name: string) {
+function create(client: WireClient, version: number, name: string) {
   const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
-  return client.ask(CREATE_TOPICS, version, { topics, timeoutMs: 5_000 }, 'maker');
+  return client.send(CREATE_TOPICS, version, { topics, timeoutMs: 5_000 }, 'maker');
 }
 
 it('a controller elsewhere counts a client by its name, and the broker it asks mutes it', async () => {
   const [, first, second] = cluster.nodes;
-  const admin = await RawClient.connect(first!.port);
+  const admin = await WireClient.open(first!.port);
   const entity = [{ entityType: 'client-id', entityName: 'maker' }];
   const ops = [{ key: 'controller_mutation_rate', value: 0.01, remove: false }];
-  const altered = await admin.ask(ALTER_CLIENT_QUOTAS, 1, {
+  const altered = await admin.send(ALTER_CLIENT_QUOTAS, 1, {
     entries: [{ entity, ops }],
     validateOnly: false,
   });
-  expect(altered!.entries[0]!.errorCode).toBe(0);
+  expect(altered.entries[0]!.errorCode).toBe(0);
   // Both brokers come to know of it.
   for (const { port } of [first!, second!]) {
-    const client = await RawClient.connect(port);
+    const client = await WireClient.open(port);
     const shown = async () => {
       const body = { components: [], strict: false };
-      const answer = await client.ask(DESCRIBE_CLIENT_QUOTAS, 1, body);
-      return answer!.entries!.map(({ values }) => values);
+      const answer = await client.send(DESCRIBE_CLIENT_QUOTAS, 1, body);
+      return answer.entries!.map(({ values }) => values);
     };
     await expect
       .poll(shown, { timeout: 10_000 })
@@ -45,13 +45,13 @@ it('a controller elsewhere counts a client by its name, and the broker it asks m
     client.close();
   }
   // What one broker passes on counts for what the other does.
-  const one = await RawClient.connect(first!.port);
+  const one = await WireClient.open(first!.port);
   expect(await create(one, 7, 'a')).toMatchObject({ throttleTimeMs: 0, topics: [{ errorCode: 0 }] });
-  const other = await RawClient.connect(second!.port);
+  const other = await WireClient.open(second!.port);
   const refused = await create(other, 7, 'b');
   expect(refused!.topics[0]!.errorCode).toBe(Errors.THROTTLING_QUOTA_EXCEEDED);
   expect(refused!.throttleTimeMs).toBeGreaterThan(50_000);
-  const old = await RawClient.connect(second!.port);
+  const old = await WireClient.open(second!.port);
   const taken = await create(old, 5, 'c');
   expect(taken!.topics[0]!.errorCode).toBe(0);
   expect(taken!.throttleTimeMs).toBeGreaterThan(refused!.throttleTimeMs);
@@ -59,8 +59,8 @@ it('a controller elsewhere counts a client by its name, and the broker it asks m
   let isAnswered = false;
   for (const client of [other, old]) void create(client, 7, 'd').then(() => (isAnswered = true));
   const topics = [{ name: 'e', numPartitions: 1, replicationFactor: 1 }];
-  const others = await RawClient.connect(second!.port);
-  const free = await others.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 }, 'somebody else');
+  const others = await WireClient.open(second!.port);
+  const free = await others.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 }, 'somebody else');
   expect(free).toMatchObject({ throttleTimeMs: 0, topics: [{ errorCode: 0 }] });
   expect(isAnswered).toBe(false);
   for (const client of [admin, one, other, old, others]) client.close();

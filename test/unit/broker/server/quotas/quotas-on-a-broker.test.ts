@@ -9,19 +9,19 @@ import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-cr
 import { ALTER_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
-import { RawClient } from '../raw-client.ts';
+import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 const VALUE_BYTES = 1_000;
 
 let broker: TestBroker;
-let admin: RawClient;
+let admin: WireClient;
 const logger = new MemoryLogger();
 
 beforeAll(async () => {
   broker = await TestBroker.start({ logger });
-  admin = await RawClient.connect(broker.port);
+  admin = await WireClient.open(broker.port);
   const topics = [{ name: 't', numPartitions: 1, replicationFactor: 1 }];
-  await admin.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 });
+  await admin.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 });
   expect((await produce(admin, 'setup', 3))!.responses[0]!.partitionResponses[0]!.errorCode).toBe(0);
 });
 
@@ -32,7 +32,7 @@ afterAll(async () => {
 
 /** A quota of a client id: no test meets that of another. Null removes it. */
 async function limit(clientId: string, key: ClientQuotaKey, value: number | null): Promise<void> {
-  const answer = await admin.ask(ALTER_CLIENT_QUOTAS, 1, {
+  const answer = await admin.send(ALTER_CLIENT_QUOTAS, 1, {
     entries: [
       {
         entity: [{ entityType: 'client-id', entityName: clientId }],
@@ -41,18 +41,23 @@ async function limit(clientId: string, key: ClientQuotaKey, value: number | null
     ],
     validateOnly: false,
   });
-  expect(answer!.entries[0]!.errorCode).toBe(0);
+  expect(answer.entries[0]!.errorCode).toBe(0);
 }
 
-function produce(client: RawClient, clientId: string, version = 8, acks = -1) {
+function produce(client: WireClient, clientId: string, version = 8, acks = -1) {
   const records = new RecordBatchBuilder({})
     .append({ timestamp: 1, key: null, value: Buffer.alloc(VALUE_BYTES) })
     .build();
   const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }];
-  return client.ask(PRODUCE, version, { acks, timeoutMs: 5_000, topicData }, clientId);
+  return client.send(PRODUCE, version, { acks, timeoutMs: 5_000, topicData }, clientId);
 }
 
-function fetch(client: RawClient, clientId: string, version: number, session: { id: number; epoch: number }) {
+function fetch(
+  client: WireClient,
+  clientId: string,
+  version: number,
+  session: { id: number; epoch: number },
+) {
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 }];
   const body = {
     maxWaitMs: 100,
@@ -62,14 +67,14 @@ function fetch(client: RawClient, clientId: string, version: number, session: { 
     topics: session.epoch > 0 ? [] : [{ topic: 't', partitions }],
     ...(version >= 7 ? { sessionId: session.id, sessionEpoch: session.epoch } : {}),
   };
-  return client.ask(FETCH, version, body, clientId);
+  return client.send(FETCH, version, body, clientId);
 }
 
 const NEW_SESSION = { id: 0, epoch: 0 };
 
 describe('quotas on a broker', () => {
   it('tell a producer its throttle time with an answer that comes at once', async () => {
-    const client = await RawClient.connect(broker.port);
+    const client = await WireClient.open(broker.port);
     expect((await produce(client, 'p'))!.throttleTimeMs).toBe(0);
     await limit('p', 'producer_byte_rate', 10);
     expect((await produce(client, 'other'))!.throttleTimeMs).toBe(0);
@@ -83,7 +88,7 @@ describe('quotas on a broker', () => {
     void produce(client, 'p').then(() => {
       isAnswered = true;
     });
-    const other = await RawClient.connect(broker.port);
+    const other = await WireClient.open(broker.port);
     expect((await produce(other, 'other'))!.throttleTimeMs).toBe(0);
     expect(isAnswered).toBe(false);
     const throttled = [...broker.services.quotas.usages()].filter(usage => usage.throttledForMs > 0);
@@ -95,7 +100,7 @@ describe('quotas on a broker', () => {
   });
 
   it('answer a producer whose version knows no throttle time, and mute it too', async () => {
-    const client = await RawClient.connect(broker.port);
+    const client = await WireClient.open(broker.port);
     await limit('old', 'producer_byte_rate', 10);
     const answer = await produce(client, 'old', 3);
     expect(answer!.throttleTimeMs).toBeGreaterThan(90_000);
@@ -105,7 +110,7 @@ describe('quotas on a broker', () => {
   it('keep records back from a consumer with an empty answer, at every version', async () => {
     await limit('c', 'consumer_byte_rate', 100);
     for (let version = 1; version <= 12; version++) {
-      const client = await RawClient.connect(broker.port);
+      const client = await WireClient.open(broker.port);
       const answer = await fetch(client, 'c', version, NEW_SESSION);
       expect(answer!.throttleTimeMs).toBeGreaterThan(0);
       expect(answer!.responses).toEqual([]);
@@ -114,7 +119,7 @@ describe('quotas on a broker', () => {
     }
     // What was not given was not counted either: one answer fits into the window of 10 s, twelve would not.
     await limit('c', 'consumer_byte_rate', 1_000);
-    const client = await RawClient.connect(broker.port);
+    const client = await WireClient.open(broker.port);
     const answer = await fetch(client, 'c', 12, NEW_SESSION);
     expect(answer!.throttleTimeMs).toBe(0);
     expect(answer!.responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(VALUE_BYTES);
@@ -122,7 +127,7 @@ describe('quotas on a broker', () => {
   });
 
   it('leave an incremental session as it is: what was kept back comes with the next fetch', async () => {
-    const first = await RawClient.connect(broker.port);
+    const first = await WireClient.open(broker.port);
     const begun = await fetch(first, 's', 12, NEW_SESSION);
     expect(begun!.sessionId).toBeGreaterThan(0);
     await limit('s', 'consumer_byte_rate', 1);
@@ -132,7 +137,7 @@ describe('quotas on a broker', () => {
     expect(refused!.throttleTimeMs).toBeGreaterThan(0);
     await limit('s', 'consumer_byte_rate', null);
     // The first connection stays muted for as long as it was told.
-    const second = await RawClient.connect(broker.port);
+    const second = await WireClient.open(broker.port);
     const given = await fetch(second, 's', 12, { id, epoch: 2 });
     expect(given).toMatchObject({ errorCode: 0, throttleTimeMs: 0, sessionId: id });
     expect(given!.responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(VALUE_BYTES);
@@ -143,27 +148,27 @@ describe('quotas on a broker', () => {
   it('do not touch requests that carry no records', async () => {
     await limit('v', 'producer_byte_rate', 1);
     await limit('v', 'consumer_byte_rate', 1);
-    const client = await RawClient.connect(broker.port);
-    const answer = await client.ask(API_VERSIONS, 2, {}, 'v');
-    expect(answer!.throttleTimeMs).toBe(0);
+    const client = await WireClient.open(broker.port);
+    const answer = await client.send(API_VERSIONS, 2, {}, 'v');
+    expect(answer.throttleTimeMs).toBe(0);
     client.close();
   });
 
   it('of request time hold back who takes too much of it', async () => {
     await limit('busy', 'request_percentage', 0.000_001);
-    const client = await RawClient.connect(broker.port);
-    const answer = await client.ask(API_VERSIONS, 2, {}, 'busy');
-    expect(answer!.throttleTimeMs).toBeGreaterThan(0);
-    expect(answer!.throttleTimeMs).toBeLessThanOrEqual(1_000);
+    const client = await WireClient.open(broker.port);
+    const answer = await client.send(API_VERSIONS, 2, {}, 'busy');
+    expect(answer.throttleTimeMs).toBeGreaterThan(0);
+    expect(answer.throttleTimeMs).toBeLessThanOrEqual(1_000);
     client.close();
   });
 
   it('of changes to partitions reach the client through the controller', async () => {
     await limit('m', 'controller_mutation_rate', 0.01);
-    const client = await RawClient.connect(broker.port);
+    const client = await WireClient.open(broker.port);
     const create = (name: string) => {
       const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
-      return client.ask(CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 }, 'm');
+      return client.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 }, 'm');
     };
     expect(await create('first')).toMatchObject({ throttleTimeMs: 0, topics: [{ errorCode: 0 }] });
     const refused = await create('second');
@@ -173,7 +178,7 @@ describe('quotas on a broker', () => {
     void create('third').then(() => {
       isAnswered = true;
     });
-    const other = await RawClient.connect(broker.port);
+    const other = await WireClient.open(broker.port);
     expect((await produce(other, 'other'))!.throttleTimeMs).toBe(0);
     expect(isAnswered).toBe(false);
     client.close();
@@ -184,8 +189,8 @@ describe('quotas on a broker', () => {
     await limit('r', 'producer_byte_rate', 10);
     admin.close();
     await broker.restart();
-    admin = await RawClient.connect(broker.port);
-    const client = await RawClient.connect(broker.port);
+    admin = await WireClient.open(broker.port);
+    const client = await WireClient.open(broker.port);
     expect((await produce(client, 'r'))!.throttleTimeMs).toBeGreaterThan(0);
     client.close();
   });
@@ -194,14 +199,14 @@ describe('quotas on a broker', () => {
   it('of new connections close those of an address that makes too many', async () => {
     const connection = [{ entityType: 'ip', entityName: '127.0.0.1' }];
     const ops = [{ key: 'connection_creation_rate', value: 1, remove: false }];
-    const altered = await admin.ask(ALTER_CLIENT_QUOTAS, 1, {
+    const altered = await admin.send(ALTER_CLIENT_QUOTAS, 1, {
       entries: [{ entity: connection, ops }],
       validateOnly: false,
     });
-    expect(altered!.entries[0]!.errorCode).toBe(0);
+    expect(altered.entries[0]!.errorCode).toBe(0);
     // 10 fit into the window. A connection that is let in stays open, one that is not is closed before long.
-    const clients: RawClient[] = [];
-    for (let i = 0; i < 12; i++) clients.push(await RawClient.connect(broker.port));
+    const clients: WireClient[] = [];
+    for (let i = 0; i < 12; i++) clients.push(await WireClient.open(broker.port));
     await clients[11]!.expectClosed();
     expect(clients[0]!.closed).toBe(false);
     expect([...broker.services.quotas.usages()].filter(({ ip }) => ip === '127.0.0.1')).toMatchObject([

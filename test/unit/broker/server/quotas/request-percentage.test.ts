@@ -18,7 +18,7 @@ import { QuotaManagers } from '../../../../../src/broker/server/quotas/quota-man
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';
 import { brokerConfig } from '../../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { requestFrame, responseBody } from '../fake-network.ts';
+import { requestFrame, responseBody } from '../../../../support/wire/frames.ts';
 
 describe('the quota of request time', () => {
   let runtime: ManualRuntime;

@@ -8,12 +8,11 @@ import { ConfigResourceType } from '../../../../../src/broker/metadata/config-re
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { METADATA } from '../../../../../src/common/protocol/messages/03-metadata.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import { WireClient } from '../../../../interop/kafka-comparison/wire-client.ts';
 import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
 import { TestCluster, type TestNode } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
 import { until } from '../../../../support/until.ts';
-import { askOnce, RawClient } from '../raw-client.ts';
+import { sendOnce, WireClient } from '../../../../support/wire/wire-client.ts';
 
 const MAP = 'listener.security.protocol.map';
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
@@ -43,7 +42,7 @@ describe.each([
       value,
     }));
     const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: String(node.id), configs }];
-    const { responses } = await askOnce(node.port, INCREMENTAL_ALTER_CONFIGS, 1, { resources });
+    const { responses } = await sendOnce(node.port, INCREMENTAL_ALTER_CONFIGS, 1, { resources });
     const { errorCode, errorMessage } = responses[0]!;
     expect(errorCode).toBe(errorMessage === null ? Errors.NONE : Errors.INVALID_REQUEST);
     return errorMessage;
@@ -67,17 +66,17 @@ describe.each([
   test('one is added and removed, with its connections', async () => {
     expect(await alter(withExtra('PLAINTEXT'))).toBeNull();
     const port = await extraPort();
-    const client = await RawClient.connect(port);
-    expect(await client.ask(METADATA, 4, { topics: [] })).toMatchObject({ clusterId: cluster.clusterId });
+    const client = await WireClient.open(port);
+    expect(await client.send(METADATA, 4, { topics: [] })).toMatchObject({ clusterId: cluster.clusterId });
     expect(await alter(withExtra('SASL_PLAINTEXT'))).toContain('must keep EXTRA:PLAINTEXT');
     await removeExtra();
     await client.expectClosed();
-    await expect(RawClient.connect(port)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+    await expect(WireClient.open(port)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
   });
 
   test('one with logins is added, and is advertised after a restart', async () => {
     expect(await alter({ ...withExtra('SASL_PLAINTEXT'), ...LOGINS })).toBeNull();
-    const client = await WireClient.open(await extraPort(), 60_000);
+    const client = await WireClient.open(await extraPort(), { patienceMs: 60_000 });
     await expect(client.logIn('alice', 'wrong')).rejects.toThrow();
     client.close();
 

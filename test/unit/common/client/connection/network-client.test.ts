@@ -21,8 +21,9 @@ import { type Input, inVersions, type Message } from '../../../../../src/common/
 import type { Runtime, Socket } from '../../../../../src/common/runtime/runtime.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { freePort } from '../../../../support/free-ports.ts';
-import { FakeSocket, framed } from '../../../broker/server/fake-network.ts';
+import { FakeSocket } from '../../../broker/server/fake-network.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { framed } from '../../../../support/wire/frames.ts';
 
 const ADDRESS = { host: 'peer', port: 9093 };
 const ALL_VERSIONS = [

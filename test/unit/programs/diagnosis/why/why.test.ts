@@ -2,9 +2,9 @@ import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../src/cluster/create-cluster.ts';
 import { ALTER_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
-import { askOnce } from '../../../broker/server/raw-client.ts';
 import type { CommandResult } from '../../../../support/run-command.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
+import { sendOnce } from '../../../../support/wire/wire-client.ts';
 
 /* `odradek why` on a cluster of two brokers. */
 
@@ -175,6 +175,6 @@ async function setQuota(
 ): Promise<void> {
   const body = { entries: [{ entity, ops: [{ key, value, remove: false }] }], validateOnly: false };
   const { port } = cluster.brokers[0]!;
-  const answer = await askOnce(port, ALTER_CLIENT_QUOTAS, 1, body);
+  const answer = await sendOnce(port, ALTER_CLIENT_QUOTAS, 1, body);
   expect(answer.entries[0]!.errorCode).toBe(0);
 }

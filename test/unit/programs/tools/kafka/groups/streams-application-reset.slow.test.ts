@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../../src/cluster/create-cluster.ts';
 import { StreamsBeats } from '../../../../../interop/kafka-comparison/streams-beats.ts';
-import { WireClient } from '../../../../../interop/kafka-comparison/wire-client.ts';
 import { runTool } from '../../../../../support/tool-runner.ts';
 import { subtopology } from '../../../../broker/coordinator/group/streams/streams-members.ts';
 import { TestBroker, type TestBrokerOptions } from '../../../../../support/test-broker.ts';
+import { WireClient } from '../../../../../support/wire/wire-client.ts';
 
 let cluster: Cluster;
 
@@ -35,7 +35,9 @@ async function commit(group: string, topic: string): Promise<void> {
 
 /** Joins a group of the streams protocol. The member stays until it is removed. */
 async function joinStreams(id: string, changelog: string): Promise<void> {
-  const client = await WireClient.open(Number(cluster.bootstrapServers.split(':').at(-1)), 10_000);
+  const client = await WireClient.open(Number(cluster.bootstrapServers.split(':').at(-1)), {
+    patienceMs: 10_000,
+  });
   onTestFinished(() => client.close());
   const subtopologies = [subtopology('0', ['in'], { changelogs: [changelog] })];
   await new StreamsBeats(client, id, { epoch: 0, subtopologies }).ready();

@@ -8,9 +8,9 @@ import {
   PatternType,
 } from '../../../../../../src/common/security/acl/acl.ts';
 import { runOdradek } from '../../../../../../src/programs/tools/odradek/odradek-command.ts';
-import { askOnce } from '../../../../broker/server/raw-client.ts';
 import { snippetWith } from '../../../../../support/document-snippets.ts';
 import { TestBroker } from '../../../../../support/test-broker.ts';
+import { sendOnce } from '../../../../../support/wire/wire-client.ts';
 
 let broker: TestBroker;
 
@@ -47,7 +47,7 @@ describe('odradek acl why', () => {
       { principal: 'User:shop', operation: AclOperationCode.WRITE, permissionType: AclPermission.ALLOW },
       { principal: 'User:guest', operation: AclOperationCode.ALL, permissionType: AclPermission.DENY },
     ].map(each => ({ ...acl, resourceName: 'or', ...each }));
-    const answer = await askOnce(broker.port, CREATE_ACLS, 3, { creations });
+    const answer = await sendOnce(broker.port, CREATE_ACLS, 3, { creations });
     expect(answer.results.map(({ errorCode }) => errorCode)).toEqual([0, 0]);
   });
 
