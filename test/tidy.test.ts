@@ -317,6 +317,24 @@ describe('imports', () => {
   });
 });
 
+/** The folders of test/ that hold several suites. Each of the others is one suite. */
+const GROUPS_OF_SUITES = ['faults', 'interop', 'programs', 'release'];
+
+function suiteOf(path: string): string {
+  const folders = dirname(path).split('/');
+  return folders.slice(0, GROUPS_OF_SUITES.includes(folders[1]!) ? 3 : 2).join('/');
+}
+
+test('suites import from support/, not from each other, and support/ imports from no suite', () => {
+  const wrong = tests.flatMap(file =>
+    importsOf(file)
+      .filter(path => path.startsWith('test/') && !path.startsWith('test/support/'))
+      .filter(path => suiteOf(path) !== suiteOf(file.path))
+      .map(path => `${file.path} imports ${path}`),
+  );
+  expect(wrong).toEqual([]);
+});
+
 describe('sources', () => {
   const pure = sources.filter(
     ({ path }) => !path.startsWith('src/common/runtime/node/') && !path.startsWith(PAGE),

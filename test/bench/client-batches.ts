@@ -2,14 +2,14 @@ import { createHash } from 'node:crypto';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
-import { batch } from '../interop/kafka-comparison/raw-batch.ts';
+import { batch } from '../support/wire/raw-batch.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { preparedFolder } from '../support/prepared-folder.ts';
 import { projectRoot, toolsDirectory } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
-import { createServingTopics } from './bench-client.ts';
+import { createServingTopics } from '../support/wire/serving-topics.ts';
 import { jsonRecords, SHAPES, type ShapeName } from './json-records.ts';
 
 /** In the order of their ids in a batch's attributes, which begin at 1. */

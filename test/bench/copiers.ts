@@ -5,7 +5,7 @@ import { silentLogger } from '../../src/common/base/logger.ts';
 import { alterMirror, createMirror, describeMirror } from '../../src/common/client/admin/mirrors.ts';
 import { ClusterClient } from '../../src/common/client/cluster/cluster-client.ts';
 import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
-import { ConnectWorker } from '../interop/streams-and-connect/connect-worker.ts';
+import { ConnectWorker } from '../support/connect-worker.ts';
 import { SHIPPED_FLAGS } from '../support/apache-kafka.ts';
 import { projectRoot } from '../support/project.ts';
 import type { AtEnd } from './bench-case.ts';

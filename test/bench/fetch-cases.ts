@@ -2,13 +2,14 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeOldTopic } from '../support/old-broker.ts';
 import { runCommand } from '../support/run-command.ts';
+import { writeBack } from '../support/write-back.ts';
 import { cost, type Figures, type Scale, type WarmCase, type WarmRound } from './bench-case.ts';
-import { waitForLeaders } from './bench-client.ts';
+import { waitForLeaders } from '../support/wire/serving-topics.ts';
 import { ConsumerThread } from './consumer-thread.ts';
 import { provenFloor } from './floor-proof.ts';
 import { Load, type LoadResult } from './load.ts';
 import { leadIn, measure, sendersTo, UNCOMPRESSED, WINDOW } from './produce-cases.ts';
-import { type LoadTarget, ONE_BROKER, writeBack } from './warm-brokers.ts';
+import { type LoadTarget, ONE_BROKER } from './warm-brokers.ts';
 
 /** Loads of prebuilt Fetch requests. */
 

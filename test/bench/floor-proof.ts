@@ -1,9 +1,14 @@
 import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
 import { Errors } from '../../src/common/protocol/errors.ts';
 import type { AtEnd } from './bench-case.ts';
-import { Channel } from './channel.ts';
+import { Channel } from '../support/load/channel.ts';
 import { Floor } from './floor.ts';
-import { checkProduced, MovingFetch, produceErrorOf, produceFrame } from './prebuilt-requests.ts';
+import {
+  checkProduced,
+  MovingFetch,
+  produceErrorOf,
+  produceFrame,
+} from '../support/load/prebuilt-requests.ts';
 
 /** Positions in a record batch. */
 const CRC_AT = 17;

@@ -6,7 +6,8 @@ import { freePort } from '../support/free-ports.ts';
 import { projectRoot } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
 import { type ServerCommand, ServerProcess } from '../support/server-process.ts';
-import { type LoadTarget, type TopicShape, writeBack } from './warm-brokers.ts';
+import { writeBack } from '../support/write-back.ts';
+import type { LoadTarget, TopicShape } from './warm-brokers.ts';
 
 const SOURCES = join(projectRoot, 'test/bench/floor');
 const PROGRAM = join(projectRoot, '.bench/floor');

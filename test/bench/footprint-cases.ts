@@ -1,10 +1,10 @@
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { answersMetadata } from '../support/broker-process.ts';
+import { produceEach } from '../support/load/produce-each.ts';
 import { type BenchCase, timed } from './bench-case.ts';
-import { createServingTopics, waitForLeaders } from './bench-client.ts';
-import { produceEach } from './load.ts';
-import { plainBatch, produceFrame } from './prebuilt-requests.ts';
+import { createServingTopics, waitForLeaders } from '../support/wire/serving-topics.ts';
+import { plainBatch, produceFrame } from '../support/load/prebuilt-requests.ts';
 
 /** The time to start and stop, and the memory, of one new broker. */
 

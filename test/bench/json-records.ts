@@ -1,4 +1,4 @@
-import type { RawRecord } from '../interop/kafka-comparison/raw-batch.ts';
+import type { RawRecord } from '../support/wire/raw-batch.ts';
 
 /** The records of one batch. */
 export interface BatchShape {

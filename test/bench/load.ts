@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { percentiles } from './bench-case.ts';
-import { Channel, type Endpoint } from './channel.ts';
-import { batchBytesIn, checkProduced, MovingFetch, produceFrame } from './prebuilt-requests.ts';
+import { Channel, type Endpoint } from '../support/load/channel.ts';
+import { batchBytesIn, checkProduced, MovingFetch, produceFrame } from '../support/load/prebuilt-requests.ts';
 
 export interface LoadResult {
   readonly seconds: number;
@@ -161,26 +161,4 @@ export class Load {
       channel.write(request);
     };
   }
-}
-
-/** Sends `count` Produce requests over one connection, `window` of them in flight, and waits for their answers. */
-export function produceEach(
-  port: number,
-  count: number,
-  window: number,
-  requestOf: (index: number) => Buffer,
-): Promise<void> {
-  return new Promise((resolve, reject) => {
-    let sent = 0;
-    let answered = 0;
-    const onAnswer = (answer: Buffer, start: number): void => {
-      checkProduced(answer, start);
-      if (sent < count) channel.write(requestOf(sent++));
-      if (++answered < count) return;
-      channel.end();
-      resolve();
-    };
-    const channel = new Channel({ port }, { onAnswer, onFailure: reject });
-    while (sent < Math.min(window, count)) channel.write(requestOf(sent++));
-  });
 }

@@ -6,11 +6,12 @@ import {
   RECORD_BATCH_OVERHEAD,
 } from '../../src/common/record/record-batch.ts';
 import { NODES_VARIABLE } from '../../src/common/runtime/memory-budget.ts';
-import { LoopProbe } from '../faults/overload/loop-watch.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { freePort } from '../support/free-ports.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { TURN_MAX_MS } from '../support/turn-bound.ts';
+import { writeBack } from '../support/write-back.ts';
+import { LoopProbe } from '../support/loop-probe/loop-probe.ts';
 import {
   type AtEnd,
   cost,
@@ -24,7 +25,7 @@ import {
 import { clientBatches } from './client-batches.ts';
 import { clientOf, mirrorMaker, ownMirror, SOURCE_CLUSTER_ID, TARGET_PROPERTIES } from './copiers.ts';
 import { awaitRecords, checkCopy, type Filling, fill, lagsOf, recordsOf, slowLink } from './mirror-loads.ts';
-import { WarmBrokers, writeBack } from './warm-brokers.ts';
+import { WarmBrokers } from './warm-brokers.ts';
 
 const MB = 1e6;
 const PARTITIONS = 4;

@@ -13,10 +13,10 @@ import {
   PRODUCER_ID_POSITION,
   RecordBatch,
 } from '../../src/common/record/record-batch.ts';
+import { produceEach } from '../support/load/produce-each.ts';
 import type { AtEnd } from './bench-case.ts';
-import { Channel } from './channel.ts';
-import { produceEach } from './load.ts';
-import { checkProduced, MovingFetch, produceFrame } from './prebuilt-requests.ts';
+import { Channel } from '../support/load/channel.ts';
+import { checkProduced, MovingFetch, produceFrame } from '../support/load/prebuilt-requests.ts';
 
 const PATIENCE_MS = 300_000;
 const LOOK_EVERY_MS = 20;

@@ -5,6 +5,7 @@ import type { BrokerProcess } from '../support/broker-process.ts';
 import { segmentFiles } from '../support/log-directory-files.ts';
 import { makeOld, OLD_SHAPE, type OldShape, writeOldTopic } from '../support/old-broker.ts';
 import { TURN_MAX_MS } from '../support/turn-bound.ts';
+import { writeBack } from '../support/write-back.ts';
 import {
   type BenchCase,
   cost,
@@ -14,11 +15,11 @@ import {
   timed,
   type WarmCase,
 } from './bench-case.ts';
-import { createServingTopics, setTopicConfig, waitForLeaders } from './bench-client.ts';
+import { createServingTopics, setTopicConfig, waitForLeaders } from '../support/wire/serving-topics.ts';
 import { readIntoCache } from './fetch-cases.ts';
 import { OLD_LOADS, OldBrokerLoads, type OldLoad } from './old-broker-loads.ts';
 import { SlowConsumer } from './slow-consumer.ts';
-import { type Setup, writeBack } from './warm-brokers.ts';
+import type { Setup } from './warm-brokers.ts';
 
 /** Whether speed and memory depend on the amount of stored data. */
 

@@ -4,9 +4,9 @@ import type { BrokerProcess } from '../support/broker-process.ts';
 import type { OldTopic } from '../support/old-broker.ts';
 import type { WireClient } from '../support/wire/wire-client.ts';
 import { cost } from './bench-case.ts';
-import { check, openPingedClient } from './bench-connection.ts';
-import { Channel, type ChannelListener } from './channel.ts';
-import { checkProduced, MovingFetch, produceFrame } from './prebuilt-requests.ts';
+import { check, openPingedClient } from '../support/wire/pinged-client.ts';
+import { Channel, type ChannelListener } from '../support/load/channel.ts';
+import { checkProduced, MovingFetch, produceFrame } from '../support/load/prebuilt-requests.ts';
 
 /** The partitions of a request. With more, a consumer's limit of 50 MB would leave some without records. */
 const WIDTH = 50;

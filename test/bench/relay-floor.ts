@@ -6,10 +6,10 @@ import { temporaryFolder } from '../support/broker-target.ts';
 import { freePort } from '../support/free-ports.ts';
 import { type ServerCommand, ServerProcess } from '../support/server-process.ts';
 import type { AtEnd } from './bench-case.ts';
-import { Channel } from './channel.ts';
+import { Channel } from '../support/load/channel.ts';
 import { eachMessage, HEADER_BYTES, Kind, messageOf, numberOf, RELAY_NODES } from './floor/relay-messages.ts';
 import { recordsOf, type Schedule, type Services, VALUE_BYTES } from './service-load.ts';
-import { tlsListener } from './tls-listener.ts';
+import { tlsListener } from '../support/tls-listener.ts';
 
 const PROGRAM = fileURLToPath(new URL('./floor/relay.js', import.meta.url));
 const VALUE = Buffer.alloc(VALUE_BYTES, 'x');

@@ -1,7 +1,8 @@
 import { tmpdir } from 'node:os';
-import { LoopProbe } from '../faults/overload/loop-watch.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
+import { writeBack } from '../support/write-back.ts';
+import { LoopProbe } from '../support/loop-probe/loop-probe.ts';
 import {
   type AnyBenchCase,
   type BenchCase,
@@ -13,7 +14,7 @@ import {
 } from './bench-case.ts';
 import { profileOf } from './profile.ts';
 import { stallsOf, withStallProbe } from './stalls.ts';
-import { type Setup, WarmBrokers, writeBack } from './warm-brokers.ts';
+import { type Setup, WarmBrokers } from './warm-brokers.ts';
 import { warmUp } from './warm-up.ts';
 
 /** The figures of each round, by the name of the broker. */

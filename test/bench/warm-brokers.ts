@@ -4,10 +4,10 @@ import { DELETE_TOPICS } from '../../src/common/protocol/messages/20-delete-topi
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess, type NodeOptions } from '../support/cluster-process.ts';
-import { runCommand } from '../support/run-command.ts';
-import { createServingTopics, waitForLeaders } from './bench-client.ts';
-import { check, openPingedClient } from './bench-connection.ts';
-import { type TlsAccess, tlsListener } from './tls-listener.ts';
+import { writeBack } from '../support/write-back.ts';
+import { createServingTopics, waitForLeaders } from '../support/wire/serving-topics.ts';
+import { check, openPingedClient } from '../support/wire/pinged-client.ts';
+import { type TlsAccess, tlsListener } from '../support/tls-listener.ts';
 
 const PATIENCE_MS = 120_000;
 const HOSTS = 3;
@@ -219,9 +219,4 @@ export class WarmBrokers implements LoadTarget {
     await Promise.all(this.nodes.map(node => node.kill()));
     this.folder.remove();
   }
-}
-
-/** Waits until the file system of a path has no dirty pages. */
-export async function writeBack(path: string): Promise<void> {
-  await runCommand('sync', ['--file-system', path], { timeoutMs: 600_000 });
 }

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { AppendTimes } from '../../src/broker/delay/append-times.ts';
+import { patch } from '../support/patch.ts';
 import { History } from './checkers/history.ts';
 import { Probe } from './checkers/probe.ts';
 import { ClusterClient } from './clients/cluster-client.ts';
 import { DELAYED_TOPIC, SimDelayReader, SimDelayWriter } from './clients/sim-delay-clients.ts';
 import { leads } from './move-leader.ts';
-import { patch } from './mutants/mutant.ts';
 import { runSeed, type SeedResult } from './run-seed.ts';
 import type { Workload } from './simulation-types.ts';
 import { brokersAndController, testWorld } from './test-world.ts';

@@ -5,7 +5,7 @@ import type { Partition } from '../../src/broker/replication/partition/partition
 import { batchesIn } from './disk-batches.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';
-import type { SimRandom } from './sim-random.ts';
+import type { SimRandom } from '../support/sim-random.ts';
 import { beginBusyDisk } from './busy-disk.ts';
 import { beginCrowd } from './crowd.ts';
 import { beginAbandonedMarker, beginLateMarker } from './late-marker.ts';

@@ -13,7 +13,7 @@ import type {
 import { type DiskOperation, type Fault, MemoryDisk, type MemoryFile } from '../support/memory-disk.ts';
 import { turnReads } from '../support/turn-reads.ts';
 import type { SimProcess } from './sim-process.ts';
-import type { SimRandom } from './sim-random.ts';
+import type { SimRandom } from '../support/sim-random.ts';
 
 /** Operations that change something. */
 const CHANGES: ReadonlySet<DiskOperation> = new Set<DiskOperation>([

@@ -1,7 +1,7 @@
 import type { ListenOptions, Network, ServerSocket, Socket } from '../../src/common/runtime/runtime.ts';
 import { type NetworkOptions, SimConnection, type SimSocket } from './sim-connection.ts';
 import type { SimProcess } from './sim-process.ts';
-import type { SimRandom } from './sim-random.ts';
+import type { SimRandom } from '../support/sim-random.ts';
 import type { SimScheduler } from './sim-scheduler.ts';
 
 /** How long after a lost SYN the next one follows; each time twice as long. */

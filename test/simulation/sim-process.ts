@@ -4,7 +4,7 @@ import { turnReads } from '../support/turn-reads.ts';
 import { MountedDisk, type SimDisk } from './sim-disk.ts';
 import { SimExecutor } from './sim-executor.ts';
 import { ProcessNetwork, type SimNetwork } from './sim-network.ts';
-import type { SimRandom } from './sim-random.ts';
+import type { SimRandom } from '../support/sim-random.ts';
 import type { SimEvent, SimScheduler } from './sim-scheduler.ts';
 import { MemoryBudget } from '../../src/common/runtime/memory-budget.ts';
 

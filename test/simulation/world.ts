@@ -6,7 +6,7 @@ import { SimDisk } from './sim-disk.ts';
 import { SimNetwork } from './sim-network.ts';
 import { BROKER_PORT, type ClusterIdentity, ClusterNode, hostOfNode, type NodeStore } from './sim-node.ts';
 import { SimProcess } from './sim-process.ts';
-import { SimRandom } from './sim-random.ts';
+import { SimRandom } from '../support/sim-random.ts';
 import { SimScheduler } from './sim-scheduler.ts';
 import type { AbandonedPartition, Phase, SimNode, Violation, WorldView } from './simulation-types.ts';
 import { SimStore } from './tier/sim-store.ts';

@@ -8,7 +8,7 @@ import {
   PARTITION_METADATA,
   RECOVERY_POINT_CHECKPOINT,
 } from '../../src/broker/log/format/log-file-names.ts';
-import { createServingTopics, waitForLeaders } from '../bench/bench-client.ts';
+import { createServingTopics, waitForLeaders } from './wire/serving-topics.ts';
 import type { BrokerProcess } from './broker-process.ts';
 import { batchOf, OldSegment } from './old-segment.ts';
 

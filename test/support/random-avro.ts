@@ -1,4 +1,4 @@
-import { SimRandom } from '../simulation/sim-random.ts';
+import { SimRandom } from './sim-random.ts';
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'];
 const NAMED = ['record', 'record', 'enum', 'fixed'];

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { parseRollMarkName } from '../../../src/broker/log/format/log-file-names.ts';
 import type { RecordBatch } from '../../../src/common/record/record-batch.ts';
-import type { SimRandom } from '../../simulation/sim-random.ts';
+import type { SimRandom } from '../../support/sim-random.ts';
 import { validBatches } from '../../support/valid-batches.ts';
 import { FILE_FAULTS, type FileFault, type Scene } from './file-faults.ts';
 import type { Ledger } from './ledger.ts';

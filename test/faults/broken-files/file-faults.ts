@@ -4,7 +4,7 @@ import {
   type RecordBatch,
   RECORD_BATCH_OVERHEAD,
 } from '../../../src/common/record/record-batch.ts';
-import type { SimRandom } from '../../simulation/sim-random.ts';
+import type { SimRandom } from '../../support/sim-random.ts';
 import { validBatches } from '../../support/valid-batches.ts';
 import { type Files, segmentsOf } from './node-folder.ts';
 

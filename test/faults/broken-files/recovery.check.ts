@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseScrubState } from '../../../src/broker/log/directories/scrub-checkpoint.ts';
 import { SCRUB_CHECKPOINT } from '../../../src/broker/log/format/log-file-names.ts';
-import { SimRandom } from '../../simulation/sim-random.ts';
+import { SimRandom } from '../../support/sim-random.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { applyFaults, missedFaults } from './apply-faults.ts';
 import type { BulkClient, ByPartition } from './bulk-client.ts';

@@ -1,7 +1,7 @@
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { contentsOf, readReplica } from '../killed-brokers/replicas.ts';
+import { contentsOf, readReplica } from '../../support/replicas.ts';
 import { createTopic, leadersOf } from '../../support/cluster-process-admin.ts';
 import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { projectRoot } from '../../support/project.ts';

@@ -1,14 +1,14 @@
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { readReplica } from '../killed-brokers/replicas.ts';
+import { readReplica } from '../../support/replicas.ts';
 import type { ClusterNode } from '../../support/cluster-process.ts';
 import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { until } from '../../support/until.ts';
 import { bitRot } from './bit-rot.ts';
 import { FOUR_NODES } from './layouts.ts';
-import { LEDGER_TOPIC } from './ledger.ts';
+import { LEDGER_TOPIC } from '../../support/traffic/ledger.ts';
 import { longAbsence } from './long-absence.ts';
 import { addressSet, Cut } from './network.ts';
-import { setConfig } from './set-config.ts';
+import { setConfig } from '../../support/set-config.ts';
 import type { Testbed, TestbedOptions } from './testbed.ts';
 import { ZONE_FAULTS } from './zone-faults.ts';
 

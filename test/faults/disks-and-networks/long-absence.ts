@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { Absence, QUICK_CLEANER, RIGHT_ANSWER, SHORT_WAIT } from '../killed-brokers/absence.ts';
+import { Absence, QUICK_CLEANER, RIGHT_ANSWER, SHORT_WAIT } from '../../support/traffic/absence.ts';
 import type { Fault } from './faults.ts';
 import { SPARE_BROKER } from './layouts.ts';
 

@@ -1,13 +1,13 @@
 import { appendFileSync, readFileSync, renameSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { partitionsOn, waitForEqualReplicas } from '../killed-brokers/replicas.ts';
-import { problemsIn } from '../killed-brokers/verdict.ts';
+import { partitionsOn, waitForEqualReplicas } from '../../support/replicas.ts';
+import { problemsIn } from '../../support/traffic/verdict.ts';
 import type { ClusterNode } from '../../support/cluster-process.ts';
 import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { lastSeen } from '../../support/until.ts';
 import { flipBit } from './bit-rot.ts';
-import { LEDGER_TOPIC } from './ledger.ts';
+import { LEDGER_TOPIC } from '../../support/traffic/ledger.ts';
 import type { Outcome } from './sandbox-main.ts';
 import { VOTERS } from './layouts.ts';
 import { Testbed } from './testbed.ts';

@@ -2,7 +2,7 @@ import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { readReplica } from '../killed-brokers/replicas.ts';
+import { readReplica } from '../../support/replicas.ts';
 import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
 import { fetchKcat } from '../../support/client-tools.ts';

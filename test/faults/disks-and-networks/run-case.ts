@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClientName } from '../killed-brokers/client-history.ts';
+import type { ClientName } from '../../support/traffic/client-history.ts';
 import { askMetadata, type ClusterNode } from '../../support/cluster-process.ts';
 import { activeController, electPreferredLeaders } from '../../support/cluster-process-admin.ts';
 import { FAULT_PATIENCE } from '../../support/fault-patience.ts';

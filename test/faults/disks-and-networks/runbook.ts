@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { ClusterNode } from '../../support/cluster-process.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
@@ -51,10 +50,4 @@ export async function runRunbook(
     }
   }
   return output;
-}
-
-export function clusterIdOf({ process }: ClusterNode): string {
-  return /^cluster\.id=(.*)$/m.exec(
-    readFileSync(join(process.dataDirectory, 'meta.properties'), 'utf8'),
-  )![1]!;
 }

@@ -2,9 +2,10 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync
 import { dirname, join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { contentsOf, readReplica } from '../killed-brokers/replicas.ts';
+import { contentsOf, readReplica } from '../../support/replicas.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { installSystemPackages } from '../../support/client-tools.ts';
+import { clusterIdOf } from '../../support/cluster-id.ts';
 import { type ClusterNode, ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
 import { createTopic, describeQuorum } from '../../support/cluster-process-admin.ts';
 import { freePort } from '../../support/free-ports.ts';
@@ -12,7 +13,7 @@ import { odradek } from '../../support/odradek-process.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { flipBit } from './bit-rot.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
-import { clusterIdOf, runRunbook } from './runbook.ts';
+import { runRunbook } from './runbook.ts';
 
 /* The runbooks of docs/operators/OPERATIONS.md, on voters 1 to 3, which are brokers too, and broker 4. */
 

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { rolldown } from 'rolldown';
-import { commandOf } from '../killed-brokers/traffic.ts';
+import { commandOf } from '../../support/traffic/traffic.ts';
 import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { buildFranzGo, fetchKcat, installSystemPackages } from '../../support/client-tools.ts';
 import { projectRoot } from '../../support/project.ts';

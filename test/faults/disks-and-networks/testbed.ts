@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Arena } from '../killed-brokers/arena.ts';
-import type { ClientName } from '../killed-brokers/client-history.ts';
-import type { Traffic } from '../killed-brokers/traffic.ts';
+import { Arena } from '../../support/traffic/arena.ts';
+import type { ClientName } from '../../support/traffic/client-history.ts';
+import type { Traffic } from '../../support/traffic/traffic.ts';
 import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { launchOf, targetName } from '../../support/broker-target.ts';
 import type { ClusterNode, ClusterProcess, NodeOptions } from '../../support/cluster-process.ts';
@@ -11,7 +11,7 @@ import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { lastSeen, until } from '../../support/until.ts';
 import { Disk, type DiskKind } from './disk.ts';
 import { FOUR_NODES, type Layout, VOTERS } from './layouts.ts';
-import { LEDGER_TOPIC, Ledger } from './ledger.ts';
+import { LEDGER_TOPIC, Ledger } from '../../support/traffic/ledger.ts';
 import { addressOf, createNetwork, onHostOf } from './network.ts';
 
 /** One of these runs beside franz-go. */

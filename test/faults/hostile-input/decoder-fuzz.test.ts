@@ -3,8 +3,8 @@ import { ByteReader, MalformedError } from '../../../src/common/base/bytes/byte-
 import { codecOf } from '../../../src/common/protocol/codec.ts';
 import type { Message } from '../../../src/common/protocol/schema.ts';
 import { ownTimeMs, TURN_MAX_MS } from '../../support/turn-bound.ts';
-import { ALL_MESSAGES } from '../../unit/common/protocol/all-messages.ts';
-import { interpretEncode, randomValue } from '../../unit/common/protocol/interpreter.ts';
+import { ALL_MESSAGES } from '../../support/protocol/all-messages.ts';
+import { interpretEncode, randomValue } from '../../support/protocol/interpreter.ts';
 
 /** No bytes make a decoder do anything but give an object or refuse them. */
 

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Input, Message } from '../../../src/common/protocol/schema.ts';
 import { brokerHandlers } from '../../../src/broker/server/handlers/index.ts';
 import { requestFrame } from '../../support/wire/frames.ts';
-import { sampleRequest } from '../../unit/broker/server/sample-request.ts';
+import { sampleRequest } from '../../support/wire/sample-request.ts';
 import { HostileHarness } from './hostile-harness.ts';
 
 /** Memory that was not cleared reaches no answer. */

@@ -11,7 +11,7 @@ import {
   QUICK_COMPACTION,
   RIGHT_ANSWER,
   SHORT_WAIT,
-} from './absence.ts';
+} from '../../support/traffic/absence.ts';
 
 const OFFSETS = '__consumer_offsets';
 

@@ -1,9 +1,9 @@
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { launchOf, targetName } from '../../support/broker-target.ts';
 import { combinedNodes, separateNodes } from '../../support/cluster-process.ts';
-import { Arena, type Silence } from './arena.ts';
+import { Arena, type Silence } from '../../support/traffic/arena.ts';
 import { SCENARIOS } from './scenarios.ts';
-import { CLIENTS } from './client-history.ts';
+import { CLIENTS } from '../../support/traffic/client-history.ts';
 
 /** `QUICK=1` takes a few scenarios, each once. `TURNS`, `ONLY` (a part of a name) and `CLIENTS` narrow a search. */
 const QUICK = process.env['QUICK'] === '1';

@@ -14,7 +14,7 @@ import { activeController, createTopic } from '../../support/cluster-process-adm
 import { odradek } from '../../support/odradek-process.ts';
 import { releasedOdradek } from '../../support/released-odradek.ts';
 import { runTool, toolContext } from '../../support/tool-runner.ts';
-import { Arena } from './arena.ts';
+import { Arena } from '../../support/traffic/arena.ts';
 
 /* `odradek node drain` and `undrain` around the stop of real processes. `ROUNDS` repeats the rolling restart. */
 

@@ -1,25 +1,27 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { targetName } from '../../support/broker-target.ts';
 import { type ClusterNode, NO_INITIAL_CONTROLLERS } from '../../support/cluster-process.ts';
 import {
   activeController,
   busiestLeader,
   electPreferredLeaders,
-  leadersOf,
   reassign,
   replaceVoter,
   waitForReassignment,
 } from '../../support/cluster-process-admin.ts';
-import { type Arena, PARTITIONS } from './arena.ts';
-import { partitionsOn } from './replicas.ts';
+import {
+  moveLeaders,
+  rotatedReplicas,
+  START_MS,
+  waitForOthers,
+  without,
+} from '../../support/traffic/disturbances.ts';
+import { type Arena, PARTITIONS } from '../../support/traffic/arena.ts';
+import { partitionsOn } from '../../support/replicas.ts';
 
 /** Longer than `broker.session.timeout.ms` of the clusters here, which is 3,000. */
 const PAUSE_MS = 5_000;
 const QUICK_MOVES = 10;
-/** Acknowledgements of a node that was taken away may still be on their way through sockets and pipes. */
-const IN_FLIGHT_MS = 500;
 const REMOVAL_MS = 90_000;
-const START_MS = targetName() === 'odradek' ? 60_000 : 120_000;
 
 export interface Scenario {
   readonly name: string;
@@ -32,41 +34,6 @@ export interface Scenario {
   readonly turn: (arena: Arena, turn: number) => Promise<void>;
 }
 
-/** Takes a node away by `take`, waits for the others to go on without it, and brings it back. */
-export async function without(
-  arena: Arena,
-  node: ClusterNode,
-  take: () => Promise<unknown>,
-  mend: () => Promise<unknown> = async () => {},
-): Promise<void> {
-  await take();
-  await waitForOthers(arena);
-  await mend();
-  await node.process.start();
-  await arena.waitUntilHealthy(START_MS + 40_000);
-}
-
-/** Waits until everything is acknowledged by others than the node that was just taken away. */
-async function waitForOthers(arena: Arena): Promise<void> {
-  await sleep(IN_FLIGHT_MS);
-  await arena.waitForProgress(performance.now());
-}
-
-/** The replicas of each partition, the first one last: every partition gets another preferred leader. */
-async function rotatedReplicas(
-  arena: Pick<Arena, 'cluster'>,
-  topic: string,
-): Promise<Map<number, readonly number[]>> {
-  const { topics } = await arena.cluster.metadata([topic]);
-  const partitions = topics[0]?.partitions ?? [];
-  return new Map(
-    partitions.map(({ partitionIndex, replicaNodes: [first = -1, ...others] }) => [
-      partitionIndex,
-      [...others, first],
-    ]),
-  );
-}
-
 /**
  * Moves every partition of every topic at once and waits for nothing but the elections: the next move finds appends
  * under way, followers that cut their logs and metadata that not everybody has.
@@ -77,20 +44,6 @@ async function moveLeadersInQuickSuccession(arena: Arena): Promise<void> {
       await reassign(arena.cluster, topic, await rotatedReplicas(arena, topic));
     }
     await Promise.all(arena.topics.map(topic => electPreferredLeaders(arena.cluster, topic)));
-  }
-}
-
-/** Gives every partition another preferred leader and elects it. */
-export async function moveLeaders(arena: Pick<Arena, 'cluster' | 'topics'>): Promise<void> {
-  for (const topic of arena.topics) {
-    const before = await leadersOf(arena.cluster, topic);
-    const replicas = await rotatedReplicas(arena, topic);
-    await reassign(arena.cluster, topic, replicas);
-    await waitForReassignment(arena.cluster, topic, replicas);
-    await electPreferredLeaders(arena.cluster, topic);
-    const after = await leadersOf(arena.cluster, topic);
-    const wanted = after.map((_, partition) => replicas.get(partition)?.[0]);
-    if (`${after}` !== `${wanted}`) throw new Error(`${topic} is led by ${after}, it was ${before}`);
   }
 }
 

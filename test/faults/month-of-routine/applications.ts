@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PARTITIONS } from '../killed-brokers/arena.ts';
-import { Traffic } from '../killed-brokers/traffic.ts';
-import { problemsIn } from '../killed-brokers/verdict.ts';
-import { LEDGER_TOPIC, Ledger } from '../disks-and-networks/ledger.ts';
+import { PARTITIONS } from '../../support/traffic/arena.ts';
+import { Traffic } from '../../support/traffic/traffic.ts';
+import { problemsIn } from '../../support/traffic/verdict.ts';
+import { LEDGER_TOPIC, Ledger } from '../../support/traffic/ledger.ts';
 import { committedOffsets, createTopic } from '../../support/cluster-process-admin.ts';
 import { readTopic } from '../../support/kcat-records.ts';
 import { KeyedTopic } from './keyed-topic.ts';

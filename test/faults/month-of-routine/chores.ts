@@ -14,7 +14,7 @@ import {
   type PartitionDescription,
 } from '../../../src/common/client/admin/topics.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { LEDGER_TOPIC } from '../disks-and-networks/ledger.ts';
+import { LEDGER_TOPIC } from '../../support/traffic/ledger.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
 import { COMPACT } from './applications.ts';
 import { type Scene, shuffled } from './scene.ts';

@@ -3,10 +3,10 @@ import { ElectionType, electLeaders } from '../../../src/common/client/admin/ele
 import { listPartitions } from '../../../src/common/client/admin/topics.ts';
 import { manifestsIn } from '../../support/restore-site.ts';
 import { lastSeen } from '../../support/until.ts';
-import type { Prometheus } from '../../interop/tiered-storage/prometheus.ts';
+import type { Prometheus } from '../../support/prometheus.ts';
 import { type Applications, COMPACT } from './applications.ts';
 import { configureTopic, nameOf } from './chores.ts';
-import { deletedBytes, unusedPaths } from './leftovers.ts';
+import { deletedBytes, unusedPaths } from '../../support/leftovers.ts';
 import type { Site } from './site.ts';
 
 /** Several times the longest of the shortened periods. */

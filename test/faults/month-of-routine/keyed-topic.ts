@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { SimRandom } from '../../simulation/sim-random.ts';
+import type { SimRandom } from '../../support/sim-random.ts';
 import { lastValues, readTopic, type WrittenRecord, writeTopic } from '../../support/kcat-records.ts';
-import { tracer } from './leftovers.ts';
+import { tracer } from '../../support/leftovers.ts';
 
 /** Enough keys that each write reaches every partition, whose segments then roll. */
 const BUSY_KEYS = 12;

@@ -9,7 +9,7 @@ import type { CommandResult } from '../../support/run-command.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { lastSeen } from '../../support/until.ts';
 import { CHORES } from './chores.ts';
-import { deletedBytes } from './leftovers.ts';
+import { deletedBytes } from '../../support/leftovers.ts';
 import { activeSizes, loseUnsyncedBytes } from './power-loss.ts';
 import { type Scene, shuffled } from './scene.ts';
 import { directoriesIn, NEW_BROKER, type Site, VOTERS } from './site.ts';

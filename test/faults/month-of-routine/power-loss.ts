@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { MANIFEST, RECOVERY_POINT_CHECKPOINT } from '../../../src/broker/log/format/log-file-names.ts';
 import { parseFacts } from '../../../src/broker/log/state/log-manifest.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import type { SimRandom } from '../../simulation/sim-random.ts';
+import type { SimRandom } from '../../support/sim-random.ts';
 import { checkpointEntries, segmentFiles } from '../../support/log-directory-files.ts';
 import { directoriesIn, readIfThere } from './site.ts';
 

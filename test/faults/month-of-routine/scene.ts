@@ -1,4 +1,4 @@
-import type { SimRandom } from '../../simulation/sim-random.ts';
+import type { SimRandom } from '../../support/sim-random.ts';
 import type { Applications } from './applications.ts';
 import type { Site } from './site.ts';
 

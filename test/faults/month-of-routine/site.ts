@@ -4,14 +4,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { listPartitions, type PartitionDescription } from '../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import { clusterIdOf } from '../disks-and-networks/runbook.ts';
 import { type BrokerLaunch, type BrokerProcess, replaceable } from '../../support/broker-process.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
+import { clusterIdOf } from '../../support/cluster-id.ts';
 import { ClusterProcess, NO_INITIAL_CONTROLLERS, type NodeOptions } from '../../support/cluster-process.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { BACKUP_KEY, filesIn, QUICK_PROPERTIES } from '../../support/restore-site.ts';
 import { clientAt } from '../../support/searching.ts';
-import type { DiskListing } from './leftovers.ts';
+import type { DiskListing } from '../../support/leftovers.ts';
 
 export const VOTERS = [1, 2, 3];
 /** This broker is formatted with the others, and joins during the month. */

@@ -7,7 +7,7 @@ import { JOIN_GROUP, type JoinGroupResponse } from '../../../src/common/protocol
 import { SYNC_GROUP } from '../../../src/common/protocol/messages/14-sync-group.ts';
 import { subscriptionTo } from '../../support/consumer-subscription.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
-import { check } from '../../bench/bench-connection.ts';
+import { check } from '../../support/wire/pinged-client.ts';
 
 const SESSION_MS = 45_000;
 const REBALANCE_MS = 60_000;

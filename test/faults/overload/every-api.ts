@@ -15,9 +15,10 @@ import type { Handler } from '../../../src/broker/server/network/served-api.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { requestFrame } from '../../support/wire/frames.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
-import { errorCodes } from '../../unit/broker/server/sample-request.ts';
-import { names, PARTITION_COUNT, type Topic, type Values } from './large-requests.ts';
-import { type LoadFigures, LoopWatch } from './loop-watch.ts';
+import type { LoadFigures } from '../../support/loop-probe/loop-probe.ts';
+import { errorCodes } from '../../support/wire/sample-request.ts';
+import { names, PARTITION_COUNT, type Topic, type Values } from '../../support/wire/large-requests.ts';
+import { LoopWatch } from './loop-watch.ts';
 import { CASES, type Cluster } from './ten-times-cases.ts';
 
 type Api = Handler<never>;

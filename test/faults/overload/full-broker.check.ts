@@ -1,12 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { waitForLeaders } from '../../bench/bench-client.ts';
+import { waitForLeaders } from '../../support/wire/serving-topics.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { type OldTopic, writeOldTopic } from '../../support/old-broker.ts';
 import { TURN_MAX_MS } from '../../support/turn-bound.ts';
+import type { LoadFigures } from '../../support/loop-probe/loop-probe.ts';
 import { ApiBroker, APIS, apiNamed, errorsOf } from './every-api.ts';
-import { largeRequest, names, PARTITION_COUNT, type Topic, type Values } from './large-requests.ts';
-import type { LoadFigures } from './loop-watch.ts';
+import {
+  largeRequest,
+  names,
+  PARTITION_COUNT,
+  type Topic,
+  type Values,
+} from '../../support/wire/large-requests.ts';
 import { CASES, type Cluster } from './ten-times-cases.ts';
 
 /*

@@ -6,9 +6,9 @@ import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages
 import { LIST_GROUPS } from '../../../src/common/protocol/messages/16-list-groups.ts';
 import { LEAVE_GROUP } from '../../../src/common/protocol/messages/13-leave-group.ts';
 import { CONSUMER_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
-import { check, openPingedClient, waitForCoordinators } from '../../bench/bench-connection.ts';
+import { check, openPingedClient, waitForCoordinators } from '../../support/wire/pinged-client.ts';
 import { joinClassic, syncClassic } from './classic-member.ts';
-import { consumerMember, type Member, settle, streamsThread } from './large-groups.ts';
+import { consumerMember, type Member, settle, streamsThread } from '../../support/groups/large-groups.ts';
 import { TURN_MAX_MS } from '../../support/turn-bound.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
 import { LoopWatch } from './loop-watch.ts';

@@ -5,7 +5,13 @@ import { temporaryFolder } from '../../support/broker-target.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { TURN_MAX_MS } from '../../support/turn-bound.ts';
 import { ApiBroker, apiNamed, errorsOf } from './every-api.ts';
-import { largeRequest, NAME_COUNT, names, PARTITION_COUNT, TOPIC_COUNT } from './large-requests.ts';
+import {
+  largeRequest,
+  NAME_COUNT,
+  names,
+  PARTITION_COUNT,
+  TOPIC_COUNT,
+} from '../../support/wire/large-requests.ts';
 import { CASES, type Cluster } from './ten-times-cases.ts';
 
 /*

@@ -9,7 +9,7 @@ import {
   type Topic,
   times,
   type Values,
-} from './large-requests.ts';
+} from '../../support/wire/large-requests.ts';
 
 /** The state of the cluster that requests refer to. */
 export interface Cluster {

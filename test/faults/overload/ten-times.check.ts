@@ -2,10 +2,10 @@ import { statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Input, Message } from '../../../src/common/protocol/schema.ts';
-import { logIn } from '../hostile-input/hostile-harness.ts';
 import { TURN_MAX_MS } from '../../support/turn-bound.ts';
 import { requestFrame } from '../../support/wire/frames.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
+import type { LoadFigures } from '../../support/loop-probe/loop-probe.ts';
 import { ApiBroker, APIS, apiNamed, errorsOf } from './every-api.ts';
 import {
   entryCount,
@@ -15,8 +15,7 @@ import {
   TOPIC_COUNT,
   type Topic,
   type Values,
-} from './large-requests.ts';
-import type { LoadFigures } from './loop-watch.ts';
+} from '../../support/wire/large-requests.ts';
 import { CASES, type Cluster } from './ten-times-cases.ts';
 
 /*
@@ -76,7 +75,7 @@ describe('at ten times the usual size', () => {
 describe('far above the usual size', () => {
   test('Metadata with 100,000 denied names is answered, and the audit log stays short', async () => {
     const alice = await WireClient.open(node.loginPort);
-    await logIn(alice);
+    await alice.logIn('alice', 'secret');
     const logBytes = statSync(node.watch.broker.logFile).size;
     let answer: Values = {};
     const figures = await node.measure('100,000 denied names', async () => {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { type Replica, readReplica } from '../killed-brokers/replicas.ts';
+import { type Replica, readReplica } from '../../support/replicas.ts';
 import type { ClusterNode } from '../../support/cluster-process.ts';
 import type { PartitionHistory } from './partition-history.ts';
 

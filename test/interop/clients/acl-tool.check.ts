@@ -6,7 +6,7 @@ import { type StartedTarget, startTarget, temporaryFolder } from '../../support/
 import { JAVA_FLAGS } from '../../support/client-tools.ts';
 import { atBroker, snippetWith } from '../../support/document-snippets.ts';
 import { runCommand } from '../../support/run-command.ts';
-import { KafkaToolDriver } from './kafka-tool-driver.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 let target: StartedTarget;
 let tools: KafkaToolDriver;

@@ -1,7 +1,7 @@
-import { checkBank } from './bank.ts';
+import { checkBank } from '../../support/transactions/bank.ts';
 
 /*
- * The bank of `test/interop/clients/bank.ts`, for as long as fits into every run of the checks.
+ * The bank of `test/support/transactions/bank.ts`, for as long as fits into every run of the checks.
  * `test/interop/streams-and-connect` has it for long.
  */
 

@@ -4,7 +4,7 @@ import { runKafkaTool } from '../../support/apache-kafka.ts';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { buildFranzGoMember, fetchPythonClients } from '../../support/client-tools.ts';
 import { GroupMembers } from './group-members.ts';
-import { createTopic } from './records.ts';
+import { createTopic } from '../../support/client-records.ts';
 
 /** Heartbeats and sessions short enough for a check. */
 const QUICK_GROUPS = {

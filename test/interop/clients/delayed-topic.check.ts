@@ -6,7 +6,7 @@ import { compileJava, fetchKcat, JAVA_FLAGS, NEWEST_JAVA_CLIENT } from '../../su
 import { keepConsuming } from '../../support/kafkajs-consumer.ts';
 import { type RunningCommand, runCommand, startCommand } from '../../support/run-command.ts';
 import { runTool } from '../../support/tool-runner.ts';
-import { createTopic } from './records.ts';
+import { createTopic } from '../../support/client-records.ts';
 
 const TOPIC = 'retries';
 const DELAY_MS = 2_000;

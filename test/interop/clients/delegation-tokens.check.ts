@@ -9,7 +9,7 @@ import { snippetWith } from '../../support/document-snippets.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
-import { KafkaToolDriver } from './kafka-tool-driver.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 /* Delegation tokens with Apache Kafka's own tool, and the clients that log in by one. */
 

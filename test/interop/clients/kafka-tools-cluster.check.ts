@@ -8,7 +8,7 @@ import {
   sortedPartitions,
   ToolSide,
   withoutNumbers,
-} from '../kafka-comparison/tool-side.ts';
+} from '../../support/kafka-tools/tool-side.ts';
 import { startKafkaTool } from '../../support/apache-kafka.ts';
 import { targetName } from '../../support/broker-target.ts';
 import { askMetadata, type ClusterNode, type TopicMetadata } from '../../support/cluster-process.ts';
@@ -19,8 +19,8 @@ import { WireClient } from '../../support/wire/wire-client.ts';
 /*
  * The tools of Apache Kafka 4.4 that are about a cluster: every command goes to three brokers of ours and to three of
  * Apache Kafka, set up alike, and must have the same exit code and the same output. What is normalised is in
- * `test/interop/kafka-comparison/tool-side.ts`, the sentences that are our own in
- * `test/interop/kafka-comparison/tool-words.ts`; what depends on who leads the quorum, on chance or on time is taken
+ * `test/support/kafka-tools/tool-side.ts`, the sentences that are our own in
+ * `test/support/kafka-tools/tool-words.ts`; what depends on who leads the quorum, on chance or on time is taken
  * out where a command is run.
  */
 

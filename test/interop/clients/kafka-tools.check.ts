@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runKafkaTool } from '../../support/apache-kafka.ts';
 import { type StartedTarget, startTarget, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { KafkaToolDriver } from './kafka-tool-driver.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 const TOPIC = 'tools';
 const folder = temporaryFolder('tools');

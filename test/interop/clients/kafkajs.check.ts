@@ -2,7 +2,7 @@ import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { untilPasses } from '../../support/until.ts';
-import { expectContiguous, type PrintedRecord } from './records.ts';
+import { expectContiguous, type PrintedRecord } from '../../support/client-records.ts';
 
 const TOPIC = 'kafkajs';
 const PARTITIONS = 3;

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { fetchKcat } from '../../support/client-tools.ts';
 import { runCommand } from '../../support/run-command.ts';
-import { createTopic } from './records.ts';
+import { createTopic } from '../../support/client-records.ts';
 
 const LINES = 500;
 

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { readReplica } from '../../faults/killed-brokers/replicas.ts';
+import { readReplica } from '../../support/replicas.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess, type ClusterNode, combinedNodes } from '../../support/cluster-process.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';

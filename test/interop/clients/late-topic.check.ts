@@ -5,7 +5,7 @@ import { runKafkaTool } from '../../support/apache-kafka.ts';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { buildKafkaGo } from '../../support/client-tools.ts';
 import { runCommand } from '../../support/run-command.ts';
-import { createTopic } from './records.ts';
+import { createTopic } from '../../support/client-records.ts';
 
 /** Long enough for all, and much less than the 5 minutes after which clients look at all topics again. */
 const PATIENCE_MS = 120_000;

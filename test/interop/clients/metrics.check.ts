@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
-import { scrape } from '../../unit/broker/server/metrics/scrape.ts';
+import { scrape } from '../../support/scrape.ts';
 import { fetchApacheKafka, quietLogging, runKafkaTool } from '../../support/apache-kafka.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';

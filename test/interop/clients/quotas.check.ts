@@ -1,7 +1,7 @@
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { KafkaToolDriver } from './kafka-tool-driver.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
 
 /* Quotas as operators set them, with kafka-configs, and as clients feel them. */

@@ -10,7 +10,7 @@ import { freePort } from '../../support/free-ports.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
-import { KafkaToolDriver } from './kafka-tool-driver.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 /* Logins as users have them: Apache Kafka's tools with the Java client, and librdkafka. */
 

@@ -8,7 +8,7 @@ import {
 } from '../../support/client-tools.ts';
 import { projectRoot } from '../../support/project.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
-import { tabbedLines } from './records.ts';
+import { tabbedLines } from '../../support/client-records.ts';
 
 const PROGRAM_MS = 600_000;
 const STEP_MS = 120_000;

@@ -14,7 +14,7 @@ import {
   makeCertificates,
   STORE_PASSWORD,
 } from '../../support/tls-cluster.ts';
-import { KafkaToolDriver } from './kafka-tool-driver.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 /* Clusters whose every listener has TLS and asks for certificates, between nodes and for clients. */
 

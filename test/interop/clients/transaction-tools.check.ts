@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createTopic } from '../../support/cluster-process-admin.ts';
 import { targetName } from '../../support/broker-target.ts';
-import { sortedLines, ToolSide } from '../kafka-comparison/tool-side.ts';
-import { WireProducer } from '../kafka-comparison/wire-producer.ts';
+import { sortedLines, ToolSide } from '../../support/kafka-tools/tool-side.ts';
+import { WireProducer } from '../../support/wire/wire-producer.ts';
 
 /*
  * kafka-transactions of Apache Kafka 4.4 in all its commands. Each goes to a broker of ours and to one of Apache Kafka,

@@ -15,8 +15,8 @@ import {
 import { projectRoot } from '../../support/project.ts';
 import { untilPasses } from '../../support/until.ts';
 import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
-import { checkKafkajs } from './kafkajs-transactions.ts';
-import { createTopic, tabbedLines } from './records.ts';
+import { checkKafkajs } from '../../support/transactions/kafkajs-transactions.ts';
+import { createTopic, tabbedLines } from '../../support/client-records.ts';
 import { runWithCrashes } from './run-with-crashes.ts';
 
 const PARTITIONS = 6;

@@ -2,12 +2,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { untilPublishedAt } from './published.ts';
 import { MAIN_CLASSES } from './tool-classes.ts';
-import { sortedLines } from './tool-side.ts';
+import { sortedLines } from '../../support/kafka-tools/tool-side.ts';
 
 /*
  * `kafka-streams-application-reset.sh` beside that of Apache Kafka 4.4, whose broker both use. `NAME` in a line stands

@@ -1,20 +1,13 @@
 import type { Api } from '../../../src/common/protocol/api.ts';
 import type { Input, Message } from '../../../src/common/protocol/schema.ts';
-import {
-  AclPermission,
-  AclResourceType,
-  CLUSTER_NAME,
-  PatternType,
-} from '../../../src/common/security/acl/acl.ts';
-import type { Access, AclOperation, ResourceType } from '../../../src/broker/access/access.ts';
-import { OPERATION_CODES } from '../../../src/broker/access/authorized-operations.ts';
-import type { CreateAclsRequest } from '../../../src/common/protocol/messages/30-create-acls.ts';
-import { NoAnswer, WireClient } from '../../support/wire/wire-client.ts';
-import { sampleRequest } from '../../unit/broker/server/sample-request.ts';
+import { AclPermission } from '../../../src/common/security/acl/acl.ts';
+import type { Access, ResourceType } from '../../../src/broker/access/access.ts';
+import { NoAnswer, type WireClient } from '../../support/wire/wire-client.ts';
+import { type Acl, aclFor, PATTERNS } from '../../support/authorization/acl-for.ts';
+import { ANONYMOUS, connectAs, type Ports, SUPER_USER } from '../../support/authorization/connect-as.ts';
+import { sampleRequest } from '../../support/wire/sample-request.ts';
 import { outlineOf } from './answer-outline.ts';
 import { type OwnNames, type RequestKind, requestKinds } from './authorization-requests.ts';
-
-export type Acl = CreateAclsRequest['creations'][number];
 
 /** An API of the matrix, with the rights that are given for it. */
 export interface MatrixApi extends Api {
@@ -36,35 +29,8 @@ export interface Client {
   readonly only?: Access;
 }
 
-export const ANONYMOUS = 'anonymous';
-export const SUPER_USER = 'admin';
 export const GRANTED = 'what it declares';
 export const NOTHING = 'nothing';
-
-/** The resources that requests are about; nobody has a right on the topic `secret`, and `open` has no ACL. */
-const PATTERNS: Readonly<Record<ResourceType, readonly [type: number, name: string, patternType: number]>> = {
-  Topic: [AclResourceType.TOPIC, 'orders', PatternType.PREFIXED],
-  Group: [AclResourceType.GROUP, 'group', PatternType.PREFIXED],
-  Cluster: [AclResourceType.CLUSTER, CLUSTER_NAME, PatternType.LITERAL],
-  TransactionalId: [AclResourceType.TRANSACTIONAL_ID, 'tx', PatternType.PREFIXED],
-  DelegationToken: [AclResourceType.DELEGATION_TOKEN, '*', PatternType.LITERAL],
-  User: [AclResourceType.USER, '*', PatternType.LITERAL],
-};
-
-export function aclFor(user: string, access: Access, changes: Partial<Acl> = {}): Acl {
-  const [operation, type] = access.split(' ') as [AclOperation, ResourceType];
-  const [resourceType, resourceName, resourcePatternType] = PATTERNS[type];
-  return {
-    resourceType,
-    resourceName,
-    resourcePatternType,
-    principal: `User:${user}`,
-    host: '*',
-    operation: OPERATION_CODES[operation],
-    permissionType: AclPermission.ALLOW,
-    ...changes,
-  };
-}
 
 const TYPES = Object.keys(PATTERNS) as ResourceType[];
 
@@ -132,12 +98,6 @@ export function cellsOf(apis: readonly MatrixApi[], firstSuffix = 0): Cell[] {
 /** What a broker answers to each request of the matrix. */
 export type Answers = ReadonlyMap<Cell, readonly string[]>;
 
-export interface Ports {
-  /** Of the listener without logins. */
-  readonly anonymous: number;
-  readonly users: number;
-}
-
 /** How many connections send requests to a broker at the same time. */
 const CONNECTIONS = 16;
 
@@ -167,16 +127,6 @@ export async function ask(
   }
   return answers;
 }
-
-export async function connectAs(ports: Ports, user: string, localAddress?: string): Promise<WireClient> {
-  if (user === ANONYMOUS) return WireClient.open(ports.anonymous, { patienceMs: PATIENCE_MS, localAddress });
-  const client = await WireClient.open(ports.users, { patienceMs: PATIENCE_MS, localAddress });
-  await client.logIn(user, user);
-  return client;
-}
-
-/** Longer than any answer takes on a machine with other work. */
-const PATIENCE_MS = 90_000;
 
 const ATTEMPTS_MAX = 100;
 

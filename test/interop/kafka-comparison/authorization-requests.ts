@@ -3,13 +3,13 @@ import { SHARE_FETCH } from '../../../src/common/protocol/messages/78-share-fetc
 import type { Api } from '../../../src/common/protocol/api.ts';
 import type { Message } from '../../../src/common/protocol/schema.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
-import { subtopology } from '../../unit/broker/coordinator/group/streams/streams-members.ts';
+import { subtopology } from '../../support/groups/subtopology.ts';
 import {
   SHARE_GROUP,
   SHARE_GROUP_WITHOUT_MEMBERS,
   SHARE_STATE_GROUP,
   STREAMS_GROUP,
-} from './authorization-groups.ts';
+} from '../../support/authorization/authorization-groups.ts';
 
 /** What the fields of a sample request hold, by their names. */
 type Values = Readonly<Record<string, unknown>>;

@@ -11,25 +11,19 @@ import { deleteGroups } from '../../../src/broker/server/handlers/42-delete-grou
 import { brokerHandlers, controllerHandlers } from '../../../src/broker/server/handlers/index.ts';
 import type { ServedApi } from '../../../src/broker/server/network/served-api.ts';
 import { until } from '../../support/until.ts';
-import { errorCodes } from '../../unit/broker/server/sample-request.ts';
-import { type BrokerPair, type SecuredBroker, startPair } from './authorization-brokers.ts';
-import { AUTHORIZATION_DIFFERENCES } from './authorization-differences.ts';
+import { type Acl, aclFor } from '../../support/authorization/acl-for.ts';
+import { ANONYMOUS, connectAs, type Ports, SUPER_USER } from '../../support/authorization/connect-as.ts';
+import { errorCodes } from '../../support/wire/sample-request.ts';
 import {
-  type Acl,
-  aclFor,
-  ANONYMOUS,
-  type Answers,
-  ask,
-  type Cell,
-  cellsOf,
-  connectAs,
-  type MatrixApi,
-  type Ports,
-  SUPER_USER,
-} from './authorization-matrix.ts';
+  type BrokerPair,
+  type SecuredBroker,
+  startPair,
+} from '../../support/authorization/authorization-brokers.ts';
+import { AUTHORIZATION_DIFFERENCES } from './authorization-differences.ts';
+import { type Answers, ask, type Cell, cellsOf, type MatrixApi } from './authorization-matrix.ts';
 import { rightsProblems } from './authorization-rights.ts';
 import { ADDRESSES, NAMES, operationsOf, randomAcls } from './random-acls.ts';
-import { advertisedVersions } from './session.ts';
+import { advertisedVersions } from '../../support/wire/session.ts';
 
 /**
  * The same requests go to our broker and to Apache Kafka, both with the StandardAuthorizer and the same data: every API

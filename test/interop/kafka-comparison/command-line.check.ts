@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { JOIN_GROUP } from '../../../src/common/protocol/messages/11-join-group.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
-import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
 import { subscriptionTo } from '../../support/consumer-subscription.ts';
 import type { CommandResult } from '../../support/run-command.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
-import { subtopology } from '../../unit/broker/coordinator/group/streams/streams-members.ts';
-import { StreamsBeats } from './streams-beats.ts';
+import { subtopology } from '../../support/groups/subtopology.ts';
+import { StreamsBeats } from '../../support/groups/streams-beats.ts';
 import { MAIN_CLASSES } from './tool-classes.ts';
 
 /*

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { createTopic } from '../clients/records.ts';
+import { createTopic } from '../../support/client-records.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import {
   launchOf,

@@ -4,15 +4,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { DESCRIBE_PRODUCERS } from '../../../src/common/protocol/messages/61-describe-producers.ts';
-import { createTopic } from '../clients/records.ts';
+import { createTopic } from '../../support/client-records.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { type ReadRecord, readTopic } from '../../support/kcat-records.ts';
 import { activeSegmentStart, cleanedUpTo, segmentFiles } from '../../support/log-directory-files.ts';
 import { until } from '../../support/until.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { type DumpedBatch, dumpSegments, segmentBase } from './dumped-log.ts';
-import { BATCH_TIME, batch, type RawRecord } from './raw-batch.ts';
-import { WireProducer, type WireProducerOptions } from './wire-producer.ts';
+import { BATCH_TIME, batch, type RawRecord } from '../../support/wire/raw-batch.ts';
+import { WireProducer, type WireProducerOptions } from '../../support/wire/wire-producer.ts';
 
 /** Two topics with one history: what is to be deleted later goes with the next pass, or not for a day. */
 export const COMPACTED_TOPICS = { short: '200', long: '86400000' } as const;

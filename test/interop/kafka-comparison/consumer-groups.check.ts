@@ -6,7 +6,7 @@ import {
 } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { CONSUMER_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
-import { createTopic } from '../clients/records.ts';
+import { createTopic } from '../../support/client-records.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';

@@ -1,10 +1,10 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createTopic } from '../clients/records.ts';
+import { createTopic } from '../../support/client-records.ts';
 import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
 import { compileJava, JAVA_FLAGS } from '../../support/client-tools.ts';
 import { startCommand } from '../../support/run-command.ts';
-import { clientOf } from './fill-broker.ts';
+import { clientOf } from '../../support/stored-data/fill-broker.ts';
 
 const PARTITIONS = 3;
 /** Apache Kafka starts slowly; a few rounds prove the check. `KILLS` overrides. */

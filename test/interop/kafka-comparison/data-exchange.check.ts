@@ -16,7 +16,7 @@ import {
   fillBroker,
   produceBatches,
   readContents,
-} from './fill-broker.ts';
+} from '../../support/stored-data/fill-broker.ts';
 
 const BATCHES = 12;
 

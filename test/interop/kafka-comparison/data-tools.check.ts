@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { targetName } from '../../support/broker-target.ts';
-import { produceBatches, sortedJson, sortedLines, ToolSide } from './tool-side.ts';
+import { produceBatches, sortedJson, sortedLines, ToolSide } from '../../support/kafka-tools/tool-side.ts';
 
 /*
  * The tools of Apache Kafka 4.4 that are about what a broker stores: offsets, the deletion of records, log directories,
  * more partitions. Every command goes to a broker of ours and to one of Apache Kafka, with two log directories each, and
- * must have the same exit code and the same output; what is normalised is in `test/interop/kafka-comparison/tool-side.ts`.
+ * must have the same exit code and the same output; what is normalised is in `test/support/kafka-tools/tool-side.ts`.
  */
 
 type Arguments = readonly string[];

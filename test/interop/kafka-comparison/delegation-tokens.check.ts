@@ -10,7 +10,7 @@ import { RENEW_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/39
 import { EXPIRE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/40-expire-delegation-token.ts';
 import { DESCRIBE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
 import { tokenHmac } from '../../../src/common/security/delegation-token.ts';
-import { logInByPlain, logInByScram } from '../../unit/broker/server/sasl-login.ts';
+import { logInByPlain, logInByScram } from '../../support/wire/sasl-login.ts';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { lastSeen } from '../../support/until.ts';

@@ -15,7 +15,7 @@ import { timeoutCases } from './cases/timeout-cases.ts';
 import { topicCases } from './cases/topic-cases.ts';
 import { transactionCases } from './cases/transaction-cases.ts';
 import { transactionLogCases } from './cases/transaction-log-cases.ts';
-import { advertisedVersions, type DifferentialCase, Session } from './session.ts';
+import { advertisedVersions, type DifferentialCase, Session } from '../../support/wire/session.ts';
 
 /**
  * Each case goes at every version of its API to our broker and to the newest Apache Kafka that still speaks that

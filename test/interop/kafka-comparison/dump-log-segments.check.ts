@@ -2,10 +2,10 @@ import { copyFileSync, mkdirSync, readFileSync, statSync, writeFileSync } from '
 import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
-import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
-import { createTopic, tabbedLines } from '../clients/records.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
+import { createTopic, tabbedLines } from '../../support/client-records.ts';
 import { allFiles, complaintsIn, dump } from './dump-log-segments.ts';
-import { FILLED_GROUP, FILLED_TOPIC, fillBroker } from './fill-broker.ts';
+import { FILLED_GROUP, FILLED_TOPIC, fillBroker } from '../../support/stored-data/fill-broker.ts';
 
 const RECORDS = 3_000;
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];

@@ -1,14 +1,14 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
-import { checkKafkajs } from '../clients/kafkajs-transactions.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
+import { checkKafkajs } from '../../support/transactions/kafkajs-transactions.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
 import { projectRoot } from '../../support/project.ts';
 import { type CommandResult, runCommand } from '../../support/run-command.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { allFiles } from './dump-log-segments.ts';
-import { clientOf, fillBroker } from './fill-broker.ts';
+import { clientOf, fillBroker } from '../../support/stored-data/fill-broker.ts';
 import { MAIN_CLASSES } from './tool-classes.ts';
 
 /* The tools that read and write the files of a node, beside those of Apache Kafka 4.4: same exit code, same output. */

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { tlsListener } from '../../bench/tls-listener.ts';
+import { tlsListener } from '../../support/tls-listener.ts';
 import { runKafkaTool } from '../../support/apache-kafka.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
 import { runTool } from '../../support/tool-runner.ts';

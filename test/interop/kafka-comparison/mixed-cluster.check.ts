@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Arena } from '../../faults/killed-brokers/arena.ts';
-import { partitionsOn } from '../../faults/killed-brokers/replicas.ts';
-import { moveLeaders, without } from '../../faults/killed-brokers/scenarios.ts';
+import { Arena } from '../../support/traffic/arena.ts';
+import { partitionsOn } from '../../support/replicas.ts';
 import { launchOf, NEIGHBOURS, targetName } from '../../support/broker-target.ts';
 import { leadersOf } from '../../support/cluster-process-admin.ts';
+import { moveLeaders, without } from '../../support/traffic/disturbances.ts';
 
 const TEST_MS = 400_000;
 

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { waitForLeaders } from '../../bench/bench-client.ts';
+import { waitForLeaders } from '../../support/wire/serving-topics.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import { type BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';

@@ -1,7 +1,7 @@
 import { DESCRIBE_CLIENT_QUOTAS } from '../../../src/common/protocol/messages/48-describe-client-quotas.ts';
 import { ALTER_CLIENT_QUOTAS } from '../../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
-import type { Session } from './session.ts';
+import type { Session } from '../../support/wire/session.ts';
 
 const EXACT = 0;
 /** Nobody has the name of the marker, and no client comes near this rate. */

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
 import { untilPublishedAt } from './published.ts';
 

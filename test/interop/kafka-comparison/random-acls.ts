@@ -7,9 +7,10 @@ import {
   AclResourceType,
   PatternType,
 } from '../../../src/common/security/acl/acl.ts';
-import { SimRandom } from '../../simulation/sim-random.ts';
+import type { Acl } from '../../support/authorization/acl-for.ts';
+import { connectAs, type Ports } from '../../support/authorization/connect-as.ts';
+import { SimRandom } from '../../support/sim-random.ts';
 import { outlineOf } from './answer-outline.ts';
-import { type Acl, connectAs, type Ports } from './authorization-matrix.ts';
 
 /** The topics and groups that the ACLs are about; no ACL is about `open`, and groups of that name are open to all. */
 export const NAMES = ['a', 'ab', 'abc', 'b'];

@@ -20,8 +20,8 @@ import { QUIRKS, quirkyKeySet, quirkyToken } from '../../support/provider-quirks
 import { runCommand } from '../../support/run-command.ts';
 import { AUDIENCE, ISSUER } from '../../support/token-issuer.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
-import { heartbeatRefusals } from './heartbeat-refusals.ts';
-import { Session } from './session.ts';
+import { heartbeatRefusals } from '../../support/groups/heartbeat-refusals.ts';
+import { Session } from '../../support/wire/session.ts';
 
 const OAUTH = 'org.apache.kafka.common.security.oauthbearer';
 const PATIENCE_MS = 60_000;

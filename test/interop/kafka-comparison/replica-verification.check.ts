@@ -13,7 +13,7 @@ import { createTopic } from '../../support/cluster-process-admin.ts';
 import { projectRoot } from '../../support/project.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
 import { MAIN_CLASSES } from './tool-classes.ts';
-import { produceBatches } from './tool-side.ts';
+import { produceBatches } from '../../support/kafka-tools/tool-side.ts';
 
 /*
  * `kafka-replica-verification.sh` beside that of Apache Kafka 4.4. Broker 1 is ours, and broker 2 is Apache Kafka's. In

@@ -4,7 +4,7 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { CREATE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
-import { logInByScram } from '../../unit/broker/server/sasl-login.ts';
+import { logInByScram } from '../../support/wire/sasl-login.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';

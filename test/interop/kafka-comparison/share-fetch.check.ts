@@ -10,7 +10,7 @@ import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
-import { ShareGroup } from './share-group-requests.ts';
+import { ShareGroup } from '../../support/groups/share-group-requests.ts';
 
 const PROPERTIES = {
   'offsets.topic.num.partitions': '1',

@@ -6,7 +6,7 @@ import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
-import { ShareGroup, TOPICS } from './share-group-requests.ts';
+import { ShareGroup, TOPICS } from '../../support/groups/share-group-requests.ts';
 
 const PROPERTIES = {
   'offsets.topic.num.partitions': '1',

@@ -9,7 +9,7 @@ import {
 import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { createTopic } from '../clients/records.ts';
+import { createTopic } from '../../support/client-records.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import { createTopic } from '../clients/records.ts';
+import { createTopic } from '../../support/client-records.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
-import { StreamsBeats } from './streams-beats.ts';
+import { StreamsBeats } from '../../support/groups/streams-beats.ts';
 
 /*
  * The same heartbeats, good and bad, sent to Apache Kafka 4.4 and to ours: equal codes, epochs, statuses and tasks. The

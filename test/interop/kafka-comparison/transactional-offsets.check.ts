@@ -17,7 +17,7 @@ import { OFFSET_DELETE } from '../../../src/common/protocol/messages/47-offset-d
 import type { Input } from '../../../src/common/protocol/schema.ts';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { BRIEF_PATIENCE_MS, NoAnswer, WireClient } from '../../support/wire/wire-client.ts';
-import { Session } from './session.ts';
+import { Session } from '../../support/wire/session.ts';
 
 /**
  * Offsets in transactions, on our broker and on Apache Kafka 4.4.0: the same requests must have the same answers. The

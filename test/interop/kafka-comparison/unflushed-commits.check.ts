@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { createTopic, tabbedLines } from '../clients/records.ts';
+import { createTopic, tabbedLines } from '../../support/client-records.ts';
 import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
 import { NEWEST_JAVA_CLIENT, runJava } from '../../support/client-tools.ts';
 import { readTopic } from '../../support/kcat-records.ts';

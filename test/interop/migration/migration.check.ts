@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { difference, readReplica } from '../../faults/killed-brokers/replicas.ts';
+import { difference, readReplica } from '../../support/replicas.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import type { ClusterNode } from '../../support/cluster-process.ts';
 import { Clients } from './clients.ts';

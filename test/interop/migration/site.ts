@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { apacheKafka, fetchApacheKafka } from '../../support/apache-kafka.ts';
 import { type BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
@@ -10,12 +10,12 @@ import {
   separateNodes,
 } from '../../support/cluster-process.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
-import { freePorts } from '../../support/free-ports.ts';
 import { projectRoot } from '../../support/project.ts';
 import { type CommandResult, runCommand } from '../../support/run-command.ts';
 import { sharedClasses } from '../../support/shared-classes.ts';
+import { addSecuredListeners } from '../../support/secured-listeners/add-secured-listeners.ts';
 import type { Scenario } from './scenarios.ts';
-import { PLAIN, type Properties, secured } from './security.ts';
+import { PLAIN, type Properties, secured } from '../../support/secured-listeners/security.ts';
 
 /** The commands of docs/operators/MIGRATION.md, each found by a part of its text. */
 const COMMANDS = {
@@ -167,17 +167,4 @@ async function brokerClasses(version: Scenario['version'], folder: string): Prom
     await broker.stop();
   }
   return flags(false);
-}
-
-/**
- * Adds the listeners CLIENTS and BROKERS to a broker's file, and returns the address of CLIENTS. The plain listener
- * stays for the probes of `ClusterProcess`; its anonymous user has no rights.
- */
-export async function addSecuredListeners(configFile: string): Promise<string> {
-  const [clients, brokers] = (await freePorts(2)).map(port => `127.0.0.1:${port}`);
-  const text = readFileSync(configFile, 'utf8')
-    .replace(/^(advertised\.)?listeners=/gm, `$&CLIENTS://${clients},BROKERS://${brokers},`)
-    .replace('inter.broker.listener.name=PLAINTEXT', 'inter.broker.listener.name=BROKERS');
-  writeFileSync(configFile, text);
-  return clients!;
 }

@@ -2,8 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { AUDIENCE, ISSUER, TokenIssuer } from '../../support/token-issuer.ts';
-import type { Properties } from '../migration/security.ts';
-import { addSecuredListeners } from '../migration/site.ts';
+import { addSecuredListeners } from '../../support/secured-listeners/add-secured-listeners.ts';
+import type { Properties } from '../../support/secured-listeners/security.ts';
 import { KraftSite, PATIENCE, propertiesText } from './site.ts';
 
 /* The logins that move.check.ts does not use. The identity provider is a server of this process, on loopback. */

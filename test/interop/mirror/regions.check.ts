@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
-import { difference, readReplica } from '../../faults/killed-brokers/replicas.ts';
+import { difference, readReplica } from '../../support/replicas.ts';
 import { busiestLeader, committedOffsets } from '../../support/cluster-process-admin.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
 import { lineOf, Shop } from './shop.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
-import { type Properties, secured } from '../migration/security.ts';
-import { addSecuredListeners } from '../migration/site.ts';
+import { addSecuredListeners } from '../../support/secured-listeners/add-secured-listeners.ts';
+import { type Properties, secured } from '../../support/secured-listeners/security.ts';
 import type { Address } from './shop.ts';
 import { KraftSite, type Site, testFolder } from './site.ts';
 

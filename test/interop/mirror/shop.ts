@@ -7,7 +7,7 @@ import type { ReadRecord } from '../../support/kcat-records.ts';
 import { projectRoot } from '../../support/project.ts';
 import { startCommand } from '../../support/run-command.ts';
 import { until } from '../../support/until.ts';
-import type { Properties } from '../migration/security.ts';
+import type { Properties } from '../../support/secured-listeners/security.ts';
 import { PATIENCE, propertiesText, testFolder } from './site.ts';
 
 const HERE = join(projectRoot, 'test/interop/mirror');

@@ -12,7 +12,7 @@ import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
 import { type CommandResult, runCommand } from '../../support/run-command.ts';
 import { runTool } from '../../support/tool-runner.ts';
-import type { Properties } from '../migration/security.ts';
+import type { Properties } from '../../support/secured-listeners/security.ts';
 
 export const PATIENCE = { timeout: 180_000, interval: 1_000 };
 

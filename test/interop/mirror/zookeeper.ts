@@ -9,7 +9,7 @@ import { fetchCondaProgram } from '../../support/conda.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { projectRoot, toolsDirectory } from '../../support/project.ts';
 import { type ServerCommand, ServerProcess } from '../../support/server-process.ts';
-import type { Properties } from '../migration/security.ts';
+import type { Properties } from '../../support/secured-listeners/security.ts';
 import { propertiesText, Site, testFolder } from './site.ts';
 
 const FLAGS = [

@@ -1,5 +1,5 @@
-import { checkBank } from '../clients/bank.ts';
+import { checkBank } from '../../support/transactions/bank.ts';
 
-/* The bank of `test/interop/clients/bank.ts` for five minutes. */
+/* The bank of `test/support/transactions/bank.ts` for five minutes. */
 
 checkBank(300);

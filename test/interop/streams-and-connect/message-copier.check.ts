@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
-import { SimRandom } from '../../simulation/sim-random.ts';
+import { SimRandom } from '../../support/sim-random.ts';
 import { targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { compileJava, JAVA_FLAGS } from '../../support/client-tools.ts';
 import type { ClusterProcess } from '../../support/cluster-process.ts';

@@ -8,7 +8,7 @@ import { quietLogging } from '../../support/apache-kafka.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
 import { runTool } from '../../support/tool-runner.ts';
-import { CONNECT_FLAGS, fetchConnect } from './connect-worker.ts';
+import { CONNECT_FLAGS, fetchConnect } from '../../support/connect-worker.ts';
 
 const KEYS = {
   plain: 'retention.ms=-1',

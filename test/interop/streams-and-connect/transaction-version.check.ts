@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { ApiKeys } from '../../../src/common/protocol/api-keys.ts';
-import { Bank, bankTimeoutMs } from '../clients/bank.ts';
-import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
+import { Bank, bankTimeoutMs } from '../../support/transactions/bank.ts';
+import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 import { targetName } from '../../support/broker-target.ts';
 import { LateBytesProxy } from '../../support/late-bytes-proxy.ts';
 
 /*
  * The feature transaction.version is moved to 1 and back to 2 by Apache Kafka's own tool while the bank of
- * `test/interop/clients/bank.ts` works. A client learns of the level when it connects: each time a broker is killed,
+ * `test/support/transactions/bank.ts` works. A client learns of the level when it connects: each time a broker is killed,
  * and the clients go on in the other protocol, with the producer id and the epoch that they have. Connections that were
  * not cut go on in the protocol before.
  */

@@ -1,6 +1,6 @@
 import { decodeMetadataRecord } from '../../../src/broker/metadata/records/metadata-record-serde.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { readReplica } from '../../faults/killed-brokers/replicas.ts';
+import { readReplica } from '../../support/replicas.ts';
 import type { ClusterNode } from '../../support/cluster-process.ts';
 
 /** The time from the signal that ends a broker until its next process serves, by the wall clock. */

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { buffer, text } from 'node:stream/consumers';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
-import { produceEach } from '../../bench/load.ts';
-import { produceFrame } from '../../bench/prebuilt-requests.ts';
-import type { Replica } from '../../faults/killed-brokers/replicas.ts';
+import { produceFrame } from '../../support/load/prebuilt-requests.ts';
+import type { Replica } from '../../support/replicas.ts';
 import { fetchKcat } from '../../support/client-tools.ts';
 import type { ClusterNode, ClusterProcess } from '../../support/cluster-process.ts';
 import { segmentFiles } from '../../support/log-directory-files.ts';
+import { produceEach } from '../../support/load/produce-each.ts';
 
 /** Together they give batches of 16 KB, the default of the Java producer. */
 const RECORDS_PER_BATCH = 4;

@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs';
 import { tmpdir, totalmem } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import { commandOf } from '../../faults/killed-brokers/traffic.ts';
+import { commandOf } from '../../support/traffic/traffic.ts';
 import { apacheKafka, SHIPPED_FLAGS } from '../../support/apache-kafka.ts';
 import { replaceable } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';

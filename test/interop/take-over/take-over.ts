@@ -3,13 +3,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
-import { waitForLeaders } from '../../bench/bench-client.ts';
-import { writeBack } from '../../bench/warm-brokers.ts';
-import { contentsOf, difference } from '../../faults/killed-brokers/replicas.ts';
-import { moveLeaders } from '../../faults/killed-brokers/scenarios.ts';
-import { Traffic } from '../../faults/killed-brokers/traffic.ts';
-import { problemsIn } from '../../faults/killed-brokers/verdict.ts';
-import { setConfig } from '../../faults/disks-and-networks/set-config.ts';
+import { waitForLeaders } from '../../support/wire/serving-topics.ts';
+import { contentsOf, difference } from '../../support/replicas.ts';
+import { Traffic } from '../../support/traffic/traffic.ts';
+import { problemsIn } from '../../support/traffic/verdict.ts';
+import { setConfig } from '../../support/set-config.ts';
 import type { ClusterNode, ClusterProcess } from '../../support/cluster-process.ts';
 import {
   committedOffsets,
@@ -18,6 +16,8 @@ import {
   reassign,
   waitForReassignment,
 } from '../../support/cluster-process-admin.ts';
+import { writeBack } from '../../support/write-back.ts';
+import { moveLeaders } from '../../support/traffic/disturbances.ts';
 import { type Absence, fencingsIn } from './fencings.ts';
 import { OLD_AGE_MS, OldRecords } from './old-records.ts';
 

@@ -30,8 +30,8 @@ import { awaitBackup, BACKUP_KEY, filesIn, manifestsIn, RestoreSite } from '../.
 import { runCommand } from '../../support/run-command.ts';
 import { type Terminal, TroubleshootingEntry } from '../../support/troubleshooting.ts';
 import { until } from '../../support/until.ts';
-import { Prometheus } from './prometheus.ts';
-import { useStaticQuorum } from './static-quorum.ts';
+import { Prometheus } from '../../support/prometheus.ts';
+import { useStaticQuorum } from '../../support/static-quorum.ts';
 
 /*
  * Each shipped alert: its trouble is caused on real nodes, and a real Prometheus finds its expression false before and

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
 import { DELETE_TOPICS } from '../../../src/common/protocol/messages/20-delete-topics.ts';
-import { WireProducer } from '../kafka-comparison/wire-producer.ts';
+import { WireProducer } from '../../support/wire/wire-producer.ts';
 import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess } from '../../support/cluster-process.ts';

@@ -8,7 +8,7 @@ import { RecordProducer } from '../../../src/common/client/producer/record-produ
 import type { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { awaitBackup, BACKUP_KEY, filesIn, RestoreSite, readCommitted } from '../../support/restore-site.ts';
 import { until } from '../../support/until.ts';
-import { useStaticQuorum } from './static-quorum.ts';
+import { useStaticQuorum } from '../../support/static-quorum.ts';
 
 /* Single nodes with the same topics meet at one store. Each test builds on the ones before. */
 

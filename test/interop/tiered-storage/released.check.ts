@@ -8,9 +8,9 @@ import { positionsAt } from '../../../src/common/client/cluster/list-offsets.ts'
 import { RecordProducer } from '../../../src/common/client/producer/record-producer.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { readCatalogSnapshot } from '../../../src/broker/tiered/catalog/catalog-snapshot.ts';
-import { WireProducer } from '../kafka-comparison/wire-producer.ts';
-import { onSameDirectory } from '../../release/compatibility/same-directory.ts';
-import { lossesOf, surfaceOf } from '../../release/compatibility/surface.ts';
+import { WireProducer } from '../../support/wire/wire-producer.ts';
+import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
+import { lossesOf, surfaceOf } from '../../support/surface/surface.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { projectRoot } from '../../support/project.ts';
 import { builtRelease, EARLY_RELEASES, RELEASES } from '../../support/released-odradek.ts';

@@ -11,7 +11,7 @@ import { checkStore } from '../../../src/broker/tiered/store/store-check.ts';
 import { startTarget, temporaryFolder } from '../../support/broker-target.ts';
 import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
 import { READER_KEY_ID, S3Server } from '../../support/s3-servers.ts';
-import { CHECK, s3ConfigWith, testStoreContract } from '../../unit/broker/tiered/store/store-contract.ts';
+import { CHECK, s3ConfigWith, testStoreContract } from '../../support/tier/store-contract.ts';
 
 /* The S3 store against two real servers, which differ from each other and from Amazon's in their details. */
 

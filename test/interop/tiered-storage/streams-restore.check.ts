@@ -6,7 +6,7 @@ import { createTopics } from '../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { RecordProducer } from '../../../src/common/client/producer/record-producer.ts';
 import { hasLosses, type RestoreReport } from '../../../src/programs/restore/restore-report.ts';
-import { SimRandom } from '../../simulation/sim-random.ts';
+import { SimRandom } from '../../support/sim-random.ts';
 import { compileAgainst, fetchKafkaStreams, JAVA_FLAGS } from '../../support/client-tools.ts';
 import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
 import { odradek } from '../../support/odradek-process.ts';

@@ -10,7 +10,7 @@ import { temporaryFolder } from '../../support/broker-target.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { MockS3 } from '../../support/mock-s3.ts';
 import { projectRoot } from '../../support/project.ts';
-import { failureOf, s3ConfigWith, testStoreContract } from '../../unit/broker/tiered/store/store-contract.ts';
+import { failureOf, s3ConfigWith, testStoreContract } from '../../support/tier/store-contract.ts';
 
 /* The S3 store over TLS with the worker of transfers. Only the built runtime starts threads. */
 

@@ -6,7 +6,7 @@ import {
   STORE_MS,
   type TopicShape,
   WideTopic,
-} from '../../unit/broker/tiered/read/wide-reads-fixture.ts';
+} from '../../support/tier/wide-reads-fixture.ts';
 
 /* The bytes that a broker downloads for consumers of many partitions. `SEED` draws other batches and delays. */
 

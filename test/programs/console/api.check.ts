@@ -3,9 +3,9 @@ import type { ClusterClient } from '../../../src/common/client/cluster/cluster-c
 import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { startTestConsole, type TestConsole } from '../../support/test-console.ts';
-import { clientAt } from '../../unit/programs/console/console-fixture.ts';
-import { DATA_PROPERTIES, describeData } from '../../unit/programs/console/data-suite.ts';
-import { describeRights } from '../../unit/programs/console/rights-suite.ts';
+import { clientAt } from '../../support/console/console-fixture.ts';
+import { DATA_PROPERTIES, describeData } from '../../support/console/data-suite.ts';
+import { describeRights } from '../../support/console/rights-suite.ts';
 
 /* The slow tests run the same suites against Odradek, so the default here is Apache Kafka. */
 const name = process.env['TARGET'] === undefined ? 'apache-kafka-4.4.0' : targetName();

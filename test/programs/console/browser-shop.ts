@@ -9,7 +9,7 @@ import { CONSUMER_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/
 import { STREAMS_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { runTool } from '../../support/tool-runner.ts';
-import { subtopology } from '../../unit/broker/coordinator/group/streams/streams-members.ts';
+import { subtopology } from '../../support/groups/subtopology.ts';
 
 /** Markup that would add an element and run a script if a page took it for HTML. */
 export const MARKUP = '<img src=x onerror="window.injected=1"><b id="injected">bold</b>';

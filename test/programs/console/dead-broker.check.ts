@@ -10,7 +10,7 @@ import type { Network, Runtime } from '../../../src/common/runtime/runtime.ts';
 import { ConsoleClient } from '../../support/console-client.ts';
 import { clientAt } from '../../support/searching.ts';
 import { startTestConsole } from '../../support/test-console.ts';
-import { searched } from '../../unit/programs/console/console-fixture.ts';
+import { searched } from '../../support/console/console-fixture.ts';
 
 /* A dead broker must delay only the answers that need it. The tests wait for the console's real timers. */
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { commitOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
 import { ConsoleClient } from '../../support/console-client.ts';
-import { clientAt } from '../../unit/programs/console/console-fixture.ts';
+import { clientAt } from '../../support/console/console-fixture.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 
 const HOUR_MS = 3_600_000;

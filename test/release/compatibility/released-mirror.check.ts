@@ -6,7 +6,7 @@ import { temporaryFolder } from '../../support/broker-target.ts';
 import { PATIENCE, Site } from '../../support/mirrored-clusters.ts';
 import { RELEASES } from '../../support/released-odradek.ts';
 import { runTool } from '../../support/tool-runner.ts';
-import { onSameDirectory } from './same-directory.ts';
+import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
 
 const TEST_MS = 420_000;
 

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { Arena } from '../../faults/killed-brokers/arena.ts';
+import { Arena } from '../../support/traffic/arena.ts';
 import { replaceable } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';

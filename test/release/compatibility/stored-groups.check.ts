@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { viewOf } from '../../interop/kafka-comparison/broker-view.ts';
+import { viewOf } from '../../support/stored-data/broker-view.ts';
 import { GATE_RELEASES } from '../../support/released-odradek.ts';
-import { GROUP_PROPERTIES, LiveGroups } from './live-groups.ts';
-import { onSameDirectory } from './same-directory.ts';
+import { GROUP_PROPERTIES, LiveGroups } from '../../support/stored-data/live-groups.ts';
+import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
 
 /* Groups of every kind keep their members, epochs, assignments, offsets and settings when this version replaces a release. */
 

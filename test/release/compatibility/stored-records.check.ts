@@ -2,17 +2,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { ALTER_CLIENT_QUOTAS } from '../../../src/common/protocol/messages/49-alter-client-quotas.ts';
-import { createTopic } from '../../interop/clients/records.ts';
+import { createTopic } from '../../support/client-records.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { deleteRecords } from '../../support/delete-records.ts';
 import { writeTopic } from '../../support/kcat-records.ts';
 import { activeSegmentStart, cleanedUpTo } from '../../support/log-directory-files.ts';
 import { GATE_RELEASES } from '../../support/released-odradek.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
-import { type BrokerView, viewOf } from '../../interop/kafka-comparison/broker-view.ts';
-import { fillBroker } from '../../interop/kafka-comparison/fill-broker.ts';
-import { WireProducer } from '../../interop/kafka-comparison/wire-producer.ts';
-import { onSameDirectory } from './same-directory.ts';
+import { type BrokerView, viewOf } from '../../support/stored-data/broker-view.ts';
+import { fillBroker } from '../../support/stored-data/fill-broker.ts';
+import { WireProducer } from '../../support/wire/wire-producer.ts';
+import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
 
 /* The records, transactions, offsets and settings that a release stored open whole with this version. */
 

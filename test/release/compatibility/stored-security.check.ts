@@ -6,14 +6,14 @@ import { DESCRIBE_ACLS } from '../../../src/common/protocol/messages/29-describe
 import { CREATE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
 import { DESCRIBE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
 import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
-import { createTopic } from '../../interop/clients/records.ts';
+import { createTopic } from '../../support/client-records.ts';
 import type { BrokerOptions, BrokerProcess } from '../../support/broker-process.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { builtRelease, GATE_RELEASES } from '../../support/released-odradek.ts';
 import { runCommand } from '../../support/run-command.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
-import { logInByScram } from '../../unit/broker/server/sasl-login.ts';
-import { onSameDirectory } from './same-directory.ts';
+import { logInByScram } from '../../support/wire/sasl-login.ts';
+import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
 
 /* The users, ACLs and delegation tokens that a release stored still decide who logs in and who may do what. */
 

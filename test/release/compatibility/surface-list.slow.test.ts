@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { projectRoot } from '../../support/project.ts';
-import { lossesOf, type Surface, surfaceOf } from './surface.ts';
+import { lossesOf, type Surface, surfaceOf } from '../../support/surface/surface.ts';
 
 /* `surface.json` lists every name that any commit of main has offered. The list only grows. */
 

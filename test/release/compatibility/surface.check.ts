@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { projectRoot } from '../../support/project.ts';
 import { builtRelease, GATE_RELEASES } from '../../support/released-odradek.ts';
-import { lossesOf, surfaceOf } from './surface.ts';
+import { lossesOf, surfaceOf } from '../../support/surface/surface.ts';
 
 // Each release is built and asked itself, so a name that is deleted from `surface.json` is still missed.
 test.each(GATE_RELEASES)(

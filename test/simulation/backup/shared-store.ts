@@ -4,7 +4,7 @@ import { MemoryStore, type StoreFault } from '../../support/memory-store.ts';
 import { MountedDisk, SimDisk } from '../sim-disk.ts';
 import type { NodeStore } from '../sim-node.ts';
 import { type SimProcess, WALL_START_MS } from '../sim-process.ts';
-import type { SimRandom } from '../sim-random.ts';
+import type { SimRandom } from '../../support/sim-random.ts';
 import type { SimScheduler } from '../sim-scheduler.ts';
 import type { World } from '../world.ts';
 

@@ -7,7 +7,7 @@ import { checkClientAnomalies, checkWatermarks } from '../checkers/client-anomal
 import type { FinalState } from '../checkers/final-state.ts';
 import { History } from '../checkers/history.ts';
 import { checkMetadataLinearizable } from '../checkers/metadata-linearizability.ts';
-import { SimRandom } from '../sim-random.ts';
+import { SimRandom } from '../../support/sim-random.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { SimAdmin } from './sim-admin.ts';
 import { SimConsumer } from './sim-consumer.ts';

@@ -1,9 +1,8 @@
-import { add64, type Int64, type Offset } from '../../../src/common/base/int64.ts';
+import { add64, type Offset } from '../../../src/common/base/int64.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { FETCH, type FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
-import type { Infer } from '../../../src/common/protocol/schema.ts';
-import { controlRecordTypeId, ControlRecordType } from '../../../src/common/record/control-records.ts';
-import { batchesOf, type RecordBatch } from '../../../src/common/record/record-batch.ts';
+import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
+import { batchesOf } from '../../../src/common/record/record-batch.ts';
+import { committedFilter, type FetchedPartition } from '../../support/committed-filter.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
 import { textOf } from './padded-value.ts';
 
@@ -12,8 +11,6 @@ const FETCH_VERSION = 11;
 const READ_COMMITTED = 1;
 const FETCH_WAIT_MS = 20;
 const FETCH_BYTES = 20_000;
-
-type FetchedPartition = Infer<typeof FetchResponse>['responses'][number]['partitions'][number];
 
 /** One Fetch with read_committed; `undefined` if it has to be tried again. Rejects with `Unanswered`. */
 export async function fetchCommitted(
@@ -83,24 +80,4 @@ export function committedRecords(
       if (offset >= from) records.push({ offset, value: textOf(value) });
   }
   return { records, position };
-}
-
-/** Returns a function that takes the batches of one response in order, and tells whether an application gets each. */
-export function committedFilter(
-  transactions: FetchedPartition['abortedTransactions'],
-): (batch: RecordBatch) => boolean {
-  const aborted = [...(transactions ?? [])].sort((a, b) => (a.firstOffset < b.firstOffset ? -1 : 1));
-  const abortedProducers = new Set<Int64>();
-  return batch => {
-    while (aborted.length > 0 && aborted[0]!.firstOffset <= batch.lastOffset)
-      abortedProducers.add(aborted.shift()!.producerId);
-    if (!batch.isControlBatch) return !batch.isTransactional || !abortedProducers.has(batch.producerId);
-    if (isAbort(batch)) abortedProducers.delete(batch.producerId);
-    return false;
-  };
-}
-
-function isAbort(batch: RecordBatch): boolean {
-  for (const { key } of batch.records()) return controlRecordTypeId(key) === ControlRecordType.ABORT;
-  return false;
 }

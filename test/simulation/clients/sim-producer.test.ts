@@ -6,7 +6,7 @@ import { ManualRuntime } from '../../support/manual-runtime.ts';
 import type { CheckOptions } from '../checkers/checker.ts';
 import { checkClientAnomalies } from '../checkers/client-anomalies.ts';
 import { History } from '../checkers/history.ts';
-import { SimRandom } from '../sim-random.ts';
+import { SimRandom } from '../../support/sim-random.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
 import { SimProducer } from './sim-producer.ts';
 

@@ -1,4 +1,4 @@
-import type { SimRandom } from '../sim-random.ts';
+import type { SimRandom } from '../../support/sim-random.ts';
 import type { World } from '../world.ts';
 
 type Route = readonly [from: string, to: string];

@@ -5,7 +5,8 @@ import { Checkpoint } from '../../../src/broker/mirror/sync/checkpoint.ts';
 import { Partition } from '../../../src/broker/replication/partition/partition.ts';
 import { FOREIGN_PRODUCER_ID_MIN } from '../../../src/common/record/foreign-producer.ts';
 import { batchesOf, PRODUCER_ID_POSITION } from '../../../src/common/record/record-batch.ts';
-import { all, type Inner, type Mutant, patch } from './mutant.ts';
+import { type Inner, patch } from '../../support/patch.ts';
+import { all, type Mutant } from './mutant.ts';
 
 /** Defects of the mirror. Only seeds with `--mirror` can find them. */
 export const mirrorMutants: readonly Mutant[] = [

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { patch } from '../../support/patch.ts';
 import { mutants } from './index.ts';
-import { patch } from './mutant.ts';
 
 class Sample {
   greet(name: string): string {

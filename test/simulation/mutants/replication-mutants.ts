@@ -6,7 +6,8 @@ import { Partition } from '../../../src/broker/replication/partition/partition.t
 import { PartitionIsr } from '../../../src/broker/replication/partition/partition-isr.ts';
 import { PartitionWaits } from '../../../src/broker/replication/partition/partition-waits.ts';
 import { ReplicaFetcher } from '../../../src/broker/replication/follower/replica-fetcher.ts';
-import { type Inner, type Mutant, patch, patchGetter } from './mutant.ts';
+import { type Inner, patch } from '../../support/patch.ts';
+import { type Mutant, patchGetter } from './mutant.ts';
 
 /** Defects of replication. */
 export const replicationMutants: readonly Mutant[] = [

@@ -1,5 +1,5 @@
 import type { CauseJournal } from '../../../src/common/base/cause-journal.ts';
-import { type DiskListing, deletedBytes, unusedPaths } from '../../faults/month-of-routine/leftovers.ts';
+import { type DiskListing, deletedBytes, unusedPaths } from '../../support/leftovers.ts';
 import type { ClusterNode } from '../sim-node.ts';
 import type { World } from '../world.ts';
 

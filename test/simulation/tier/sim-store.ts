@@ -3,7 +3,7 @@ import type { StoreRuntime } from '../../../src/broker/tiered/layout/open-segmen
 import type { ObjectStore } from '../../../src/broker/tiered/store/object-store.ts';
 import { MemoryStore, type StoreFault, type StoreRequest } from '../../support/memory-store.ts';
 import type { SimProcess } from '../sim-process.ts';
-import type { SimRandom } from '../sim-random.ts';
+import type { SimRandom } from '../../support/sim-random.ts';
 import type { WorldView } from '../simulation-types.ts';
 
 /**

@@ -9,7 +9,7 @@ import {
   IncrementalAlterConfigsRequest,
 } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { untilPublished } from '../published.ts';
-import type { DifferentialCase, Session } from '../session.ts';
+import type { DifferentialCase, Session } from '../../../support/wire/session.ts';
 import { OWN_GROUP_KEYS } from '../../../support/own-keys.ts';
 
 const TOPIC = 2;

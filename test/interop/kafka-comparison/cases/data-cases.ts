@@ -16,8 +16,8 @@ import {
   OFFSET_FOR_LEADER_EPOCH,
   OffsetForLeaderEpochRequest,
 } from '../../../../src/common/protocol/messages/23-offset-for-leader-epoch.ts';
-import { BATCH_TIME, batch, oldMessage } from '../raw-batch.ts';
-import type { DifferentialCase, Session } from '../session.ts';
+import { BATCH_TIME, batch, oldMessage } from '../../../support/wire/raw-batch.ts';
+import type { DifferentialCase, Session } from '../../../support/wire/session.ts';
 
 const UNKNOWN_ID = 'QUJDREVGR0hJSktMTU5PUA';
 

@@ -28,7 +28,7 @@ import {
   OffsetDeleteRequest,
 } from '../../../../src/common/protocol/messages/47-offset-delete.ts';
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
-import type { DifferentialCase, Session } from '../session.ts';
+import type { DifferentialCase, Session } from '../../../support/wire/session.ts';
 
 /** The versions by which a case prepares a group before it asks what it is about. */
 const VERSIONS = new Map<Message, number>([

@@ -10,7 +10,7 @@ import {
   INCREMENTAL_ALTER_CONFIGS,
   IncrementalAlterConfigsRequest,
 } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import type { DifferentialCase, Session } from '../session.ts';
+import type { DifferentialCase, Session } from '../../../support/wire/session.ts';
 
 /* Loggers of a running broker. The root is the only one that both brokers have under one name. */
 

@@ -17,9 +17,9 @@ import {
   DescribeUserScramCredentialsRequest,
 } from '../../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
 import type { WireClient } from '../../../support/wire/wire-client.ts';
-import { batch } from '../raw-batch.ts';
+import { batch } from '../../../support/wire/raw-batch.ts';
 import { untilPublished } from '../published.ts';
-import type { DifferentialCase, Session } from '../session.ts';
+import type { DifferentialCase, Session } from '../../../support/wire/session.ts';
 
 type Part = readonly [entityType: string, entityName: string | null];
 /** A key with its value; null removes it. */

@@ -9,7 +9,7 @@ import { EXPIRE_DELEGATION_TOKEN } from '../../../../src/common/protocol/message
 import { DESCRIBE_DELEGATION_TOKEN } from '../../../../src/common/protocol/messages/41-describe-delegation-token.ts';
 import type { Api } from '../../../../src/common/protocol/api.ts';
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
-import type { DifferentialCase } from '../session.ts';
+import type { DifferentialCase } from '../../../support/wire/session.ts';
 
 /** The numbers of `ResourceType`, `AclOperation` and `AclPermissionType`. */
 const TOPIC = 2;

@@ -16,8 +16,8 @@ import { ADD_RAFT_VOTER } from '../../../../src/common/protocol/messages/80-add-
 import type { Api } from '../../../../src/common/protocol/api.ts';
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { untilPublished } from '../published.ts';
-import { batch } from '../raw-batch.ts';
-import type { DifferentialCase, Session } from '../session.ts';
+import { batch } from '../../../support/wire/raw-batch.ts';
+import type { DifferentialCase, Session } from '../../../support/wire/session.ts';
 
 const TIMEOUTS = [0, -1, -2_147_483_648];
 const PRODUCE_VERSION = 8;

@@ -45,7 +45,7 @@ import {
 } from '../../../../src/common/protocol/messages/75-describe-topic-partitions.ts';
 import type { Input } from '../../../../src/common/protocol/schema.ts';
 import { untilPublished } from '../published.ts';
-import type { DifferentialCase, Session } from '../session.ts';
+import type { DifferentialCase, Session } from '../../../support/wire/session.ts';
 
 const UNKNOWN_ID = 'QUJDREVGR0hJSktMTU5PUA';
 const TOPIC = 2;

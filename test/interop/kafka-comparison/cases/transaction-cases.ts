@@ -8,7 +8,7 @@ import { AddOffsetsToTxnRequest } from '../../../../src/common/protocol/messages
 import { EndTxnRequest } from '../../../../src/common/protocol/messages/26-end-txn.ts';
 import { DescribeTransactionsRequest } from '../../../../src/common/protocol/messages/65-describe-transactions.ts';
 import { ListTransactionsRequest } from '../../../../src/common/protocol/messages/66-list-transactions.ts';
-import type { DifferentialCase } from '../session.ts';
+import type { DifferentialCase } from '../../../support/wire/session.ts';
 import { after, NOBODY, type Producer, STRANGER_ID, Transactions } from './transactions.ts';
 
 /** The requests of the coordinator. */

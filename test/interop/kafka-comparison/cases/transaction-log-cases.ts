@@ -12,8 +12,8 @@ import { TxnOffsetCommitRequest } from '../../../../src/common/protocol/messages
 import { DescribeProducersRequest } from '../../../../src/common/protocol/messages/61-describe-producers.ts';
 import { DescribeTransactionsRequest } from '../../../../src/common/protocol/messages/65-describe-transactions.ts';
 import type { Message } from '../../../../src/common/protocol/schema.ts';
-import { BATCH_TIME } from '../raw-batch.ts';
-import type { DifferentialCase, Session } from '../session.ts';
+import { BATCH_TIME } from '../../../support/wire/raw-batch.ts';
+import type { DifferentialCase, Session } from '../../../support/wire/session.ts';
 import { after, NOBODY, STRANGER_ID, Transactions } from './transactions.ts';
 
 /** Idempotent, and of no transaction. */

@@ -45,8 +45,8 @@ import {
 } from '../../../../src/common/protocol/messages/66-list-transactions.ts';
 import type { Api } from '../../../../src/common/protocol/api.ts';
 import type { Infer, Input, Message } from '../../../../src/common/protocol/schema.ts';
-import { type BatchOptions, batch } from '../raw-batch.ts';
-import type { Session } from '../session.ts';
+import { type BatchOptions, batch } from '../../../support/wire/raw-batch.ts';
+import type { Session } from '../../../support/wire/session.ts';
 
 /** The versions of what a case sends besides the API that it is about, by the version of the transaction protocol. */
 const VERSIONS = new Map<Message, Readonly<Record<1 | 2, number>>>([

@@ -20,7 +20,7 @@ import { brokerConfig } from '../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { MemoryCatalog } from '../../../support/memory-catalog.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
-import { segmentOf } from '../tiered/catalog/catalog-fixture.ts';
+import { segmentOf } from '../../../support/tier/catalog-fixture.ts';
 import { entry, imageOf, ledBy, manifest, noPause, piece, TOPIC_ID, TOPIC_RECORD } from './backup-samples.ts';
 import { MemoryBudget } from '../../../../src/common/runtime/memory-budget.ts';
 

@@ -12,7 +12,7 @@ import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import type { FetchDataInfo } from '../../../../src/broker/log/read/fetch-data-info.ts';
 import type { Offset } from '../../../../src/common/base/int64.ts';
 import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
-import { MINIMAL_LINES, readConfig } from '../../common/config/config-of-text.ts';
+import { MINIMAL_LINES, readConfig } from '../../../support/config-of-text.ts';
 
 export const LOG_CONFIG: LogConfig = {
   ...logConfigOf(readConfig(MINIMAL_LINES).config!, new Map()),

@@ -14,7 +14,7 @@ import { DESCRIBE_CLUSTER } from '../../../../src/common/protocol/messages/60-de
 import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
 import { until } from '../../../support/until.ts';
 import { sendOnce } from '../../../support/wire/wire-client.ts';
-import { sampleRecords } from './sample-request.ts';
+import { sampleRecords } from '../../../support/wire/sample-request.ts';
 
 const COMBINED = ['broker,controller', 'broker,controller', 'broker,controller'] as const;
 const SEPARATE = ['controller', 'broker', 'broker'] as const;

@@ -17,7 +17,7 @@ import {
 } from '../../../../src/common/security/acl/acl.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { sendOnce, type WireClient } from '../../../support/wire/wire-client.ts';
-import { logInByPlain, logInByScram } from './sasl-login.ts';
+import { logInByPlain, logInByScram } from '../../../support/wire/sasl-login.ts';
 
 /* Delegation tokens, over real sockets: alice and bob log in by PLAIN, and by SCRAM with their tokens. */
 

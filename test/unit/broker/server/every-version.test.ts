@@ -9,7 +9,7 @@ import { brokerHandlers, ownHandlers } from '../../../../src/broker/server/handl
 import { TestBroker } from '../../../support/test-broker.ts';
 import { framed, requestFrame, responseBody } from '../../../support/wire/frames.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
-import { sampleRecords, sampleRequest } from './sample-request.ts';
+import { sampleRecords, sampleRequest } from '../../../support/wire/sample-request.ts';
 
 let broker: TestBroker;
 let topicId: string;

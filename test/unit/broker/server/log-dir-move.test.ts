@@ -9,7 +9,7 @@ import { ALTER_REPLICA_LOG_DIRS } from '../../../../src/common/protocol/messages
 import { DESCRIBE_LOG_DIRS } from '../../../../src/common/protocol/messages/35-describe-log-dirs.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
-import { sampleRecords } from './sample-request.ts';
+import { sampleRecords } from '../../../support/wire/sample-request.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'odradek-move-'));
 const DIRS = ['one', 'two'].map(name => join(folder, name));

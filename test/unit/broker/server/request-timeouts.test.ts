@@ -4,7 +4,7 @@ import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { controllerHandlers } from '../../../../src/broker/server/handlers/index.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
-import { errorCodes, sampleRequest } from './sample-request.ts';
+import { errorCodes, sampleRequest } from '../../../support/wire/sample-request.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
 

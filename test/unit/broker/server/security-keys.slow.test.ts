@@ -34,7 +34,7 @@ import { projectRoot } from '../../../support/project.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { AUDIENCE, ISSUER, type TokenClaims, TokenIssuer } from '../../../support/token-issuer.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
-import { logIn, logInByPlain, logInByScram } from './sasl-login.ts';
+import { logIn, logInByPlain, logInByScram } from '../../../support/wire/sasl-login.ts';
 
 /* Every security key has a row in KEYS. A key that restricts clients has a client that only its value keeps out. */
 

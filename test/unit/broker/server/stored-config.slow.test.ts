@@ -8,7 +8,7 @@ import { localLogOf } from '../../../support/local-log-of.ts';
 import { segmentFiles } from '../../../support/log-directory-files.ts';
 import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
 import { until } from '../../../support/until.ts';
-import { machineWith } from '../../common/config/config-of-text.ts';
+import { machineWith } from '../../../support/config-of-text.ts';
 import {
   closeRuntime,
   complaintsOf,

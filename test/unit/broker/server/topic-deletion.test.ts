@@ -7,7 +7,7 @@ import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-creat
 import { DELETE_TOPICS } from '../../../../src/common/protocol/messages/20-delete-topics.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
-import { sampleRecords } from './sample-request.ts';
+import { sampleRecords } from '../../../support/wire/sample-request.ts';
 
 let broker: TestBroker;
 const clients: WireClient[] = [];

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isInLineage, Lineage } from '../../../../src/broker/tiered/lineage.ts';
 import { type RemoteSegment, SegmentState } from '../../../../src/broker/tiered/remote-segment.ts';
-import { ORDERS, segmentOf } from './catalog/catalog-fixture.ts';
+import { ORDERS, segmentOf } from '../../../support/tier/catalog-fixture.ts';
 
 /** The entries for a log that has `epochs[offset]` at each offset, from `start` on. */
 function entriesOf(epochs: readonly number[], start = 0) {

@@ -10,7 +10,7 @@ import { propertiesOf, snippetsOf } from '../../../support/document-snippets.ts'
 import { projectRoot } from '../../../support/project.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { runTool } from '../../../support/tool-runner.ts';
-import { scrape } from '../server/metrics/scrape.ts';
+import { scrape } from '../../../support/scrape.ts';
 
 /* The tier as an operator sees it: the snippets of docs/operators/TIERED-STORAGE.md, the commands and the metrics. */
 

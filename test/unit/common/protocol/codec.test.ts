@@ -6,8 +6,8 @@ import { FetchResponse } from '../../../../src/common/protocol/messages/01-fetch
 import { MetadataRequest } from '../../../../src/common/protocol/messages/03-metadata.ts';
 import { OffsetFetchRequest } from '../../../../src/common/protocol/messages/09-offset-fetch.ts';
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
-import { ALL_MESSAGES } from './all-messages.ts';
-import { interpretEncode, type Pick, randomValue } from './interpreter.ts';
+import { ALL_MESSAGES } from '../../../support/protocol/all-messages.ts';
+import { interpretEncode, type Pick, randomValue } from '../../../support/protocol/interpreter.ts';
 import { seeds } from '../../../support/seed.ts';
 
 function picker(seed: number): Pick {

@@ -8,7 +8,7 @@ import {
   parseVersions,
   type TypeRef,
 } from '../../../../src/common/protocol/schema.ts';
-import { ALL_MESSAGES } from './all-messages.ts';
+import { ALL_MESSAGES } from '../../../support/protocol/all-messages.ts';
 
 /** A field as the tables of Kafka print it. */
 interface TableField {

@@ -6,8 +6,8 @@ import { SchemaRegistry } from '../../../../src/programs/decoding/schema-registr
 import { ConsoleClient } from '../../../support/console-client.ts';
 import { SchemaRegistryMock } from '../../../support/schema-registry-mock.ts';
 import { startTestConsole } from '../../../support/test-console.ts';
-import { searched } from './console-fixture.ts';
-import { DATA_PROPERTIES, describeData } from './data-suite.ts';
+import { searched } from '../../../support/console/console-fixture.ts';
+import { DATA_PROPERTIES, describeData } from '../../../support/console/data-suite.ts';
 
 describe('with one broker', () => {
   let cluster: Cluster;

@@ -11,8 +11,8 @@ import { CertificateAuthority } from '../../../support/certificate-authority.ts'
 import { ConsoleClient } from '../../../support/console-client.ts';
 import { projectRoot } from '../../../support/project.ts';
 import { startTestConsole } from '../../../support/test-console.ts';
-import { SAMPLES } from './console-fixture.ts';
-import { GUARDED } from './rights-suite.ts';
+import { SAMPLES } from '../../../support/console/console-fixture.ts';
+import { GUARDED } from '../../../support/console/rights-suite.ts';
 import { buildProgram } from '../../../support/built-program.ts';
 
 buildProgram();

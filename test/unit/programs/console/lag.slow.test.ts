@@ -10,8 +10,8 @@ import { RecordProducer } from '../../../../src/common/client/producer/record-pr
 import { ConsoleClient } from '../../../support/console-client.ts';
 import { startTestConsole, type TestConsole } from '../../../support/test-console.ts';
 import { runTool } from '../../../support/tool-runner.ts';
-import { clientAt, makeTopic } from './console-fixture.ts';
-import { DATA_PROPERTIES } from './data-suite.ts';
+import { clientAt, makeTopic } from '../../../support/console/console-fixture.ts';
+import { DATA_PROPERTIES } from '../../../support/console/data-suite.ts';
 
 /* The lag, its cause and the previews, where offsets are not plain records. Each group is named as its topic. */
 

@@ -4,7 +4,7 @@ import { createCluster } from '../../../../src/cluster/create-cluster.ts';
 import { connectionSecurity } from '../../../../src/programs/tools/frame/command-config.ts';
 import { ConsoleClient } from '../../../support/console-client.ts';
 import { toolContext } from '../../../support/tool-runner.ts';
-import { clientAt } from './console-fixture.ts';
+import { clientAt } from '../../../support/console/console-fixture.ts';
 
 test('a wrong password is named and counted when the broker delays its refusal for the longest time', async () => {
   // The default delay grows to this value with the seventh failure.

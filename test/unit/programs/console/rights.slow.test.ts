@@ -6,8 +6,8 @@ import { type Cluster, createCluster } from '../../../../src/cluster/create-clus
 import { connectionSecurity } from '../../../../src/programs/tools/frame/command-config.ts';
 import { ConsoleClient } from '../../../support/console-client.ts';
 import { toolContext } from '../../../support/tool-runner.ts';
-import { clientAt } from './console-fixture.ts';
-import { describeRights } from './rights-suite.ts';
+import { clientAt } from '../../../support/console/console-fixture.ts';
+import { describeRights } from '../../../support/console/rights-suite.ts';
 
 let cluster: Cluster;
 let client: ClusterClient;

@@ -16,7 +16,7 @@ import {
   subjectRecord,
 } from '../../../../src/common/schemas/topic/topic-records.ts';
 import { whyTopic } from '../../../../src/programs/diagnosis/why/why-topic.ts';
-import { oldMessage } from '../../../interop/kafka-comparison/raw-batch.ts';
+import { oldMessage } from '../../../support/wire/raw-batch.ts';
 import {
   BAD_ORDER,
   batchOf,

@@ -18,7 +18,7 @@ import {
 import { RecordProducer } from '../../../../src/common/client/producer/record-producer.ts';
 import { SCHEMAS_TOPIC, schemaRecord } from '../../../../src/common/schemas/topic/topic-records.ts';
 import { CLOCK_SKEW_MS } from '../../../../src/programs/restore/cut/transaction-cut.ts';
-import { SimRandom } from '../../../simulation/sim-random.ts';
+import { SimRandom } from '../../../support/sim-random.ts';
 import {
   awaitBackup,
   BACKUP_KEY,

@@ -13,7 +13,7 @@ import { FileInLane } from '../../../../../src/broker/log/disk/file-in-lane.ts';
 import { LogFile } from '../../../../../src/broker/log/segment/log-file.ts';
 import { NodeDisk } from '../../../../../src/common/runtime/node/disk/node-disk.ts';
 import type { DiskFile, OpenMode } from '../../../../../src/common/runtime/runtime.ts';
-import { SimRandom } from '../../../../simulation/sim-random.ts';
+import { SimRandom } from '../../../../support/sim-random.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { batchOf, bytesOf, closeManager, LOG_CONFIG, openManager } from '../log-fixture.ts';
 

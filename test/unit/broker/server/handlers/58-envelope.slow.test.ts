@@ -9,7 +9,7 @@ import { TestCluster } from '../../../../support/test-cluster.ts';
 import { until } from '../../../../support/until.ts';
 import { requestFrame } from '../../../../support/wire/frames.ts';
 import { sendOnce } from '../../../../support/wire/wire-client.ts';
-import { errorCodes, sampleRequest } from '../sample-request.ts';
+import { errorCodes, sampleRequest } from '../../../../support/wire/sample-request.ts';
 
 /** Apache Kafka answers these inside the envelope, and its admin client retries them. */
 const VOTER_CHANGES = ['AddRaftVoter', 'RemoveRaftVoter'];

@@ -6,7 +6,7 @@ import { CREATE_ACLS } from '../../../../../src/common/protocol/messages/30-crea
 import { DELETE_ACLS } from '../../../../../src/common/protocol/messages/31-delete-acls.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { sendOnce } from '../../../../support/wire/wire-client.ts';
-import { errorCodes } from '../sample-request.ts';
+import { errorCodes } from '../../../../support/wire/sample-request.ts';
 
 const VERSIONS = [0, 1, 2, 3];
 

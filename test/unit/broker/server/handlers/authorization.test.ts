@@ -30,7 +30,7 @@ import type { Handler } from '../../../../../src/broker/server/network/served-ap
 import type { ListenerKind } from '../../../../../src/broker/server/network/request-context.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { sendOnce } from '../../../../support/wire/wire-client.ts';
-import { errorCodes, sampleRequest } from '../sample-request.ts';
+import { errorCodes, sampleRequest } from '../../../../support/wire/sample-request.ts';
 import { ask } from './handler-harness.ts';
 
 const AUTHORIZATION_ERRORS: readonly number[] = [

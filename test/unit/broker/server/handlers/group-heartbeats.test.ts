@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { heartbeatRefusals } from '../../../../interop/kafka-comparison/heartbeat-refusals.ts';
+import { heartbeatRefusals } from '../../../../support/groups/heartbeat-refusals.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { WireClient } from '../../../../support/wire/wire-client.ts';
 

@@ -8,7 +8,7 @@ import type { ListenerKind } from '../../../../../src/broker/server/network/requ
 import { brokerHandlers, controllerHandlers } from '../../../../../src/broker/server/handlers/index.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { sendOnce, WireClient } from '../../../../support/wire/wire-client.ts';
-import { errorCodes, sampleRequest } from '../sample-request.ts';
+import { errorCodes, sampleRequest } from '../../../../support/wire/sample-request.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
 const KINDS = ['broker', 'controller'] as const;

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCluster } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
 import { untilPasses } from '../../../../support/until.ts';
-import { scrape } from './scrape.ts';
+import { scrape } from '../../../../support/scrape.ts';
 
 /* The metrics that widespread dashboards for Apache Kafka ask for, in a cluster of three nodes. */
 

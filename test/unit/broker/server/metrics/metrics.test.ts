@@ -2,7 +2,7 @@ import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { WireClient } from '../../../../support/wire/wire-client.ts';
-import { samplesOf, scrape } from './scrape.ts';
+import { samplesOf, scrape } from '../../../../support/scrape.ts';
 
 /* One broker that publishes its metrics, with real clients. */
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { commitOffsets } from '../../../../../src/common/client/cluster/group-offsets.ts';
 import { freePort } from '../../../../support/free-ports.ts';
 import { PATIENCE, startSites } from '../../../../support/mirrored-clusters.ts';
-import { scrape } from './scrape.ts';
+import { scrape } from '../../../../support/scrape.ts';
 
 const LIMIT = 'odradek.mirror.max.bytes.per.second';
 const GROUP_LAG = 'kafka_consumergroup_lag_sum{consumergroup="billing",topic="orders"}';

@@ -9,7 +9,7 @@ import {
   encodeResponse,
 } from '../../../../../src/broker/server/network/request-codec.ts';
 import { requestFrame } from '../../../../support/wire/frames.ts';
-import { sampleRequest } from '../sample-request.ts';
+import { sampleRequest } from '../../../../support/wire/sample-request.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
 const SURPLUS = Buffer.from([0, 0, 1]);

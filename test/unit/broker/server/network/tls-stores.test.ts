@@ -12,7 +12,7 @@ import { TlsStores } from '../../../../../src/broker/server/network/tls-stores.t
 import { WORKER_TASKS } from '../../../../../src/broker/server/wiring/worker-tasks.ts';
 import { brokerConfig } from '../../../../support/broker-config.ts';
 import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
-import { readConfig } from '../../../common/config/config-of-text.ts';
+import { readConfig } from '../../../../support/config-of-text.ts';
 
 const authority = new CertificateAuthority();
 let directory: string;

@@ -12,7 +12,7 @@ import {
   partitionNamedBy,
 } from '../../../../../src/broker/tiered/catalog/catalog-records.ts';
 import { remoteMetadataTexts } from '../../../../../src/programs/tools/kafka/dump/remote-metadata-texts.ts';
-import { ORDERS, segmentOf } from './catalog-fixture.ts';
+import { ORDERS, segmentOf } from '../../../../support/tier/catalog-fixture.ts';
 
 /* The bytes, texts and partitions below were printed by the classes of Apache Kafka 4.4.0. */
 

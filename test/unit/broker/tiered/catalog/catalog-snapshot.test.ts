@@ -9,7 +9,7 @@ import {
   type PartitionSegments,
 } from '../../../../../src/broker/tiered/catalog/segment-catalog.ts';
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
-import { ORDERS, segmentOf } from './catalog-fixture.ts';
+import { ORDERS, segmentOf } from '../../../../support/tier/catalog-fixture.ts';
 
 const PATH = '/data/catalog';
 const basisAt = (offset: number) => ({

@@ -4,7 +4,7 @@ import { finishedSegmentRecords } from '../../../../../src/broker/tiered/catalog
 import { PartitionDeletion } from '../../../../../src/broker/tiered/catalog/segment-catalog.ts';
 import { PartitionEntry } from '../../../../../src/broker/tiered/catalog/segment-table.ts';
 import { SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
-import { ORDERS, segmentOf } from './catalog-fixture.ts';
+import { ORDERS, segmentOf } from '../../../../support/tier/catalog-fixture.ts';
 
 const ALLOWED = ['none>0', '0>1', '0>2', '1>2', '2>3'];
 

@@ -20,7 +20,7 @@ import { TestBroker } from '../../../../support/test-broker.ts';
 import { TestCluster } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
 import { until } from '../../../../support/until.ts';
-import { segmentOf } from './catalog-fixture.ts';
+import { segmentOf } from '../../../../support/tier/catalog-fixture.ts';
 
 /* Catalogs on real brokers that have no tier themselves, so that no manager changes the segments of a test. */
 

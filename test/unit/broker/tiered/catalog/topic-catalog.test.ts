@@ -12,7 +12,7 @@ import { sleep } from '../../../../../src/common/runtime/waits.ts';
 import { TopicCatalog } from '../../../../../src/broker/tiered/catalog/topic-catalog.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { sampleRecords } from '../../metadata/support/sample-records.ts';
-import { ORDERS } from './catalog-fixture.ts';
+import { ORDERS } from '../../../../support/tier/catalog-fixture.ts';
 
 /* Long failures, on a virtual clock. The topic is empty, and its leader answers every request with `errorCode`. */
 

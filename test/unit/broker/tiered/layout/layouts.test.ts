@@ -10,9 +10,9 @@ import { decodeManifest } from '../../../../../src/broker/tiered/layout/aiven-ma
 import { LocalTieredLayout } from '../../../../../src/broker/tiered/layout/local-tiered-layout.ts';
 import type { IndexKind, SegmentStore } from '../../../../../src/broker/tiered/layout/segment-store.ts';
 import { type RemoteSegment, SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
-import { batch } from '../../../../interop/kafka-comparison/raw-batch.ts';
+import { batch } from '../../../../support/wire/raw-batch.ts';
 import { MemoryStore } from '../../../../support/memory-store.ts';
-import { failureOf, sourceOf } from '../store/store-contract.ts';
+import { failureOf, sourceOf } from '../../../../support/tier/store-contract.ts';
 
 const PARTITION = { topic: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAg', partition: 1 };
 const ID = 'AAAAAAAAAAAAAAAAAAAAAw';

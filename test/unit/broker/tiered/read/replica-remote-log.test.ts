@@ -16,8 +16,8 @@ import { brokerConfig } from '../../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryCatalog } from '../../../../support/memory-catalog.ts';
 import { finished } from '../../healing/corruption/corruption-fixture.ts';
-import { ORDERS, segmentOf } from '../catalog/catalog-fixture.ts';
-import { indexReads } from './index-fixture.ts';
+import { ORDERS, segmentOf } from '../../../../support/tier/catalog-fixture.ts';
+import { indexReads } from '../../../../support/tier/index-fixture.ts';
 
 const EPOCHS = [{ epoch: 3, startOffset: 0 }];
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { KIB, MIB, STORE_MS, WideTopic } from './wide-reads-fixture.ts';
+import { KIB, MIB, STORE_MS, WideTopic } from '../../../../support/tier/wide-reads-fixture.ts';
 
 /* test/interop/tiered-storage/wide-reads.check.ts has the larger cases. */
 

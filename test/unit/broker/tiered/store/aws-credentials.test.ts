@@ -9,7 +9,7 @@ import { startProxy } from '../../../../support/mock-proxy.ts';
 import { s3Error } from '../../../../support/mock-s3.ts';
 import { TEST_BUCKET, TEST_KEY_ID, TEST_SECRET } from '../../../../support/s3-properties.ts';
 import { s3Fixture } from './s3-fixture.ts';
-import { failureOf, s3ConfigWith } from './store-contract.ts';
+import { failureOf, s3ConfigWith } from '../../../../support/tier/store-contract.ts';
 
 const s3 = s3Fixture();
 const folder = mkdtempSync(join(tmpdir(), 'odradek-credentials-'));

@@ -7,7 +7,7 @@ import { DirectoryStore } from '../../../../../src/broker/tiered/store/directory
 import { checkStore } from '../../../../../src/broker/tiered/store/store-check.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryStore } from '../../../../support/memory-store.ts';
-import { CHECK, failureOf, sourceOf, testStoreContract } from './store-contract.ts';
+import { CHECK, failureOf, sourceOf, testStoreContract } from '../../../../support/tier/store-contract.ts';
 
 const CONTENT = Buffer.from('content');
 

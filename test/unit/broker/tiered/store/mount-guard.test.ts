@@ -7,8 +7,8 @@ import { SEEN_STORE_FILE } from '../../../../../src/broker/tiered/store/mount-gu
 import { checkStore } from '../../../../../src/broker/tiered/store/store-check.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryCatalog } from '../../../../support/memory-catalog.ts';
-import { ORDERS, segmentOf } from '../catalog/catalog-fixture.ts';
-import { CHECK, failureOf, sourceOf } from './store-contract.ts';
+import { ORDERS, segmentOf } from '../../../../support/tier/catalog-fixture.ts';
+import { CHECK, failureOf, sourceOf } from '../../../../support/tier/store-contract.ts';
 
 const CONTENT = Buffer.from('content');
 const INDEXES = {

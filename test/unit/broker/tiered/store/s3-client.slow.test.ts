@@ -7,7 +7,7 @@ import { CertificateAuthority } from '../../../../support/certificate-authority.
 import { startProxy } from '../../../../support/mock-proxy.ts';
 import { MockS3 } from '../../../../support/mock-s3.ts';
 import { s3Fixture } from './s3-fixture.ts';
-import { failureOf } from './store-contract.ts';
+import { failureOf } from '../../../../support/tier/store-contract.ts';
 
 /* Only the proxy on 127.0.0.1 knows the host `store.test`. The fixture refuses a request that would look it up. */
 

@@ -4,7 +4,7 @@ import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime
 import type { HttpRequest, Runtime } from '../../../../../src/common/runtime/runtime.ts';
 import { S3Store } from '../../../../../src/broker/tiered/store/s3-store.ts';
 import { MockS3 } from '../../../../support/mock-s3.ts';
-import { s3ConfigWith } from './store-contract.ts';
+import { s3ConfigWith } from '../../../../support/tier/store-contract.ts';
 
 export const PART_BYTES = 2000;
 

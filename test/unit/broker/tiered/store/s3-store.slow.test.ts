@@ -10,7 +10,13 @@ import { CertificateAuthority } from '../../../../support/certificate-authority.
 import { MockS3, type S3Operation, s3Error } from '../../../../support/mock-s3.ts';
 import { TEST_SECRET } from '../../../../support/s3-properties.ts';
 import { PART_BYTES, s3Fixture } from './s3-fixture.ts';
-import { CHECK, failureOf, s3ConfigWith, sourceOf, testStoreContract } from './store-contract.ts';
+import {
+  CHECK,
+  failureOf,
+  s3ConfigWith,
+  sourceOf,
+  testStoreContract,
+} from '../../../../support/tier/store-contract.ts';
 
 const s3 = s3Fixture();
 const CONTENT = Buffer.from('0123456789');

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { DynamicBrokerConfig } from '../../../../../src/common/config/dynamic/dynamic-broker-config.ts';
 import type { KafkaConfig } from '../../../../../src/common/config/kafka-config.ts';
 import { brokerConfig } from '../../../../support/broker-config.ts';
-import { MINIMAL_LINES, machineWith, readConfig } from '../config-of-text.ts';
+import { MINIMAL_LINES, machineWith, readConfig } from '../../../../support/config-of-text.ts';
 
 const NONE: ReadonlyMap<string, string> = new Map();
 const set = (values: Record<string, string>): Map<string, string> => new Map(Object.entries(values));

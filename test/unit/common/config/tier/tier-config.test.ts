@@ -3,7 +3,7 @@ import { tierConfigOf, whyNoTier } from '../../../../../src/common/config/tier/t
 import { logConfigOf, validateTopicConfigs } from '../../../../../src/common/config/topic/topic-config.ts';
 import { describeBrokerConfigs } from '../../../../../src/broker/controller/configs/config-describer.ts';
 import { brokerConfig } from '../../../../support/broker-config.ts';
-import { MINIMAL_LINES, machineWith, readConfig } from '../config-of-text.ts';
+import { MINIMAL_LINES, machineWith, readConfig } from '../../../../support/config-of-text.ts';
 
 const ON = 'remote.log.storage.system.enable=true\n';
 const DIRECTORY = `${ON}remote.log.storage.url=/mnt/tier\n`;

@@ -14,7 +14,7 @@ import { TestBroker } from '../../../../support/test-broker.ts';
 import { TestCluster, type TestClusterOptions } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
 import { until } from '../../../../support/until.ts';
-import { scrape } from '../../../broker/server/metrics/scrape.ts';
+import { scrape } from '../../../../support/scrape.ts';
 
 /* The verdict on real nodes, through `cluster status` and `doctor`. Only the free space of the disks is not real. */
 

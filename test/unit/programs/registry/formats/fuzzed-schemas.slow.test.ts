@@ -7,7 +7,7 @@ import type {
   ParsedSchema,
   SchemaParser,
 } from '../../../../../src/programs/registry/formats/schema-format.ts';
-import { SimRandom } from '../../../../simulation/sim-random.ts';
+import { SimRandom } from '../../../../support/sim-random.ts';
 import { randomAvroPair } from '../../../../support/random-avro.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);

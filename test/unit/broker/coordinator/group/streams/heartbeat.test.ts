@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { HeartbeatStatus } from '../../../../../../src/broker/coordinator/group/streams/configured-topology.ts';
 import { errorName } from '../../../../../../src/common/protocol/errors.ts';
-import { StreamsMembers, subtopology } from './streams-members.ts';
+import { subtopology } from '../../../../../support/groups/subtopology.ts';
+import { StreamsMembers } from './streams-members.ts';
 
 let s: StreamsMembers;
 

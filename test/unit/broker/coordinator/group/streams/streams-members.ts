@@ -2,10 +2,9 @@ import type { StreamsGroupConfig } from '../../../../../../src/broker/coordinato
 import type { StreamsGroupHeartbeatAnswer } from '../../../../../../src/broker/coordinator/group/streams/streams-group-manager.ts';
 import { errorName, KafkaError } from '../../../../../../src/common/protocol/errors.ts';
 import type { StreamsGroupHeartbeatRequest } from '../../../../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
+import { subtopology, type Topology } from '../../../../../support/groups/subtopology.ts';
 import { ConsumerMembers } from '../consumer/consumer-members.ts';
 
-type Topology = NonNullable<StreamsGroupHeartbeatRequest['topology']>;
-type Subtopology = Topology['subtopologies'][number];
 type TaskIds = NonNullable<StreamsGroupHeartbeatRequest['activeTasks']>;
 
 /** Tasks as `subtopology:partition,partition`, by role. */
@@ -31,41 +30,6 @@ export interface StreamsBeaten {
   /** Internal topics to create, with their numbers of partitions. */
   readonly missing?: Readonly<Record<string, number>>;
   readonly answer?: StreamsGroupHeartbeatAnswer;
-}
-
-const topicInfo = (name: string, partitions = 0) => ({
-  name,
-  partitions,
-  replicationFactor: 0,
-  topicConfigs: [],
-});
-
-/** A subtopology that reads `sources`. */
-export function subtopology(
-  subtopologyId: string,
-  sources: readonly string[],
-  more: {
-    readonly changelogs?: readonly string[];
-    readonly sinks?: readonly string[];
-    /** With a fixed number of partitions, or 0. */
-    readonly repartition?: Readonly<Record<string, number>>;
-    readonly copartitioned?: boolean;
-  } = {},
-): Subtopology {
-  const repartition = Object.entries(more.repartition ?? {});
-  const all = (items: readonly unknown[]): number[] => items.map((_, index) => index);
-  return {
-    subtopologyId,
-    sourceTopics: [...sources],
-    sourceTopicRegex: [],
-    stateChangelogTopics: (more.changelogs ?? []).map(name => topicInfo(name)),
-    repartitionSinkTopics: [...(more.sinks ?? [])],
-    repartitionSourceTopics: repartition.map(([name, partitions]) => topicInfo(name, partitions)),
-    copartitionGroups:
-      more.copartitioned === true
-        ? [{ sourceTopics: all(sources), sourceTopicRegex: [], repartitionSourceTopics: all(repartition) }]
-        : [],
-  };
 }
 
 function taskIds(tasks: readonly string[] = []): TaskIds {

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { INT64_MAX, type Int64 } from '../../../../../../src/common/base/int64.ts';
-import { type StreamsBeat, StreamsMembers, subtopology, type Tasks } from './streams-members.ts';
+import { subtopology } from '../../../../../support/groups/subtopology.ts';
+import { type StreamsBeat, StreamsMembers, type Tasks } from './streams-members.ts';
 
 const END = 1_000_000;
 const LAG = 10_000;

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../../src/cluster/create-cluster.ts';
-import { StreamsBeats } from '../../../../../interop/kafka-comparison/streams-beats.ts';
+import { StreamsBeats } from '../../../../../support/groups/streams-beats.ts';
 import { runTool } from '../../../../../support/tool-runner.ts';
-import { subtopology } from '../../../../broker/coordinator/group/streams/streams-members.ts';
 import { TestBroker, type TestBrokerOptions } from '../../../../../support/test-broker.ts';
 import { WireClient } from '../../../../../support/wire/wire-client.ts';
+import { subtopology } from '../../../../../support/groups/subtopology.ts';
 
 let cluster: Cluster;
 

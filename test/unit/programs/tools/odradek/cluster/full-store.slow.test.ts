@@ -11,7 +11,7 @@ import { RecordProducer } from '../../../../../../src/common/client/producer/rec
 import { atBroker, snippetWith } from '../../../../../support/document-snippets.ts';
 import { MockS3, s3Error } from '../../../../../support/mock-s3.ts';
 import { BACKUP_KEY, RestoreSite, readCommitted } from '../../../../../support/restore-site.ts';
-import { useStaticQuorum } from '../../../../../interop/tiered-storage/static-quorum.ts';
+import { useStaticQuorum } from '../../../../../support/static-quorum.ts';
 import { decodeManifest, encodeManifest } from '../../../../../../src/broker/backup/format/backup-format.ts';
 import { noPause } from '../../../../broker/backup/backup-samples.ts';
 

@@ -6,7 +6,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { CertificateAuthority } from '../../../../../support/certificate-authority.ts';
 import type { CommandResult } from '../../../../../support/run-command.ts';
 import { runTool } from '../../../../../support/tool-runner.ts';
-import { readConfig } from '../../../../common/config/config-of-text.ts';
+import { readConfig } from '../../../../../support/config-of-text.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'odradek-check-'));
 const { privateKey, certificate } = new CertificateAuthority().issue({

@@ -1,0 +1,33 @@
+import { onTestFinished } from 'vitest';
+import { type BrokerLaunch, type BrokerOptions, BrokerProcess } from '../broker-process.ts';
+import { temporaryFolder } from '../broker-target.ts';
+import { freePort } from '../free-ports.ts';
+import { odradek } from '../odradek-process.ts';
+import { releasedOdradek } from '../released-odradek.ts';
+
+/**
+ * A broker of a release and a broker of this version, with one data directory and the same ports. The release has
+ * formatted the directory; neither runs yet. Both are removed at the end of the test.
+ */
+export async function onSameDirectory(
+  commit: string,
+  options: Partial<BrokerOptions>,
+): Promise<{ released: BrokerProcess; current: BrokerProcess }> {
+  const folder = temporaryFolder('released');
+  const brokers: BrokerProcess[] = [];
+  onTestFinished(async () => {
+    for (const broker of brokers) await broker.dispose();
+    folder.remove();
+  });
+  const shared = {
+    dataDirectory: `${folder.path}/data`,
+    port: await freePort(),
+    controllerPort: await freePort(),
+  };
+  const create = async (launch: BrokerLaunch) => {
+    const workDirectory = `${folder.path}/${launch.name}`;
+    brokers.push(await BrokerProcess.create(launch, { workDirectory, ...shared, ...options }));
+    return brokers.at(-1)!;
+  };
+  return { released: await create(await releasedOdradek(commit)), current: await create(odradek()) };
+}

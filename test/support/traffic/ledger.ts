@@ -1,0 +1,119 @@
+import { PARTITIONS } from './arena.ts';
+import { buildFranzGo } from '../client-tools.ts';
+import type { ClusterProcess } from '../cluster-process.ts';
+import { createTopic } from '../cluster-process-admin.ts';
+import { FAULT_PATIENCE } from '../fault-patience.ts';
+import { type RunningCommand, startCommand } from '../run-command.ts';
+import { until } from '../until.ts';
+import { ledgerProblems, type TransactionOutcome } from './ledger-verdict.ts';
+
+export const LEDGER_TOPIC = 'ledger';
+
+type Isolation = 'read_committed' | 'read_uncommitted';
+
+/** A consumer without a group that reads a topic from its beginning, until it is stopped. */
+export class TopicReader {
+  /** The values that were read, by partition. */
+  readonly numbers: number[][] = Array.from({ length: PARTITIONS }, () => []);
+  readonly errors: string[] = [];
+  private readonly command: RunningCommand;
+
+  constructor(program: string, args: { bootstrap: string; topic: string; isolation: Isolation }) {
+    this.command = start(program, ['read', args.bootstrap, args.topic, args.isolation], words => {
+      if (words[0] === 'read') this.numbers[Number(words[1])]?.push(Number(words[3]));
+      else this.errors.push(words.join(' '));
+    });
+  }
+
+  stop(): void {
+    this.command.child.kill('SIGKILL');
+  }
+}
+
+/** A transactional producer that commits and aborts in turn, and a reader of committed records beside it. */
+export class Ledger {
+  readonly outcomes = new Map<number, TransactionOutcome>();
+  /** The number of the last committed transaction; -1 before the first. */
+  lastCommitted = -1;
+  private readonly program: string;
+  private readonly bootstrap: string;
+  private readonly writer: RunningCommand;
+  private readonly reader: TopicReader;
+  private readonly readers: TopicReader[] = [];
+  private readonly failures: string[] = [];
+
+  private constructor(program: string, bootstrap: string, pauseMs: number) {
+    this.program = program;
+    this.bootstrap = bootstrap;
+    this.writer = start(program, ['write', bootstrap, LEDGER_TOPIC, `${PARTITIONS}`, `${pauseMs}`], words => {
+      const [outcome, number, failure] = words;
+      this.outcomes.set(Number(number), outcome as TransactionOutcome);
+      if (outcome === 'committed') this.lastCommitted = Number(number);
+      if (failure !== undefined) this.failures.push(`${number} at ${new Date().toISOString()}: ${failure}`);
+    });
+    this.reader = this.read(LEDGER_TOPIC);
+  }
+
+  /** Returns when a few transactions have ended, an aborted one among them. `pauseMs` lies between two of them. */
+  static async start(
+    cluster: ClusterProcess,
+    assignments: readonly (readonly number[])[],
+    pauseMs = 100,
+  ): Promise<Ledger> {
+    await createTopic(cluster, { name: LEDGER_TOPIC, partitions: PARTITIONS, assignments });
+    const ledger = new Ledger(await buildFranzGo('ledger'), cluster.bootstrap, pauseMs);
+    await until('the first transactions', () => ledger.hasShown(3), FAULT_PATIENCE);
+    return ledger;
+  }
+
+  /** Starts another reader of any topic. */
+  read(topic: string, isolation: Isolation = 'read_committed'): TopicReader {
+    const reader = new TopicReader(this.program, { bootstrap: this.bootstrap, topic, isolation });
+    this.readers.push(reader);
+    return reader;
+  }
+
+  /** Kills the writer and all readers. */
+  abandon(): void {
+    this.writer.child.kill('SIGKILL');
+    for (const reader of this.readers) reader.stop();
+  }
+
+  /** Whether the reader has got transaction `number`, or a later one, from every partition. */
+  hasShown(number: number, reader = this.reader): boolean {
+    return reader.numbers.every(numbers => (numbers.at(-1) ?? -1) >= number);
+  }
+
+  /** The progress of writer and reader, for the message of a failure. */
+  describe(): string {
+    const read = this.reader.numbers.map(numbers => numbers.at(-1));
+    return `${this.outcomes.size} transactions, last committed ${this.lastCommitted}, read ${read} (${this.failures.slice(-10).join('; ')})`;
+  }
+
+  /** Ends the writer after one more committed transaction. */
+  async drain(): Promise<void> {
+    this.writer.child.stdin?.end();
+    await this.writer.result;
+  }
+
+  /** After {@link drain}: checks the reader that ran during the faults, and a new one. */
+  async verify(): Promise<string[]> {
+    return [...(await this.problemsOf(this.reader)), ...(await this.problemsOf(this.read(LEDGER_TOPIC)))];
+  }
+
+  /** Lets `reader` read up to the last transaction, stops it, and compares its records with the outcomes. */
+  async problemsOf(reader: TopicReader): Promise<string[]> {
+    await until(
+      'the last transaction is read',
+      () => this.hasShown(this.lastCommitted, reader),
+      FAULT_PATIENCE,
+    );
+    reader.stop();
+    return ledgerProblems(this.outcomes, reader.numbers);
+  }
+}
+
+function start(program: string, args: string[], onWords: (words: string[]) => void): RunningCommand {
+  const onLine = (line: string) => onWords(line.split('\t'));
+  return startCommand(program, args, { keepInputOpen: true, timeoutMs: 900_000, onLine });
+}
