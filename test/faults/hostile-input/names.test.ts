@@ -111,12 +111,12 @@ describe('names of topics', () => {
         allowAutoTopicCreation: true,
       });
       expect(found.topics[0]!.errorCode).toBe(Errors.INVALID_TOPIC_EXCEPTION);
-      if (name !== '') expect((await produce(name)).errorCode).not.toBe(0);
+      if (name !== '') expect((await produce(name)).errorCode).toBe(Errors.UNKNOWN_TOPIC_OR_PARTITION);
       const deleted = await client.send(DELETE_TOPICS, 5, {
         topicNames: [name],
         timeoutMs: 5000,
       });
-      expect(deleted.responses[0]!.errorCode).not.toBe(0);
+      expect(deleted.responses[0]!.errorCode).toBe(Errors.UNKNOWN_TOPIC_OR_PARTITION);
     });
     expect(entries()).toEqual(before);
   });

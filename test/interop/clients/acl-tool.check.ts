@@ -87,6 +87,6 @@ describe("Apache Kafka's kafka-acls", () => {
     expect(await topics('--list')).toContain('secret');
     await acls('--add', '--allow-principal', 'User:other', '--operation', 'All', '--topic', 'secret');
     expect(await topics('--list')).not.toContain('secret');
-    await expect(topics('--delete', '--topic', 'secret')).rejects.toThrow();
+    await expect(topics('--delete', '--topic', 'secret')).rejects.toThrow('does not exist');
   });
 });

@@ -118,6 +118,7 @@ describe("Apache Kafka's tools", () => {
       'bob',
     );
     expect(refused.exitCode).not.toBe(0);
+    expect(refused.stdout + refused.stderr).toMatch(/DuplicateResourceException|one credential of a user/);
   });
 
   test('log in again before their session ends, and lose no record', async () => {

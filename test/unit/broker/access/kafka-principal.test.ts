@@ -24,7 +24,9 @@ describe('a principal between nodes', () => {
   test('what is cut or of another version is refused', () => {
     const bytes = serializePrincipal({ principal: 'User:alice' });
     for (let size = 0; size < bytes.length; size++) {
-      expect(() => deserializePrincipal(bytes.subarray(0, size))).toThrow();
+      expect(() => deserializePrincipal(bytes.subarray(0, size))).toThrow(
+        expect.objectContaining({ name: 'MalformedError' }),
+      );
     }
     bytes.writeInt16BE(7);
     expect(() => deserializePrincipal(bytes)).toThrow(RangeError);

@@ -167,6 +167,6 @@ describe('a log with messages of the formats v0 and v1', () => {
 
   it.each([0, 1])('does not take a v2 batch whose magic is corrupt to %i for a message', magic => {
     const corrupt = batchOf().fill(magic, MAGIC_POSITION, MAGIC_POSITION + 1);
-    expect(() => [...storedBatchesOf(corrupt)]).toThrow();
+    expect(() => [...storedBatchesOf(corrupt)]).toThrow(expect.objectContaining({ name: 'MalformedError' }));
   });
 });

@@ -76,7 +76,9 @@ describe('bootstrap.checkpoint', () => {
   it('is refused where it is corrupt', () => {
     const bytes = Buffer.from(KAFKA_FILE, 'hex');
     for (let i = 0; i < bytes.length; i += 7) {
-      expect(() => decodeBootstrapRecords(bytes.subarray(0, i))).toThrow();
+      expect(() => decodeBootstrapRecords(bytes.subarray(0, i))).toThrow(
+        expect.objectContaining({ name: 'MalformedError' }),
+      );
     }
   });
 

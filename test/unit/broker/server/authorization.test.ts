@@ -86,8 +86,12 @@ describe('a user who may write to one topic', () => {
     await admin.connect();
     expect(await admin.listTopics()).toEqual(['orders']);
     // The request goes to the controller with the name of the user, not with that of the broker.
-    await expect(admin.createTopics({ topics: [{ topic: 'new' }] })).rejects.toThrow();
-    await expect(admin.deleteTopics({ topics: ['orders'] })).rejects.toThrow();
+    await expect(admin.createTopics({ topics: [{ topic: 'new' }] })).rejects.toMatchObject({
+      errors: [{ type: 'TOPIC_AUTHORIZATION_FAILED' }],
+    });
+    await expect(admin.deleteTopics({ topics: ['orders'] })).rejects.toMatchObject({
+      type: 'TOPIC_AUTHORIZATION_FAILED',
+    });
     await admin.disconnect();
     expect([...broker.services.metadata().topics.byName.keys()].sort()).toEqual(['orders', 'secret']);
   });

@@ -12,6 +12,7 @@ import {
   RecordState,
   type StateBatch,
 } from '../../../../src/broker/share-delivery/record-state.ts';
+import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { seeds } from '../../../support/seed.ts';
 
 /* The records in flight, compared with a model that has an entry for each offset and looks at all of them each time. */
@@ -265,7 +266,11 @@ const acknowledge =
       );
     const renewedUntilMs = world.nowMs + LOCK_MS;
     if (!isAllowed) {
-      expect(() => world.real.acknowledge(memberId, request, renewedUntilMs)).toThrow();
+      expect(() => world.real.acknowledge(memberId, request, renewedUntilMs)).toThrow(
+        expect.objectContaining({
+          code: expect.toBeOneOf([Errors.INVALID_RECORD_STATE, Errors.INVALID_REQUEST]),
+        }),
+      );
       return;
     }
     const transition = world.real.acknowledge(memberId, request, renewedUntilMs);

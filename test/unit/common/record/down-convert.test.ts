@@ -61,7 +61,7 @@ describe('downConvert', () => {
   it('gives what stands before a corrupt batch, and refuses that when it comes first', () => {
     const corrupt = one({ baseOffset: 1, compression: 1 });
     corrupt.fill(0, 61);
-    expect(() => downConverted(corrupt, 1, 1)).toThrow();
+    expect(() => downConverted(corrupt, 1, 1)).toThrow('cannot be read: gzip');
     expect(offsetsIn(downConverted(Buffer.concat([one({ baseOffset: 0 }), corrupt]), 1, 0))).toEqual([0]);
   });
 

@@ -135,7 +135,9 @@ describe('a module for principals', () => {
   });
 
   test('cannot rename the owner of a delegation token', async () => {
-    await expect(identify({ principal: 'User:bob' }, { mechanism: 'DELEGATION_TOKEN' })).rejects.toThrow();
+    await expect(identify({ principal: 'User:bob' }, { mechanism: 'DELEGATION_TOKEN' })).rejects.toThrow(
+      'principal.module has failed',
+    );
     expectLogged('principal.module', 'must keep the principal of its owner');
   });
 

@@ -55,7 +55,7 @@ describe.each([
   test('keeps the transaction undecided over a clean restart, until a copy is there', async () => {
     const [first, other] = await Promise.all([killedWithCorruption(marker), filled()]);
     const own = await first.restart('stop', undefined, CONFIG, SCRUBBED);
-    await expect(committedFrom(own, marker - 1)).rejects.toThrow();
+    await expect(committedFrom(own, marker - 1)).rejects.toThrow('may hide the end of the transaction');
     await own.pass(200);
     await expect(committedFrom(own, marker - 1)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
     await own.repairFrom(other.source);

@@ -126,7 +126,9 @@ describe('a reader', () => {
       manager.corruption.listen((_, { foundBy }, change) => changes.push(`${change} by ${foundBy}`));
       flip(runtime, 5 * size + at, bit);
       expect(await offsetsFrom(log, 0)).toEqual([0, 2, 4, 6, 8]);
-      await expect(offsetsFrom(log, 10)).rejects.toThrow();
+      await expect(offsetsFrom(log, 10)).rejects.toMatchObject({
+        code: kind === 'epoch' ? Errors.KAFKA_STORAGE_ERROR : Errors.CORRUPT_MESSAGE,
+      });
       await pass(runtime, 200);
       expect(rangesOf(log)).toEqual([`${kind} 10..12`]);
       expect([

@@ -50,7 +50,7 @@ describe.each(['running', 'stop', 'kill'] as const)('a broker (%s) that loses', 
       if (state !== 'running') change(before);
     });
     if (state === 'running') change(own);
-    await expect(readAll(own.log)).rejects.toThrow();
+    await expect(readAll(own.log)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
     await own.pass(200);
     expect(rangesOf(own.log)).toEqual([`missing ${first}..${end}`]);
     expect(own.log.corruption.overlapping(own.log.logStartOffset, own.log.logEndOffset)).toHaveLength(1);

@@ -102,7 +102,7 @@ describe('the space of a log directory', () => {
     space.onNoRoom();
     space.onNoRoom();
     expect(() => space.checkNotFull()).toThrow('is full');
-    expect(() => space.checkNotLow()).toThrow();
+    expect(() => space.checkNotLow()).toThrow('less than log.dirs.min.free.bytes');
     disk.usableBytes = 0.5 * MIB;
     space.check();
     expect(space.state).toBe('full');

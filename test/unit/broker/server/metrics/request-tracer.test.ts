@@ -48,7 +48,7 @@ test('each request is a span with its parts, on the provider of the program', {
     await producer.connect();
     await producer.send({ topic: 'orders', messages: [{ value: 'first' }] });
     const tooLarge = producer.send({ topic: 'orders', messages: [{ value: Buffer.alloc(2_000_000) }] });
-    await expect(tooLarge).rejects.toThrow();
+    await expect(tooLarge).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' });
     await producer.disconnect();
   } finally {
     await cluster.close();

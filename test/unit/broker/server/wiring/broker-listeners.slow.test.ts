@@ -77,7 +77,7 @@ describe.each([
   test('one with logins is added, and is advertised after a restart', async () => {
     expect(await alter({ ...withExtra('SASL_PLAINTEXT'), ...LOGINS })).toBeNull();
     const client = await WireClient.open(await extraPort(), { patienceMs: 60_000 });
-    await expect(client.logIn('alice', 'wrong')).rejects.toThrow();
+    await expect(client.logIn('alice', 'wrong')).rejects.toThrow('Invalid username or password');
     client.close();
 
     await node.restart();

@@ -66,8 +66,8 @@ test.each([false, true])(
 test('the checks of two clusters in one prefix do not disturb each other', async () => {
   const [runtime, logger, config] = [new ManualRuntime(), new MemoryLogger(), brokerConfig()];
   const bucket = new MemoryStore();
-  const start = (clusterId: string, link: MemoryStore): void =>
-    new StoreWatch({
+  const start = (clusterId: string, link: MemoryStore): StoreWatch => {
+    const watch = new StoreWatch({
       ...{
         runtime,
         logger,
@@ -78,13 +78,20 @@ test('the checks of two clusters in one prefix do not disturb each other', async
         isReadOnly: () => false,
       },
       store: new AivenLayout(link, '', 1024),
-    }).start();
+    });
+    watch.start();
+    return watch;
+  };
   const slow = bucket.connect();
   const release = slow.hold(({ operation }) => operation === 'readRange');
-  start('first', slow);
-  start('second', bucket.connect());
+  const watches = [start('first', slow), start('second', bucket.connect())];
   await runtime.settle();
+  // The second check has removed its object while the first one still waits to read its own.
+  expect([bucket.count('put'), bucket.count('remove'), bucket.keys().length]).toEqual([2, 1, 1]);
   release();
   await runtime.settle();
+  expect([bucket.count('remove'), bucket.keys()]).toEqual([2, []]);
+  expect(watches.map(({ problem }) => problem)).toEqual([undefined, undefined]);
+  expect(logger.messages('info')).toEqual(['the store of the tier works', 'the store of the tier works']);
   expect(logger.messages('error')).toEqual([]);
 });

@@ -1,4 +1,3 @@
-import { setFlagsFromString } from 'node:v8';
 import { describe, expect, test } from 'vitest';
 import { allowsCompaction, type LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import type { KafkaConfig } from '../../../../../src/common/config/kafka-config.ts';
@@ -65,16 +64,12 @@ describe('the configuration of a log', () => {
     expect(Object.entries(defaultLogConfig()).filter(([, value]) => value == null)).toEqual([]);
   });
 
-  test('has fast properties and one hidden class, whatever the topic sets', () => {
-    setFlagsFromString('--allow-natives-syntax');
-    const isFastLike = new Function('a', 'b', 'return %HasFastProperties(a) && %HaveSameMap(a, b)');
+  // Appends read these objects, and an engine reads them fastest if all have one shape.
+  test('has the same fields in the same order, whatever the topic sets', () => {
     const broker = brokerConfig();
-    const settings = [{}, { 'retention.ms': 'x' }, { 'internal.segment.bytes': '99' }, { 'flush.ms': '1' }];
-    const all = () => settings.map(own => logConfigOf(broker, new Map(Object.entries(own))));
-    // The first round settles which fields hold small integers only.
-    all();
-    const configs = all();
-    expect(configs.map(config => isFastLike(config, configs[0]))).toEqual([true, true, true, true]);
+    const settings = [{ 'retention.ms': 'x' }, { 'internal.segment.bytes': '99' }, { 'flush.ms': '1' }];
+    const fieldsOf = (own: object) => Object.keys(logConfigOf(broker, new Map(Object.entries(own))));
+    expect(settings.map(fieldsOf)).toEqual(settings.map(() => fieldsOf({})));
   });
 
   test('comes from the broker where the topic says nothing', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { SaslError } from '../../../../../src/common/security/sasl/sasl-mechanism.ts';
+import { SaslError } from '../../../../../src/common/security/sasl/sasl-mechanism.ts';
 import { ScramClient, ScramServer } from '../../../../../src/common/security/sasl/scram.ts';
 import {
   SCRAM_MECHANISMS,
@@ -50,11 +50,13 @@ function logIn(
   return server.userName;
 }
 
+/** Returns the refusal of `action`. Any other error is a defect, and fails the test. */
 function errorOf(action: () => unknown): SaslError | undefined {
   try {
     action();
   } catch (error) {
-    return error as SaslError;
+    if (error instanceof SaslError) return error;
+    throw error;
   }
   return undefined;
 }
@@ -130,7 +132,9 @@ describe('SCRAM', () => {
     const server = serverFor(SHA_256, known);
     expect(logIn(SHA_256, server, 'alice', 'secret')).toBe('alice');
     expect([server.isTokenAuthenticated, server.credentialExpiresAtMs]).toEqual([false, undefined]);
-    expect(errorOf(() => logIn(SHA_256, serverFor(SHA_256, known), 'alice', 'secret', true))).toBeDefined();
+    expect(errorOf(() => logIn(SHA_256, serverFor(SHA_256, known), 'alice', 'secret', true))?.message).toBe(
+      'the delegation token is unknown or has expired, or the password is wrong',
+    );
   });
 
   test('answers an unknown user like a wrong password, and with the same salt each time', () => {

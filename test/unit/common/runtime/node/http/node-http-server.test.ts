@@ -80,7 +80,7 @@ test('a stream that fails is broken off, so that the client does not take it for
     yield 'half';
     throw new Error('lost');
   });
-  await expect(client.raw('GET', '/')).rejects.toThrow();
+  await expect(client.raw('GET', '/')).rejects.toMatchObject({ code: 'ECONNRESET' });
 });
 
 test('closing the server ends a stream that waits', async () => {
@@ -88,7 +88,7 @@ test('closing the server ends a stream that waits', async () => {
     yield 'first';
     await new Promise(resolve => signal.addEventListener('abort', resolve));
   });
-  const broken = expect(buffer(await client.start('GET', '/'))).rejects.toThrow();
+  const broken = expect(buffer(await client.start('GET', '/'))).rejects.toMatchObject({ code: 'ECONNRESET' });
   await server.close();
   await broken;
 });
@@ -131,7 +131,9 @@ test('a connection above the limit is closed at once', async () => {
   const { server, client } = await serving(() => 'ok', { connectionsMax: 1 });
   const first = connect(server.port, '127.0.0.1').on('error', () => {});
   await once(first, 'connect');
-  await expect(client.raw('GET', '/')).rejects.toThrow();
+  await expect(client.raw('GET', '/')).rejects.toMatchObject({
+    code: expect.toBeOneOf(['ECONNRESET', 'EPIPE']),
+  });
   first.write('GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
   expect(String(await buffer(first))).toMatch(/^HTTP\/1.1 200 /);
 });

@@ -351,7 +351,7 @@ describe('a listener with TLS', () => {
         socket.on('error', error => console.log(error.message)).resume();`;
         const [{ stdout }] = await Promise.all([
           promisify(execFile)(process.execPath, ['-e', script]),
-          expect(next()).rejects.toThrow(),
+          expect(next()).rejects.toThrow(/did not return a certificate|is not trusted/),
         ]);
         return stdout;
       }

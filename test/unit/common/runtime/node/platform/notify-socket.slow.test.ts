@@ -22,6 +22,8 @@ describe.for([
   });
 
   test.runIf(isAvailable)('fails if nobody listens', async () => {
-    await expect(notify(`@odradek-${randomUUID()}`, ['READY=1'])).rejects.toThrow();
+    await expect(notify(`@odradek-${randomUUID()}`, ['READY=1'])).rejects.toThrow(
+      /does not take the message|Failed to notify/,
+    );
   });
 });

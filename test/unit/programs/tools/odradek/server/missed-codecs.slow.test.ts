@@ -5,11 +5,11 @@ import type { Installation } from '../../../../../../src/programs/tools/odradek/
 
 const { LZ4, ZSTD } = CompressionType;
 const INPUT = Buffer.from('abc');
-const machine = vi.hoisted(() => ({ hasAddon: false }));
+const machine = vi.hoisted(() => ({ hasAddon: false, lz4Compress: vi.fn(() => 0) }));
 
 vi.mock('../../../../../../src/common/base/addon.ts', () => ({
   get addon() {
-    return machine.hasAddon ? { lz4Compress: () => 0 } : undefined;
+    return machine.hasAddon ? { lz4Compress: machine.lz4Compress } : undefined;
   },
 }));
 
@@ -46,6 +46,7 @@ test('an lz4 level is no reason to warn if the addon is there', async () => {
   machine.hasAddon = true;
   const { warnings, compress } = await start();
   compress(LZ4, INPUT, 12);
+  expect(machine.lz4Compress).toHaveBeenCalled();
   expect(warnings).toEqual([]);
 });
 
