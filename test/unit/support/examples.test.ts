@@ -1,0 +1,37 @@
+import { readFileSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
+import { snippetsOf } from '../../support/document-snippets.ts';
+import { TestBroker } from '../../support/test-broker.ts';
+import { until, untilPasses } from '../../support/until.ts';
+import { sendOnce, WireClient } from '../../support/wire/wire-client.ts';
+
+test('each example in CONTRIBUTING.md is a test of this file', () => {
+  const source = readFileSync(new URL(import.meta.url), 'utf8');
+  for (const { text } of snippetsOf('docs/contributors/CONTRIBUTING.md', 'ts'))
+    expect(source).toContain(text);
+});
+
+test('a topic cannot be created twice', async () => {
+  const broker = await TestBroker.start();
+  onTestFinished(() => broker.close());
+  const client = await WireClient.open(broker.port);
+  onTestFinished(() => client.close());
+  const body = { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }], timeoutMs: 60_000 };
+  await client.send(CREATE_TOPICS, 7, body);
+  const { topics } = await client.send(CREATE_TOPICS, 7, body);
+  expect(topics).toMatchObject([{ name: 'orders', errorCode: Errors.TOPIC_ALREADY_EXISTS }]);
+});
+
+test('a topic that a client asks for is created, and gets a leader', async () => {
+  const broker = await TestBroker.start();
+  onTestFinished(() => broker.close());
+  const body = { topics: [{ name: 'orders' }], allowAutoTopicCreation: true };
+  const { topics } = await until('the topic exists', () => sendOnce(broker.port, METADATA, 12, body), {
+    holds: answer => answer.topics[0]?.errorCode === Errors.NONE,
+  });
+  expect(topics[0]?.partitions).toHaveLength(1);
+  await untilPasses(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));
+});
