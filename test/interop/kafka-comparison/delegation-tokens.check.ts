@@ -67,11 +67,11 @@ class Transcript {
     version: number,
     body: Input<Q>,
   ): Promise<Infer<A>> {
-    const answer = await client.send(api, version, body);
-    const { issueTimestampMs } = answer as { issueTimestampMs?: number };
+    const answer = await client.trySend(api, version, body);
+    const { issueTimestampMs } = (answer ?? {}) as { issueTimestampMs?: number };
     if (issueTimestampMs !== undefined && issueTimestampMs > 0) this.issued = issueTimestampMs;
     this.lines.push([api.request.name, this.masked(answer, '')]);
-    return answer;
+    return answer!;
   }
 
   private masked(value: unknown, name: string): unknown {
@@ -139,7 +139,7 @@ async function transcriptOf({ port }: Side, version: number): Promise<unknown[]>
   };
   for (const client of [await logIn(short, 2), await logIn(token, 24)]) client.close();
   await settledAnswer(
-    async () => await alice.send(RENEW_DELEGATION_TOKEN, 2, { hmac: short.hmac, renewPeriodMs: -1 }),
+    () => alice.send(RENEW_DELEGATION_TOKEN, 2, { hmac: short.hmac, renewPeriodMs: -1 }),
     ({ errorCode }) => errorCode === Errors.NONE,
   );
   for (const owners of [[], [user('alice')], [user('bob')], [user('carol')]]) await describe(bob, owners);
@@ -168,7 +168,7 @@ async function transcriptOf({ port }: Side, version: number): Promise<unknown[]>
     await transcript.ask(alice, EXPIRE_DELEGATION_TOKEN, shared, { hmac: each.hmac, expiryTimePeriodMs: -1 });
   }
   await settledAnswer(
-    async () => await alice.send(DESCRIBE_DELEGATION_TOKEN, 3, { owners: null }),
+    () => alice.send(DESCRIBE_DELEGATION_TOKEN, 3, { owners: null }),
     answer => answer.tokens.length === 0,
   );
   await describe(alice, null);

@@ -11,10 +11,11 @@ import { WireClient } from './wire-client.ts';
 export async function logIn(port: number, mechanism: string, login: SaslClient): Promise<LoggedIn> {
   const client = await WireClient.open(port);
   try {
-    await client.send(SASL_HANDSHAKE, 1, { mechanism });
+    await client.trySend(SASL_HANDSHAKE, 1, { mechanism });
     let authBytes: Buffer | undefined = login.initialResponse();
     for (;;) {
-      const answer = await client.send(SASL_AUTHENTICATE, 2, { authBytes });
+      const answer = await client.trySend(SASL_AUTHENTICATE, 2, { authBytes });
+      if (answer === undefined) throw new Error('the connection was closed');
       const { errorCode, errorMessage } = answer;
       if (errorCode !== Errors.NONE) throw new Error(errorMessage ?? errorName(errorCode));
       authBytes = login.evaluateChallenge(answer.authBytes);

@@ -109,7 +109,7 @@ async function playRound(label: string, replicaId: number): Promise<void> {
     return {
       client,
       habit: habits[index],
-      answer: client.send(FETCH, 12, { ...fetchBody(sessionId, index + 1, offsets), replicaId }),
+      answer: client.trySend(FETCH, 12, { ...fetchBody(sessionId, index + 1, offsets), replicaId }),
     };
   });
   for (const { client, habit } of readers) if (habit === 'leaves' && random.below(2) === 0) client.close();

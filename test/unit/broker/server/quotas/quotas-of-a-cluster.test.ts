@@ -49,15 +49,16 @@ it('a controller elsewhere counts a client by its name, and the broker it asks m
   expect(await create(one, 7, 'a')).toMatchObject({ throttleTimeMs: 0, topics: [{ errorCode: 0 }] });
   const other = await WireClient.open(second!.port);
   const refused = await create(other, 7, 'b');
-  expect(refused!.topics[0]!.errorCode).toBe(Errors.THROTTLING_QUOTA_EXCEEDED);
-  expect(refused!.throttleTimeMs).toBeGreaterThan(50_000);
+  expect(refused.topics[0]!.errorCode).toBe(Errors.THROTTLING_QUOTA_EXCEEDED);
+  expect(refused.throttleTimeMs).toBeGreaterThan(50_000);
   const old = await WireClient.open(second!.port);
   const taken = await create(old, 5, 'c');
-  expect(taken!.topics[0]!.errorCode).toBe(0);
-  expect(taken!.throttleTimeMs).toBeGreaterThan(refused!.throttleTimeMs);
+  expect(taken.topics[0]!.errorCode).toBe(0);
+  expect(taken.throttleTimeMs).toBeGreaterThan(refused.throttleTimeMs);
   // Both clients are muted, and nobody else behind the same connection to the controller.
   let isAnswered = false;
-  for (const client of [other, old]) void create(client, 7, 'd').then(() => (isAnswered = true));
+  for (const client of [other, old])
+    void Promise.allSettled([create(client, 7, 'd')]).then(() => (isAnswered = true));
   const topics = [{ name: 'e', numPartitions: 1, replicationFactor: 1 }];
   const others = await WireClient.open(second!.port);
   const free = await others.send(CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 }, 'somebody else');

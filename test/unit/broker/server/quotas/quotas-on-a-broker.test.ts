@@ -85,7 +85,7 @@ describe('quotas on a broker', () => {
     expect(answer!.throttleTimeMs).toBeLessThan(120_000);
     // Muted: what it sends is not answered, while others are.
     let isAnswered = false;
-    void produce(client, 'p').then(() => {
+    void Promise.allSettled([produce(client, 'p')]).then(() => {
       isAnswered = true;
     });
     const other = await WireClient.open(broker.port);
@@ -175,7 +175,7 @@ describe('quotas on a broker', () => {
     expect(refused!.topics).toMatchObject([{ errorCode: Errors.THROTTLING_QUOTA_EXCEEDED }]);
     expect(refused!.throttleTimeMs).toBeGreaterThan(50_000);
     let isAnswered = false;
-    void create('third').then(() => {
+    void Promise.allSettled([create('third')]).then(() => {
       isAnswered = true;
     });
     const other = await WireClient.open(broker.port);
