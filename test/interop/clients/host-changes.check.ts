@@ -46,7 +46,7 @@ test('host restart leaves a controller running while the quorum needs it', async
   };
   await Promise.all([start(0), start(1)]);
   const restart = folders[0]!.start('odradek host restart -c server.properties');
-  await restart.printed(/Broker 1 waits: the metadata quorum needs it until controller 3 runs/);
+  await restart.printed(/Waiting: node 1 cannot be stopped yet: controller 3 is down/);
   await start(2);
   expect(await restart.result).toMatchObject({
     exitCode: 0,

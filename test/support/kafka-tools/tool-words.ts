@@ -135,7 +135,7 @@ export const SAME_MEANINGS: readonly SameMeaning[] = [
   meaning(
     'preferred leader away',
     /The preferred leader was not available\./g,
-    /broker \d+ is not in sync, not up, or not healthy: wait until it is/g,
+    /broker \d+ is not in sync, not up, not healthy, or drained/g,
   ),
   meaning(
     'no leader to be had',
