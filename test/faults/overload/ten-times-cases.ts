@@ -240,7 +240,7 @@ export const CASES: Readonly<Record<string, ApiCase>> = {
   ControllerRegistration: short('UNSUPPORTED_VERSION'),
   UnregisterController: { errors: ['CONTROLLER_ID_NOT_REGISTERED'] },
   UnregisterBroker: { errors: ['BROKER_ID_NOT_REGISTERED'] },
-  DrainNodes: { errors: ['INVALID_REQUEST'] },
+  DrainNodes: { values: () => ({ nodeIds: times(NAME_COUNT, id => id), isDrained: false }) },
   UpdateFeatures: short('INVALID_UPDATE_VERSION'),
   DescribeQuorum: { ...short(), values: ofQuorum },
   Vote: { ...short('FENCED_LEADER_EPOCH'), values: ofQuorum },
