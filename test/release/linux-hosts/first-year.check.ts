@@ -211,7 +211,7 @@ async function reloading(names: readonly string[], work: () => Promise<unknown>)
   const counts = () =>
     Promise.all(
       names.map(name =>
-        administrator.machines.get(name).output('journalctl -u odradek | grep -c "use new keys"'),
+        administrator.machines.get(name).output('journalctl -u odradek | grep -c "use new keys" || true'),
       ),
     );
   const before = await counts();
