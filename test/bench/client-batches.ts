@@ -3,8 +3,8 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
 import { batch } from '../support/wire/raw-batch.ts';
-import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
+import { ClusterProcess } from '../support/cluster-process.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { preparedFolder } from '../support/prepared-folder.ts';
 import { projectRoot, toolsDirectory } from '../support/project.ts';
@@ -78,7 +78,7 @@ function batchFolder(): Promise<string> {
 async function produceAll(destination: string): Promise<void> {
   process.stderr.write('franz-go makes the compressed batches, once\n');
   const folder = temporaryFolder('bench-batches');
-  const broker = await BrokerProcess.create(odradek(), { workDirectory: folder.path });
+  const broker = await ClusterProcess.createSingle(odradek(), { workDirectory: folder.path });
   try {
     await broker.start();
     for (const shape of COMPRESSED_SHAPES) writeFileSync(join(folder.path, shape), linesOf(shape));

@@ -6,7 +6,8 @@ import {
   RECORD_BATCH_OVERHEAD,
 } from '../../src/common/record/record-batch.ts';
 import { NODES_VARIABLE } from '../../src/common/runtime/memory-budget.ts';
-import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
+import type { BrokerLaunch } from '../support/broker-process.ts';
+import { ClusterProcess } from '../support/cluster-process.ts';
 import { freePort } from '../support/free-ports.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { TURN_MAX_MS } from '../support/turn-bound.ts';
@@ -168,7 +169,7 @@ async function copyOverSlowLink(scale: Scale, atEnd: AtEnd): Promise<Figures> {
 
   const probe = new LoopProbe(source.folder.path);
   const metrics = `127.0.0.1:${await freePort()}`;
-  const target = await BrokerProcess.create(withLeastMemory(probe.watched(odradek(), false)), {
+  const target = await ClusterProcess.createSingle(withLeastMemory(probe.watched(odradek(), false)), {
     workDirectory: `${source.folder.path}/target`,
     properties: { ...TARGET_PROPERTIES, 'metrics.listener': metrics },
   });

@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
-import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
+import type { BrokerLaunch } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
+import { ClusterProcess } from '../support/cluster-process.ts';
 import { writeBack } from '../support/write-back.ts';
 import { LoopProbe } from '../support/loop-probe/loop-probe.ts';
 import {
@@ -123,7 +124,7 @@ export class Rounds {
 async function runOnNewBroker(launch: BrokerLaunch, bench: BenchCase, scale: Scale): Promise<Figures> {
   const folder = temporaryFolder(`bench-${bench.name}`);
   const turns = launch.name === 'odradek' && bench.looksAtTurns ? new LoopProbe(folder.path) : undefined;
-  const broker = await BrokerProcess.create(turns?.watched(launch, false) ?? launch, {
+  const broker = await ClusterProcess.createSingle(turns?.watched(launch, false) ?? launch, {
     workDirectory: folder.path,
     properties: bench.properties ?? {},
   });

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DELETE_TOPICS } from '../../src/common/protocol/messages/20-delete-topics.ts';
-import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
+import type { BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess, type NodeOptions } from '../support/cluster-process.ts';
 import { writeBack } from '../support/write-back.ts';
@@ -99,7 +99,7 @@ export class WarmBrokers implements LoadTarget {
     const nodes =
       setup.nodes === 1
         ? [
-            await BrokerProcess.create(launch, {
+            await ClusterProcess.createSingle(launch, {
               ...tls?.options,
               ...(setup.clusterId && { clusterId: setup.clusterId }),
               workDirectory,

@@ -1,7 +1,6 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { freePort } from './free-ports.ts';
 import { type ServerCommand, ServerProcess } from './server-process.ts';
 
 /** How one kind of broker is formatted and started from a properties file. */
@@ -13,103 +12,67 @@ export interface BrokerLaunch {
   command(configFile: string, workDirectory: string): ServerCommand;
 }
 
-/** A node that is started as `first` until `replace` is called, and as `second` from its next start on. A second call goes back. */
-export function replaceable(
-  first: BrokerLaunch,
-  second: BrokerLaunch,
-): { launch: BrokerLaunch; replace(): void } {
-  let current = first;
-  const launch: BrokerLaunch = {
-    name: 'replaceable',
-    format: (...args) => first.format(...args),
-    command: (...args) => current.command(...args),
-  };
-  return {
-    launch,
-    replace() {
-      current = current === first ? second : first;
-    },
-  };
-}
-
-export interface BrokerOptions {
-  /** A folder of its own: holds the config file, the output and, unless told otherwise, the data. */
+/** All that `ClusterProcess` has decided about a node. */
+export interface NodePlan {
+  /** Holds the config file and the output. Both are named after the launch that the node is created with. */
   readonly workDirectory: string;
-  /** Default `<workDirectory>/data`. A directory that has `meta.properties` is taken as it is. */
-  readonly dataDirectory?: string;
-  /** The address in the listeners that `properties` gives the node. Default 127.0.0.1. */
-  readonly host?: string;
-  /** Default: a free port. */
-  readonly port?: number;
-  readonly controllerPort?: number;
-  /** Lines of the properties file that replace or follow the usual ones; `null` leaves a usual one out. */
-  readonly properties?: Readonly<Record<string, string | null>>;
-  /** Default: one fixed id, so that two kinds of broker can be started on one directory. */
-  readonly clusterId?: string;
-  /** Of the tool that formats. Default: none, as for a static quorum. */
-  readonly formatArguments?: readonly string[];
-  /** When `start` may return. Default: the port answers Metadata with a broker. Must not reject. */
-  readonly ready?: (broker: BrokerProcess) => Promise<boolean>;
+  readonly dataDirectory: string;
+  readonly host: string;
+  readonly port: number;
+  readonly controllerPort: number;
+  readonly configText: string;
+  readonly clusterId: string;
+  readonly formatArguments: readonly string[];
+  readonly ready: (node: BrokerProcess) => Promise<boolean>;
 }
 
-const DEFAULT_CLUSTER_ID = 'b2RyYWRlay10ZXN0LWNsdQ';
-
-/**
- * One broker in a process of its own: unless its properties say otherwise, a combined node (broker and controller) on
- * 127.0.0.1. `start` returns when it answers Metadata with a broker in it, so the next request finds a working broker.
- */
+/** The process of one node: a broker, a controller or both. Only `ClusterProcess` creates it. */
 export class BrokerProcess extends ServerProcess {
   readonly host: string;
   readonly port: number;
   readonly controllerPort: number;
   readonly dataDirectory: string;
   readonly configFile: string;
-  private readonly launch: BrokerLaunch;
-  private readonly workDirectory: string;
-  private readonly clusterId: string;
-  private readonly ready: (broker: BrokerProcess) => Promise<boolean>;
+  private launch: BrokerLaunch;
+  private readonly plan: NodePlan;
 
-  private constructor(launch: BrokerLaunch, options: BrokerOptions, port: number, controllerPort: number) {
-    super(launch.name, join(options.workDirectory, `${launch.name}.log`));
+  private constructor(launch: BrokerLaunch, plan: NodePlan) {
+    super(launch.name, join(plan.workDirectory, `${launch.name}.log`));
     this.launch = launch;
-    this.host = options.host ?? '127.0.0.1';
-    this.port = port;
-    this.controllerPort = controllerPort;
-    this.workDirectory = options.workDirectory;
-    this.dataDirectory = options.dataDirectory ?? join(options.workDirectory, 'data');
-    this.clusterId = options.clusterId ?? DEFAULT_CLUSTER_ID;
-    this.ready = options.ready ?? (broker => answersMetadata(broker.port, 1_000));
-    this.configFile = join(this.workDirectory, `${launch.name}.properties`);
-    mkdirSync(this.dataDirectory, { recursive: true });
-    const properties = { ...this.usualProperties(), ...options.properties };
-    const lines = Object.entries(properties).flatMap(([key, value]) =>
-      value === null ? [] : [`${key}=${value}\n`],
-    );
-    writeFileSync(this.configFile, lines.join(''));
+    this.plan = plan;
+    this.host = plan.host;
+    this.port = plan.port;
+    this.controllerPort = plan.controllerPort;
+    this.dataDirectory = plan.dataDirectory;
+    this.configFile = join(plan.workDirectory, `${launch.name}.properties`);
   }
 
-  /** Writes the config file and formats the directory when it is new; does not start the broker. */
-  static async create(launch: BrokerLaunch, options: BrokerOptions): Promise<BrokerProcess> {
-    mkdirSync(options.workDirectory, { recursive: true });
-    const port = options.port ?? (await freePort());
-    const controllerPort = options.controllerPort ?? (await freePort());
-    const broker = new BrokerProcess(launch, options, port, controllerPort);
-    if (!readdirSync(broker.dataDirectory).includes('meta.properties')) {
-      await launch.format(broker.configFile, broker.clusterId, options.formatArguments ?? []);
-    }
-    return broker;
+  /** Writes the config file and formats the directory when it is new; does not start the node. */
+  static async create(launch: BrokerLaunch, plan: NodePlan): Promise<BrokerProcess> {
+    const node = new BrokerProcess(launch, plan);
+    for (const folder of [plan.workDirectory, plan.dataDirectory]) mkdirSync(folder, { recursive: true });
+    writeFileSync(node.configFile, plan.configText);
+    if (!readdirSync(plan.dataDirectory).includes('meta.properties'))
+      await launch.format(node.configFile, plan.clusterId, plan.formatArguments);
+    return node;
   }
 
   get bootstrap(): string {
     return `${this.host}:${this.port}`;
   }
 
+  /** Selects the program for the next starts. The node keeps its config file, its data, its ports and its `logFile`. */
+  switchTo(launch: BrokerLaunch): void {
+    this.launch = launch;
+    this.name = launch.name;
+  }
+
   protected command(): ServerCommand {
-    return this.launch.command(this.configFile, this.workDirectory);
+    return this.launch.command(this.configFile, this.plan.workDirectory);
   }
 
   protected isReady(): Promise<boolean> {
-    return this.ready(this);
+    return this.plan.ready(this);
   }
 
   /**
@@ -120,25 +83,7 @@ export class BrokerProcess extends ServerProcess {
     if (this.running) throw new Error(`${this.name} is running: its disk cannot be wiped`);
     rmSync(this.dataDirectory, { recursive: true, force: true });
     mkdirSync(this.dataDirectory, { recursive: true });
-    await this.launch.format(this.configFile, this.clusterId, formatArguments);
-  }
-
-  private usualProperties(): Record<string, string> {
-    return {
-      'process.roles': 'broker,controller',
-      'node.id': '1',
-      'controller.quorum.voters': `1@127.0.0.1:${this.controllerPort}`,
-      listeners: `PLAINTEXT://127.0.0.1:${this.port},CONTROLLER://127.0.0.1:${this.controllerPort}`,
-      'advertised.listeners': `PLAINTEXT://127.0.0.1:${this.port}`,
-      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
-      'inter.broker.listener.name': 'PLAINTEXT',
-      'controller.listener.names': 'CONTROLLER',
-      'log.dirs': this.dataDirectory,
-      'offsets.topic.replication.factor': '1',
-      'transaction.state.log.replication.factor': '1',
-      'transaction.state.log.min.isr': '1',
-      'group.initial.rebalance.delay.ms': '0',
-    };
+    await this.launch.format(this.configFile, this.plan.clusterId, formatArguments);
   }
 }
 

@@ -2,7 +2,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ApacheKafkaVersion, apacheKafka } from './apache-kafka.ts';
-import { type BrokerLaunch, type BrokerOptions, BrokerProcess } from './broker-process.ts';
+import type { BrokerLaunch, BrokerProcess } from './broker-process.ts';
+import {
+  type ClusterOptions,
+  ClusterProcess,
+  type NodeOptions,
+  singleNode,
+  type SingleNodeOptions,
+} from './cluster-process.ts';
 import { freePort } from './free-ports.ts';
 import { odradek } from './odradek-process.ts';
 
@@ -73,54 +80,19 @@ const IS_CONTROLLER_SEPARATE = process.env['CONTROLLER'] === 'separate';
 /** The id of the node that is the controller of {@link startTarget}. The broker has the id 1. */
 export const CONTROLLER_ID = IS_CONTROLLER_SEPARATE ? 100 : 1;
 
-/** Starts a node that is only a controller, and whose file lacks the broker's keys. */
-async function startController(
-  launch: BrokerLaunch,
-  folder: string,
-  options: Partial<BrokerOptions>,
-): Promise<BrokerProcess> {
-  const given = Object.entries(options.properties ?? {});
+/** Takes the controller's role away from a single node, and gives it to a node whose file lacks the broker's keys. */
+async function withSeparateController(single: ClusterOptions): Promise<ClusterOptions> {
+  const node = single.nodes[0]!;
+  const given = Object.entries(node.properties ?? {});
   const own = given.find(([key]) => /^(listeners|process\.roles|controller\.quorum\..+)$/.test(key));
   if (own !== undefined) throw new Error(`CONTROLLER=separate is not for this check, which sets ${own[0]}`);
-  const port = options.controllerPort ?? (await freePort());
-  const controller = await BrokerProcess.create(launch, {
-    workDirectory: join(folder, 'controller'),
-    ...(options.clusterId === undefined ? {} : { clusterId: options.clusterId }),
-    formatArguments: options.formatArguments ?? [],
-    controllerPort: port,
-    properties: {
-      'process.roles': 'controller',
-      'node.id': String(CONTROLLER_ID),
-      'controller.quorum.voters': `${CONTROLLER_ID}@127.0.0.1:${port}`,
-      listeners: `CONTROLLER://127.0.0.1:${port}`,
-      'advertised.listeners': null,
-      'inter.broker.listener.name': null,
-      'offsets.topic.replication.factor': null,
-      'transaction.state.log.replication.factor': null,
-      'transaction.state.log.min.isr': null,
-      'group.initial.rebalance.delay.ms': null,
-      ...Object.fromEntries(given.filter(([key]) => CONTROLLER_KEYS.test(key))),
-    },
-    // The start of the broker waits for the controller.
-    ready: async () => true,
-  });
-  await controller.start();
-  return controller;
-}
-
-/** The options of a node that is only a broker, under `controller`. */
-async function brokerUnder(
-  { controllerPort }: BrokerProcess,
-  options: Partial<BrokerOptions>,
-): Promise<Partial<BrokerOptions>> {
-  const port = options.port ?? (await freePort());
-  const properties = {
-    'process.roles': 'broker',
-    'controller.quorum.voters': `${CONTROLLER_ID}@127.0.0.1:${controllerPort}`,
-    listeners: `PLAINTEXT://127.0.0.1:${port}`,
-    ...options.properties,
-  };
-  return { ...options, port, controllerPort, properties };
+  const { launch, controllerPort = await freePort() } = node;
+  const properties = Object.fromEntries(given.filter(([key]) => CONTROLLER_KEYS.test(key)));
+  const nodes: NodeOptions[] = [
+    { id: CONTROLLER_ID, roles: ['controller'], launch, controllerPort, properties },
+    { ...node, roles: ['broker'], controllerPort },
+  ];
+  return { ...single, nodes };
 }
 
 /**
@@ -129,29 +101,25 @@ async function brokerUnder(
  */
 export async function startTarget(
   label: string,
-  options: Partial<BrokerOptions> = {},
+  options: Partial<SingleNodeOptions> = {},
   name: TargetName = targetName(),
 ): Promise<StartedTarget> {
   const folder = temporaryFolder(label);
-  let broker: BrokerProcess;
-  let controller: BrokerProcess | undefined;
-  try {
-    const launch = await launchOf(name);
-    if (IS_CONTROLLER_SEPARATE) controller = await startController(launch, folder.path, options);
-    const own = controller === undefined ? options : await brokerUnder(controller, options);
-    broker = await BrokerProcess.create(launch, { workDirectory: folder.path, ...own });
-    await broker.start();
-  } catch (error) {
-    await controller?.dispose();
+  let cluster: ClusterProcess | undefined;
+  const dispose = async (): Promise<void> => {
+    await cluster?.node(1).process.dispose();
+    await cluster?.dispose();
     folder.remove();
+  };
+  try {
+    const single = singleNode(await launchOf(name), { workDirectory: folder.path, ...options });
+    cluster = await ClusterProcess.create(
+      IS_CONTROLLER_SEPARATE ? await withSeparateController(single) : single,
+    );
+    await cluster.start();
+    return { broker: cluster.node(1).process, dispose };
+  } catch (error) {
+    await dispose();
     throw error;
   }
-  return {
-    broker,
-    async dispose() {
-      await broker.dispose();
-      await controller?.dispose();
-      folder.remove();
-    },
-  };
 }

@@ -2,26 +2,47 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { METADATA, type MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
 import type { Infer } from '../../src/common/protocol/schema.ts';
-import { type BrokerLaunch, BrokerProcess } from './broker-process.ts';
+import { answersMetadata, type BrokerLaunch, BrokerProcess } from './broker-process.ts';
 import { freePort } from './free-ports.ts';
+import {
+  type NodePlace,
+  type NodeProperties,
+  ONE_REPLICA,
+  propertiesOfPlace,
+  propertiesText,
+  type Role,
+  THREE_REPLICAS,
+} from './node-properties.ts';
 import { untilPasses } from './until.ts';
 import { WireClient } from './wire/wire-client.ts';
-
-export type Role = 'broker' | 'controller';
 
 /** One node of a cluster: its id, its roles and the program that runs it. */
 export interface NodeOptions {
   readonly id: number;
   readonly roles: readonly Role[];
+  /** `odradek()`, `releasedOdradek(commit)` or `apacheKafka(version)`. `switchTo` changes it later. */
   readonly launch: BrokerLaunch;
   /** The address at which the node listens. Default 127.0.0.1. */
   readonly host?: string;
+  /** Default: a free port. */
+  readonly port?: number;
+  /** Default: a free port. */
+  readonly controllerPort?: number;
   /** The port of a second listener of the broker, with the name SSL. */
   readonly tlsPort?: number;
-  /** Default: a folder in the node's work directory. */
+  /** Holds the node's config file and output. Default: `node-ID` in the cluster's work directory. */
+  readonly workDirectory?: string;
+  /** Default: `data` in the node's work directory. A directory that has `meta.properties` is not formatted. */
   readonly dataDirectory?: string;
-  /** Follow those of the cluster. */
-  readonly properties?: Readonly<Record<string, string>>;
+  /** Override the properties of the cluster. */
+  readonly properties?: NodeProperties;
+  /** The whole config file, in place of all properties. It must agree with `port` and `dataDirectory`. */
+  readonly configText?: string;
+  /**
+   * Whether a start is complete; must not reject. By default a broker's Metadata must list that broker, and a node that is
+   * only a controller must accept a connection.
+   */
+  readonly ready?: (node: BrokerProcess) => Promise<boolean>;
 }
 
 export interface ClusterOptions {
@@ -33,11 +54,19 @@ export interface ClusterOptions {
    * which can be changed (KIP-853).
    */
   readonly quorum?: 'static' | 'dynamic';
-  /** Leaves the usual properties out, so that the nodes have the defaults of their program. */
-  readonly hasDefaults?: boolean;
-  /** For every node; follow the usual ones. */
-  readonly properties?: Readonly<Record<string, string>>;
+  /** Default: `THREE_REPLICAS`. With `{}` the nodes have the defaults of their program. */
+  readonly baseProperties?: NodeProperties;
+  /** For every node. They override the base properties, and the keys for the listeners and the quorum. */
+  readonly properties?: NodeProperties;
+  /** Default: one fixed id, so that two clusters can take turns on one directory. */
+  readonly clusterId?: string;
+  /** Further arguments of the tool that formats a new node. */
+  readonly formatArguments?: readonly string[];
 }
+
+/** The options of {@link singleNode}. */
+export type SingleNodeOptions = Omit<NodeOptions, 'id' | 'roles' | 'launch'> &
+  Pick<ClusterOptions, 'workDirectory' | 'clusterId' | 'formatArguments'>;
 
 /** A node that was made: its process, with what the cluster knows of it. */
 export interface ClusterNode {
@@ -62,32 +91,31 @@ export function separateNodes(launch: BrokerLaunch): NodeOptions[] {
   ];
 }
 
-/**
- * Short timeouts, alike for every kind of broker, so that a failure is noticed within seconds; each topic has three
- * replicas of which two must be in sync.
- */
-const USUAL_PROPERTIES: Readonly<Record<string, string>> = {
-  'broker.heartbeat.interval.ms': '500',
-  'broker.session.timeout.ms': '3000',
-  'default.replication.factor': '3',
-  'min.insync.replicas': '2',
-  'offsets.topic.replication.factor': '3',
-  'offsets.topic.num.partitions': '4',
-  'transaction.state.log.replication.factor': '3',
-  'transaction.state.log.min.isr': '2',
-  'auto.create.topics.enable': 'false',
-  'group.initial.rebalance.delay.ms': '0',
-};
-
-const NO_USUAL_PROPERTIES = Object.fromEntries(Object.keys(USUAL_PROPERTIES).map(key => [key, null]));
+/** A cluster of node 1 alone, which is broker and controller. It has `ONE_REPLICA`, and its files directly in `workDirectory`. */
+export function singleNode(launch: BrokerLaunch, options: SingleNodeOptions): ClusterOptions {
+  const { clusterId = DEFAULT_CLUSTER_ID, formatArguments = [], ...own } = options;
+  const node: NodeOptions = {
+    id: 1,
+    roles: ['broker', 'controller'],
+    launch,
+    ready: ({ port }) => answersMetadata(port, 1_000),
+    ...own,
+    properties: { ...ONE_REPLICA, ...own.properties },
+  };
+  return { workDirectory: own.workDirectory, nodes: [node], baseProperties: {}, clusterId, formatArguments };
+}
 
 /** Of the tool that formats: the node is no voter, or not yet one. */
 export const NO_INITIAL_CONTROLLERS = '--no-initial-controllers';
 
+const DEFAULT_CLUSTER_ID = 'b2RyYWRlay10ZXN0LWNsdQ';
 const METADATA_VERSION = 12;
 const PATIENCE_MS = 3_000;
 
-/** A cluster of processes on this machine, of one kind of broker or of several. */
+/**
+ * The launcher of all nodes that tests run as processes. A cluster may mix this version of Odradek, earlier releases and
+ * Apache Kafka.
+ */
 export class ClusterProcess {
   nodes: readonly ClusterNode[] = [];
   private readonly options: ClusterOptions;
@@ -101,44 +129,50 @@ export class ClusterProcess {
   /** Writes the config files and formats the directories; starts nothing. */
   static async create(options: ClusterOptions): Promise<ClusterProcess> {
     const placed: PlacedNode[] = [];
-    for (const node of options.nodes) placed.push(await place(node));
-    const controllers = placed.filter(({ node }) => node.roles.includes('controller'));
+    for (const node of options.nodes) placed.push(await place(node, options));
+    const controllers = placed.filter(({ roles }) => roles.includes('controller'));
     const quorum = (options.quorum === 'dynamic' ? dynamicQuorum : staticQuorum)(controllers);
     const cluster = new ClusterProcess(options, quorum);
     cluster.nodes = await Promise.all(placed.map(each => cluster.createNode(each)));
     return cluster;
   }
 
+  /** Creates the cluster of {@link singleNode}, and returns its only process; does not start it. */
+  static async createSingle(launch: BrokerLaunch, options: SingleNodeOptions): Promise<BrokerProcess> {
+    return (await ClusterProcess.create(singleNode(launch, options))).node(1).process;
+  }
+
   /** Formats one more node, which is no voter; does not start it. */
   async add(node: NodeOptions): Promise<ClusterNode> {
-    const added = await this.createNode(await place(node));
+    const added = await this.createNode(await place(node, this.options));
     this.nodes = [...this.nodes, added];
     return added;
   }
 
-  private async createNode({ node, port, controllerPort }: PlacedNode): Promise<ClusterNode> {
+  private async createNode(node: PlacedNode): Promise<ClusterNode> {
     const { options, quorum } = this;
-    const host = hostOf(node);
+    const { id, roles, host, port, controllerPort, workDirectory, dataDirectory } = node;
+    const properties = {
+      ...propertiesOfPlace(node),
+      ...quorum.properties,
+      ...(options.baseProperties ?? THREE_REPLICAS),
+      ...options.properties,
+      ...node.properties,
+    };
+    const serves = () =>
+      roles.includes('broker') ? listsBroker(host, port, id) : acceptsConnections(host, controllerPort);
     const process = await BrokerProcess.create(node.launch, {
-      workDirectory: join(options.workDirectory, `node-${node.id}`),
-      ...(node.dataDirectory === undefined ? {} : { dataDirectory: node.dataDirectory }),
+      workDirectory,
+      dataDirectory,
       host,
       port,
       controllerPort,
-      properties: {
-        ...nodeProperties(node, port, controllerPort),
-        ...quorum.properties,
-        ...(options.hasDefaults ? NO_USUAL_PROPERTIES : USUAL_PROPERTIES),
-        ...options.properties,
-        ...node.properties,
-      },
-      formatArguments: quorum.formatArguments(node),
-      ready: () =>
-        node.roles.includes('broker')
-          ? listsBroker(host, port, node.id)
-          : acceptsConnections(host, controllerPort),
+      configText: node.configText ?? propertiesText(properties),
+      clusterId: options.clusterId ?? DEFAULT_CLUSTER_ID,
+      formatArguments: [...quorum.formatArguments(node), ...(options.formatArguments ?? [])],
+      ready: node.ready ?? serves,
     });
-    return { id: node.id, roles: node.roles, process };
+    return { id, roles, process };
   }
 
   get brokers(): readonly ClusterNode[] {
@@ -161,6 +195,11 @@ export class ClusterProcess {
     const startedAt = performance.now();
     await Promise.all(this.nodes.map(({ process }) => process.start()));
     return performance.now() - startedAt;
+  }
+
+  /** Selects the program for the next starts of all nodes. A node that runs goes on until it is stopped. */
+  switchTo(launch: BrokerLaunch): void {
+    for (const { process } of this.nodes) process.switchTo(launch);
   }
 
   /** For afterAll: ends what runs, and never fails. */
@@ -271,72 +310,42 @@ export function askMetadata(
   });
 }
 
-interface PlacedNode {
-  readonly node: NodeOptions;
-  readonly port: number;
-  readonly controllerPort: number;
-}
+type PlacedNode = NodeOptions & NodePlace & { readonly workDirectory: string };
 
-async function place(node: NodeOptions): Promise<PlacedNode> {
-  return { node, port: await freePort(), controllerPort: await freePort() };
+async function place(node: NodeOptions, cluster: ClusterOptions): Promise<PlacedNode> {
+  const {
+    host = '127.0.0.1',
+    port = await freePort(),
+    controllerPort = await freePort(),
+    workDirectory = join(cluster.workDirectory, `node-${node.id}`),
+    dataDirectory = join(workDirectory, 'data'),
+  } = node;
+  return { ...node, host, port, controllerPort, workDirectory, dataDirectory };
 }
 
 interface Quorum {
-  readonly properties: Readonly<Record<string, string | null>>;
-  formatArguments(node: NodeOptions): string[];
-}
-
-function hostOf(node: NodeOptions): string {
-  return node.host ?? '127.0.0.1';
+  readonly properties: NodeProperties;
+  formatArguments(node: PlacedNode): string[];
 }
 
 function staticQuorum(controllers: readonly PlacedNode[]): Quorum {
-  const voters = controllers.map(
-    ({ node, controllerPort }) => `${node.id}@${hostOf(node)}:${controllerPort}`,
-  );
+  const voters = controllers.map(({ id, host, controllerPort }) => `${id}@${host}:${controllerPort}`);
   return { properties: { 'controller.quorum.voters': voters.join(',') }, formatArguments: () => [] };
 }
 
 function dynamicQuorum(controllers: readonly PlacedNode[]): Quorum {
-  const servers = controllers.map(({ node, controllerPort }) => `${hostOf(node)}:${controllerPort}`);
-  const voters = controllers.map(({ node }, index) => `${node.id}@${servers[index]}:${newDirectoryId()}`);
+  const servers = controllers.map(({ host, controllerPort }) => `${host}:${controllerPort}`);
+  const voters = controllers.map(({ id }, index) => `${id}@${servers[index]}:${newKafkaId()}`);
   return {
-    properties: {
-      'controller.quorum.voters': null,
-      'controller.quorum.bootstrap.servers': servers.join(','),
-    },
+    properties: { 'controller.quorum.bootstrap.servers': servers.join(',') },
     formatArguments: node =>
-      controllers.some(each => each.node === node)
-        ? ['--initial-controllers', voters.join(',')]
-        : [NO_INITIAL_CONTROLLERS],
+      controllers.includes(node) ? ['--initial-controllers', voters.join(',')] : [NO_INITIAL_CONTROLLERS],
   };
 }
 
-/** A random id as Kafka writes it; none of its ids begins with a dash. */
-function newDirectoryId(): string {
+/** A random id of a directory or a cluster, as Kafka writes it; none of its ids begins with a dash. */
+export function newKafkaId(): string {
   return `A${randomBytes(16).toString('base64url').slice(1)}`;
-}
-
-function nodeProperties(
-  node: NodeOptions,
-  port: number,
-  controllerPort: number,
-): Record<string, string | null> {
-  const broker = node.roles.includes('broker');
-  const controller = node.roles.includes('controller');
-  const secure = node.tlsPort === undefined ? '' : `,SSL://${hostOf(node)}:${node.tlsPort}`;
-  const advertised = `PLAINTEXT://${hostOf(node)}:${port}${secure}`;
-  const listeners = [
-    ...(broker ? [advertised] : []),
-    ...(controller ? [`CONTROLLER://${hostOf(node)}:${controllerPort}`] : []),
-  ];
-  return {
-    'process.roles': node.roles.join(','),
-    'node.id': `${node.id}`,
-    listeners: listeners.join(','),
-    'advertised.listeners': broker ? advertised : null,
-    'inter.broker.listener.name': broker ? 'PLAINTEXT' : null,
-  };
 }
 
 /** Whether the broker on the port is unfenced in its own eyes: its Metadata names it. Never rejects. */

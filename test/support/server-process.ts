@@ -21,7 +21,7 @@ const CLEAN_EXITS: readonly (number | string | undefined)[] = [0, 128 + 15];
  * output is appended to `logFile`.
  */
 export abstract class ServerProcess {
-  readonly name: string;
+  name: string;
   readonly logFile: string;
   private paused = false;
   private child: ChildProcess | undefined;

@@ -1,9 +1,11 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
-import { type BrokerLaunch, BrokerProcess } from './broker-process.ts';
+import type { BrokerLaunch } from './broker-process.ts';
+import type { ClusterOptions, NodeOptions } from './cluster-process.ts';
 import { snippetWith } from './document-snippets.ts';
 import { freePort } from './free-ports.ts';
+import { ONE_REPLICA } from './node-properties.ts';
 import { runCommand } from './run-command.ts';
 
 /** The password of the stores that are no PEM. */
@@ -28,46 +30,44 @@ export async function makeCertificates(directory: string): Promise<void> {
 }
 
 /**
- * A cluster whose every listener has TLS and asks for certificates: nodes 1, 2, ... of the given kinds, each broker and
- * controller. `stores` gives the keys of a key store for each.
+ * The options of a cluster whose every listener has TLS and asks for certificates: nodes 1, 2, ... of the given kinds, each
+ * broker and controller. `stores` gives the keys of a key store for each.
  */
-export async function createTlsCluster(
+export async function tlsCluster(
   directory: string,
   launches: readonly BrokerLaunch[],
   stores: (index: number) => Readonly<Record<string, string>>,
-): Promise<BrokerProcess[]> {
-  const authority = join(directory, 'authority.pem');
-  const ports: { port: number; controllerPort: number }[] = [];
-  for (const _ of launches) ports.push({ port: await freePort(), controllerPort: await freePort() });
-  const voters = ports.map(({ controllerPort }, index) => `${index + 1}@localhost:${controllerPort}`);
-  return Promise.all(
-    launches.map((launch, index) => {
-      const { port, controllerPort } = ports[index]!;
-      const id = index + 1;
-      return BrokerProcess.create(launch, {
-        workDirectory: join(directory, `node-${id}`),
-        port,
-        controllerPort,
-        properties: {
-          'node.id': `${id}`,
-          'controller.quorum.voters': voters.join(','),
-          listeners: `SSL://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`,
-          'advertised.listeners': `SSL://localhost:${port}`,
-          'listener.security.protocol.map': 'SSL:SSL,CONTROLLER:SSL',
-          'inter.broker.listener.name': 'SSL',
-          'ssl.client.auth': 'required',
-          'ssl.truststore.type': 'PEM',
-          'ssl.truststore.location': authority,
-          'offsets.topic.replication.factor': `${launches.length}`,
-          'default.replication.factor': `${launches.length}`,
-          'min.insync.replicas': `${launches.length}`,
-          'num.partitions': '3',
-          ...stores(index),
-        },
-        ready: () => knowsBrokers(directory, port, 1),
-      });
-    }),
-  );
+): Promise<ClusterOptions> {
+  const nodes: NodeOptions[] = [];
+  for (const [index, launch] of launches.entries()) {
+    const [port, controllerPort] = [await freePort(), await freePort()];
+    nodes.push({
+      id: index + 1,
+      roles: ['broker', 'controller'],
+      launch,
+      port,
+      controllerPort,
+      properties: {
+        listeners: `SSL://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`,
+        'advertised.listeners': `SSL://localhost:${port}`,
+        ...stores(index),
+      },
+      ready: () => knowsBrokers(directory, port, 1),
+    });
+  }
+  const properties = {
+    'controller.quorum.voters': nodes.map(node => `${node.id}@localhost:${node.controllerPort}`).join(','),
+    'listener.security.protocol.map': 'SSL:SSL,CONTROLLER:SSL',
+    'inter.broker.listener.name': 'SSL',
+    'ssl.client.auth': 'required',
+    'ssl.truststore.type': 'PEM',
+    'ssl.truststore.location': join(directory, 'authority.pem'),
+    'offsets.topic.replication.factor': `${launches.length}`,
+    'default.replication.factor': `${launches.length}`,
+    'min.insync.replicas': `${launches.length}`,
+    'num.partitions': '3',
+  };
+  return { workDirectory: directory, nodes, baseProperties: ONE_REPLICA, properties };
 }
 
 /** kafkajs with the certificate of `makeCertificates`. */

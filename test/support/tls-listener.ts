@@ -1,8 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BrokerOptions } from './broker-process.ts';
 import { CertificateAuthority } from './certificate-authority.ts';
-import type { NodeOptions } from './cluster-process.ts';
+import type { NodeOptions, SingleNodeOptions } from './cluster-process.ts';
 import { freePort } from './free-ports.ts';
 
 /** How clients reach the listener with TLS of a broker. */
@@ -19,7 +18,7 @@ export interface TlsAccess {
 interface TlsListener {
   readonly access: TlsAccess;
   /** For a single broker. */
-  readonly options: Omit<BrokerOptions, 'workDirectory'>;
+  readonly options: Omit<SingleNodeOptions, 'workDirectory'>;
   /** For a cluster, whose first node gets the port of `access`. */
   secured(nodes: readonly NodeOptions[]): NodeOptions[];
 }

@@ -1,22 +1,22 @@
 import { launchOf, targetName } from './broker-target.ts';
-import { ClusterProcess, combinedNodes } from './cluster-process.ts';
+import { type ClusterOptions, combinedNodes } from './cluster-process.ts';
 
 /**
- * A cluster of the suite's target, every topic of it, the internal ones too, with a replica on each of its brokers, and
- * with transactions that are ended within a second after their timeout. `ofNode`: more properties of the node at an index.
+ * The options of a cluster of the suite's target. Every topic, also an internal one, has a replica on each broker, and a
+ * transaction is ended within a second after its timeout. `ofNode` gives more properties of the node at an index.
  */
-export async function createTransactionalCluster(
+export async function transactionalCluster(
   size: number,
   workDirectory: string,
   ofNode: (at: number) => Readonly<Record<string, string>> = () => ({}),
-): Promise<ClusterProcess> {
+): Promise<ClusterOptions> {
   const replicas = `${size}`;
   const inSync = size === 1 ? '1' : '2';
   const nodes = combinedNodes(
     await launchOf(targetName()),
     Array.from({ length: size }, (_, at) => at + 1),
   );
-  return ClusterProcess.create({
+  return {
     workDirectory,
     nodes: nodes.map((node, at) => ({ ...node, properties: ofNode(at) })),
     properties: {
@@ -28,21 +28,5 @@ export async function createTransactionalCluster(
       'transaction.state.log.num.partitions': '4',
       'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1000',
     },
-  });
-}
-
-/** Creates and starts it. */
-export async function startTransactionalCluster(
-  size: number,
-  workDirectory: string,
-  ofNode?: (at: number) => Readonly<Record<string, string>>,
-): Promise<ClusterProcess> {
-  const cluster = await createTransactionalCluster(size, workDirectory, ofNode);
-  try {
-    await cluster.start();
-  } catch (error) {
-    await cluster.dispose();
-    throw error;
-  }
-  return cluster;
+  };
 }

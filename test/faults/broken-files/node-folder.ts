@@ -1,7 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName } from '../../support/broker-target.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { BulkClient } from './bulk-client.ts';
 
 /** The files of one folder, by name. */
@@ -45,7 +46,7 @@ export class NodeFolder {
       'log.dirs': this.logDirectories.join(),
       'metadata.log.dir': dataDirectory,
     };
-    this.broker = await BrokerProcess.create(await launchOf(name), {
+    this.broker = await ClusterProcess.createSingle(await launchOf(name), {
       workDirectory: this.path,
       dataDirectory,
       properties,

@@ -2,7 +2,6 @@ import { expect, onTestFinished, test } from 'vitest';
 import { readDrainedNodes } from '../../../src/programs/diagnosis/health/ask-drains.ts';
 import { withCluster } from '../../../src/programs/tools/frame/with-cluster.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
-import { replaceable } from '../../support/broker-process.ts';
 import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import {
   type ClusterNode,
@@ -98,8 +97,8 @@ test.for([
 test(
   'an upgrade from release 834a8d88 and a rollback by drains leave no mark',
   async () => {
-    const program = replaceable(await releasedOdradek('834a8d88'), odradek());
-    const cluster = await started(combinedNodes(program.launch));
+    const [release, current] = [await releasedOdradek('834a8d88'), odradek()];
+    const cluster = await started(combinedNodes(release));
     const restartAll = async (): Promise<boolean[]> => {
       const drained: boolean[] = [];
       const left = new Set(cluster.nodes);
@@ -120,11 +119,11 @@ test(
       return all.filter(({ stdout }) => stdout.includes('node.drained')).length;
     };
 
-    program.replace();
+    cluster.switchTo(current);
     expect((await restartAll())[0]).toBe(false);
     await tool(cluster, 'node drain 1');
     expect(await marks()).toBe(1);
-    program.replace();
+    cluster.switchTo(release);
     await cluster.node(1).process.stop();
     await cluster.node(1).process.start();
     for (const { process } of cluster.nodes.slice(1)) {
@@ -134,13 +133,13 @@ test(
     }
     // All nodes are rolled back, and node 1 still has its mark.
     expect(await tool(cluster, 'node undrain 1')).toMatchObject({ exitCode: 0 });
-    program.replace();
+    cluster.switchTo(current);
     await restartAll();
     expect(await marks()).toBe(0);
 
-    program.replace();
+    cluster.switchTo(release);
     expect((await restartAll())[0]).toBe(true);
-    program.replace();
+    cluster.switchTo(current);
     await restartAll();
     expect(await marks()).toBe(0);
   },

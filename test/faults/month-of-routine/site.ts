@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { listPartitions, type PartitionDescription } from '../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import { type BrokerLaunch, type BrokerProcess, replaceable } from '../../support/broker-process.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { clusterIdOf } from '../../support/cluster-id.ts';
 import { ClusterProcess, NO_INITIAL_CONTROLLERS, type NodeOptions } from '../../support/cluster-process.ts';
@@ -56,7 +56,6 @@ export interface SiteOptions {
 interface Machine {
   readonly metricsPort: number;
   readonly tlsPort: number;
-  upgrade(): void;
 }
 
 /**
@@ -96,14 +95,13 @@ export class Site {
     const nodes: NodeOptions[] = [];
     for (const id of [...VOTERS, 4, NEW_BROKER]) {
       const isOld = current === undefined || released.includes(id);
-      const { launch, replace } = replaceable(isOld ? release : current, current ?? release);
       const [metricsPort, tlsPort] = [await freePort(), await freePort()];
-      machines.set(id, { metricsPort, tlsPort, upgrade: replace });
+      machines.set(id, { metricsPort, tlsPort });
       installCertificate(authority, folder, id);
       nodes.push({
         id,
         roles: VOTERS.includes(id) ? ['broker', 'controller'] : ['broker'],
-        launch,
+        launch: isOld ? release : current,
         tlsPort,
         properties: {
           ...(isOld ? {} : newProperties(folder)),
@@ -179,7 +177,7 @@ export class Site {
   /** Selects the current version for the next start of a node. */
   upgrade(id: number): void {
     if (this.options.current === undefined) return;
-    this.machines.get(id)!.upgrade();
+    this.processOf(id).switchTo(this.options.current);
     for (const [key, value] of Object.entries(newProperties(this.options.folder)))
       this.configure(id, key, value);
   }

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { type BrokerLaunch, replaceable } from '../../support/broker-process.ts';
+import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { launchOf, temporaryFolder } from '../../support/broker-target.ts';
 import {
   type ClusterNode,
@@ -43,7 +43,6 @@ interface Twin {
   /** Leaves a history as it is, or takes its age away. */
   readonly shape: (history: History) => History;
   readonly launch: BrokerLaunch;
-  upgrade(): void;
 }
 
 /** Prepares an event. Returns the node concerned, and the work to be measured, which begins with a start of that node. */
@@ -68,9 +67,9 @@ function twins(firstLaunch: () => Promise<BrokerLaunch>): Twin[] {
   const started: Twin[] = [];
   beforeAll(async () => {
     for (const shape of [withoutAge, (history: History) => history]) {
-      const { launch, replace } = replaceable(await firstLaunch(), odradek());
+      const launch = await firstLaunch();
       const old = await OldCluster.start(optionsOf(combinedNodes(launch)), shape(OLD));
-      started.push({ old, shape, launch, upgrade: replace });
+      started.push({ old, shape, launch });
     }
   }, TEST_MS);
   afterAll(() => Promise.all(started.map(({ old }) => old.cluster.dispose())));
@@ -185,10 +184,10 @@ describe('in an old cluster of the last release, at most twice the cost of', () 
     id =>
       compare(
         `the upgrade of node ${id}`,
-        async ({ old, upgrade }) => {
+        async ({ old }) => {
           const node = old.cluster.node(id);
           await node.process.stop();
-          upgrade();
+          node.process.switchTo(odradek());
           return [node];
         },
         both,

@@ -1,5 +1,6 @@
-import { type BrokerOptions, BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
+import { ClusterProcess, type SingleNodeOptions } from '../../support/cluster-process.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { type LoadFigures, LoopProbe } from '../../support/loop-probe/loop-probe.ts';
 
@@ -29,13 +30,13 @@ export class LoopWatch {
    */
   static async start(
     label: string,
-    options: Partial<BrokerOptions> = {},
+    options: Partial<SingleNodeOptions> = {},
     { collectsGarbage = true } = {},
   ): Promise<LoopWatch> {
     const folder = temporaryFolder(label);
     const probe = new LoopProbe(folder.path);
     try {
-      const broker = await BrokerProcess.create(probe.watched(odradek(), collectsGarbage), {
+      const broker = await ClusterProcess.createSingle(probe.watched(odradek(), collectsGarbage), {
         workDirectory: folder.path,
         ...options,
       });

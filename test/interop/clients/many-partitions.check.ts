@@ -1,8 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
 import { odradek } from '../../support/odradek-process.ts';
 
@@ -29,7 +30,7 @@ beforeAll(async () => {
       };
     },
   };
-  broker = await BrokerProcess.create(limited, { workDirectory: folder.path });
+  broker = await ClusterProcess.createSingle(limited, { workDirectory: folder.path });
   await broker.start();
   kafka = new Kafka({ brokers: [broker.bootstrap], clientId: 'many', logLevel: logLevel.NOTHING });
 });

@@ -4,10 +4,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { scrape } from '../../support/scrape.ts';
 import { fetchApacheKafka, quietLogging, runKafkaTool } from '../../support/apache-kafka.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { fetchPrometheus, fetchPython, JAVA_FLAGS } from '../../support/client-tools.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
@@ -42,7 +43,7 @@ beforeAll(async () => {
   mkdirSync(join(folder.path, 'tier'));
   source = await createCluster({ brokers: 1, topics: { orders: {} } });
   writeFileSync(join(folder.path, 'east.properties'), `bootstrap.servers=${source.bootstrapServers}\n`);
-  broker = await BrokerProcess.create(odradek(), {
+  broker = await ClusterProcess.createSingle(odradek(), {
     workDirectory: folder.path,
     port: port!,
     controllerPort: controllerPort!,

@@ -8,13 +8,15 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { silentLogger } from '../../../src/common/base/logger.ts';
 import { SaslLogin } from '../../../src/common/client/connection/sasl-login.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import { type BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, temporaryFolder } from '../../support/broker-target.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { compileJava, fetchKcat, NEWEST_JAVA_CLIENT, runJava } from '../../support/client-tools.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { atBroker, propertiesOf, snippetWith } from '../../support/document-snippets.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { LDAP_ADMIN, LDAP_BASE, LdapServer } from '../../support/ldap-server.ts';
+import { ONE_REPLICA } from '../../support/node-properties.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
@@ -64,13 +66,13 @@ async function startNodes(
   keys: { readonly all: Properties; readonly broker: Properties },
   launches: { readonly controller?: BrokerLaunch; readonly broker?: BrokerLaunch } = {},
 ): Promise<Nodes> {
-  const [port, controllerPort] = [await freePort(), await freePort()];
+  const port = await freePort();
   const [clients, certificates] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
   const all = {
-    'controller.quorum.voters': `9@127.0.0.1:${controllerPort}`,
     'listener.security.protocol.map':
       'PLAINTEXT:PLAINTEXT,CLIENTS:SASL_PLAINTEXT,CERTS:SSL,CONTROLLER:SASL_PLAINTEXT',
     'advertised.listeners': null,
+    'inter.broker.listener.name': 'PLAINTEXT',
     'sasl.enabled.mechanisms': 'PLAIN',
     'sasl.mechanism.controller.protocol': 'PLAIN',
     'listener.name.controller.plain.sasl.jaas.config': `${SECURITY}.plain.PlainLoginModule required username="node" password="own" user_node="own";`,
@@ -85,40 +87,37 @@ async function startNodes(
   const [keyFile, trustFile] = [join(folder.path, `${name}.pem`), join(folder.path, 'authority.pem')];
   writeFileSync(keyFile, own.privateKey + own.certificate);
   writeFileSync(trustFile, authority.certificate);
-  const controller = await BrokerProcess.create(launches.controller ?? odradek(), {
-    workDirectory: join(folder.path, name, 'controller'),
-    properties: {
-      ...all,
-      'process.roles': 'controller',
-      'node.id': '9',
-      listeners: `CONTROLLER://127.0.0.1:${controllerPort}`,
-    },
-    // The start of the broker waits for the controller.
-    ready: async () => true,
+  const properties = {
+    listeners: `PLAINTEXT://127.0.0.1:${port},CLIENTS://${clients},CERTS://${certificates}`,
+    'initial.broker.registration.timeout.ms': '150000',
+    'ssl.keystore.location': keyFile,
+    'ssl.truststore.location': trustFile,
+    'ssl.client.auth': 'required',
+    ...keys.broker,
+  };
+  const cluster = await ClusterProcess.create({
+    workDirectory: join(folder.path, name),
+    nodes: [
+      { id: 9, roles: ['controller'], launch: launches.controller ?? odradek() },
+      { id: 1, roles: ['broker'], launch: launches.broker ?? odradek(), port, properties },
+    ],
+    baseProperties: ONE_REPLICA,
+    properties: all,
   });
-  const broker = await BrokerProcess.create(launches.broker ?? odradek(), {
-    workDirectory: join(folder.path, name, 'broker'),
-    port,
-    properties: {
-      ...all,
-      'process.roles': 'broker',
-      listeners: `PLAINTEXT://127.0.0.1:${port},CLIENTS://${clients},CERTS://${certificates}`,
-      'initial.broker.registration.timeout.ms': '150000',
-      'ssl.keystore.location': keyFile,
-      'ssl.truststore.location': trustFile,
-      'ssl.client.auth': 'required',
-      ...keys.broker,
-    },
-  });
-  const dispose = async (): Promise<void> => void (await Promise.all([broker.kill(), controller.kill()]));
+  const dispose = () => cluster.dispose();
   try {
-    await controller.start();
-    await broker.start();
+    await cluster.start();
   } catch (error) {
     await dispose();
     throw error;
   }
-  return { broker, controller, clients, certificates, dispose };
+  return {
+    broker: cluster.node(1).process,
+    controller: cluster.node(9).process,
+    clients,
+    certificates,
+    dispose,
+  };
 }
 
 /** A client of kafkajs that is logged in until the test ends. It gives up at the first refusal. */

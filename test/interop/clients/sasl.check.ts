@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { decodeBootstrapRecords } from '../../../src/broker/metadata/records/bootstrap-metadata.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
 import { fetchPythonClients, runJava } from '../../support/client-tools.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
@@ -177,7 +177,7 @@ test("--add-scram writes what Apache Kafka's tool writes", async () => {
   const written = [];
   for (const launch of [odradek(), await apacheKafka()]) {
     const workDirectory = join(folder.path, launch.name);
-    const broker = await BrokerProcess.create(launch, {
+    const broker = await ClusterProcess.createSingle(launch, {
       workDirectory,
       formatArguments: credentials,
     });

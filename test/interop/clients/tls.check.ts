@@ -6,14 +6,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
 import { fetchKcat } from '../../support/client-tools.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { runCommand } from '../../support/run-command.ts';
-import {
-  createTlsCluster,
-  knowsBrokers,
-  makeCertificates,
-  STORE_PASSWORD,
-} from '../../support/tls-cluster.ts';
+import { knowsBrokers, makeCertificates, STORE_PASSWORD, tlsCluster } from '../../support/tls-cluster.ts';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 /* Clusters whose every listener has TLS and asks for certificates, between nodes and for clients. */
@@ -54,24 +50,25 @@ describe.each([
   ['three nodes', async () => [odradek(), odradek(), odradek()]],
   ['two nodes and one of Apache Kafka', async () => [odradek(), await apacheKafka(), odradek()]],
 ] as [string, () => Promise<BrokerLaunch[]>][])('%s', (_name, launches) => {
+  let cluster: ClusterProcess;
   let nodes: BrokerProcess[];
 
   beforeAll(async () => {
-    nodes = await createTlsCluster(join(directory), await launches(), keyStore);
-    await Promise.all(nodes.map(node => node.start()));
+    cluster = await ClusterProcess.create(await tlsCluster(directory, await launches(), keyStore));
+    nodes = cluster.nodes.map(node => node.process);
+    await cluster.start();
     for (const deadline = performance.now() + PATIENCE_MS; performance.now() < deadline; await sleep(100)) {
       const complete = await Promise.all(
         nodes.map(({ port }) => knowsBrokers(directory, port, nodes.length)),
       );
       if (!complete.includes(false)) return;
     }
-    throw new Error(`the cluster does not form:\n${nodes.map(node => node.logTail()).join('\n---\n')}`);
+    throw new Error(`the cluster does not form:\n${cluster.logTails()}`);
   });
 
   afterAll(async () => {
-    await Promise.all((nodes ?? []).map(node => (node.running ? node.kill() : undefined)));
-    for (const index of nodes?.keys() ?? [])
-      rmSync(join(directory, `node-${index + 1}`), { recursive: true });
+    await cluster?.dispose();
+    for (const { id } of cluster?.nodes ?? []) rmSync(join(directory, `node-${id}`), { recursive: true });
   });
 
   test("replicate what Java's producer writes, and kcat reads it", async () => {

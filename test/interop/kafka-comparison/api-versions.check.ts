@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { BRIEF_PATIENCE_MS, NoAnswer, WireClient } from '../../support/wire/wire-client.ts';
 
@@ -15,7 +16,7 @@ const brokers: BrokerProcess[] = [];
 beforeAll(async () => {
   for (const launch of [odradek(), await apacheKafka('4.4.0')]) {
     const workDirectory = `${folder.path}/${launch.name}`;
-    const broker = await BrokerProcess.create(launch, { workDirectory, clusterId: CLUSTER_ID });
+    const broker = await ClusterProcess.createSingle(launch, { workDirectory, clusterId: CLUSTER_ID });
     brokers.push(broker);
     await broker.start();
   }

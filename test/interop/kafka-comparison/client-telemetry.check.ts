@@ -7,8 +7,9 @@ import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages
 import { GET_TELEMETRY_SUBSCRIPTIONS } from '../../../src/common/protocol/messages/71-get-telemetry-subscriptions.ts';
 import { PUSH_TELEMETRY } from '../../../src/common/protocol/messages/72-push-telemetry.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 
@@ -22,7 +23,9 @@ const brokers: BrokerProcess[] = [];
 
 beforeAll(async () => {
   for (const launch of [odradek(), await apacheKafka('4.4.0')]) {
-    const broker = await BrokerProcess.create(launch, { workDirectory: `${folder.path}/${launch.name}` });
+    const broker = await ClusterProcess.createSingle(launch, {
+      workDirectory: `${folder.path}/${launch.name}`,
+    });
     brokers.push(broker);
   }
   await Promise.all(brokers.map(broker => broker.start()));

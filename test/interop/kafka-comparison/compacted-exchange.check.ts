@@ -3,16 +3,10 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createTopic } from '../../support/client-records.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
-import {
-  launchOf,
-  NEIGHBOURS,
-  type TargetName,
-  targetName,
-  temporaryFolder,
-} from '../../support/broker-target.ts';
+import type { BrokerProcess } from '../../support/broker-process.ts';
+import { launchOf, NEIGHBOURS, targetName, temporaryFolder } from '../../support/broker-target.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { deleteRecords } from '../../support/delete-records.ts';
-import { freePort } from '../../support/free-ports.ts';
 import {
   lastValues,
   type ReadRecord,
@@ -162,18 +156,10 @@ describe.each([
 ])('a directory that $first has compacted and deleted from', ({ first, second, release }) => {
   test(`has the same contents for ${second}, whose cleaner goes on where the other one was`, async () => {
     const folder = temporaryFolder('compacted-exchange');
-    const ports = { port: await freePort(), controllerPort: await freePort() };
-    const create = async (name: TargetName, turn: string) =>
-      BrokerProcess.create(await launchOf(name, release), {
-        workDirectory: `${folder.path}/${turn}`,
-        dataDirectory: `${folder.path}/data`,
-        properties: PROPERTIES,
-        ...ports,
-      });
-    const before = await create(first, 'first');
-    const after = await create(second, 'second');
+    const options = { workDirectory: folder.path, properties: PROPERTIES };
+    const broker = await ClusterProcess.createSingle(await launchOf(first, release), options);
     try {
-      await before.start();
+      await broker.start();
       for (const topic of TOPICS) {
         const usual = {
           'segment.bytes': SEGMENT_BYTES,
@@ -181,39 +167,40 @@ describe.each([
           'delete.retention.ms': DAY_MS,
           'file.delete.delay.ms': '200',
         };
-        await createTopic(before.bootstrap, topic, 1, { ...usual, ...TOPIC_CONFIGS[topic] });
+        await createTopic(broker.bootstrap, topic, 1, { ...usual, ...TOPIC_CONFIGS[topic] });
       }
       const history = historyOf('first');
-      for (const topic of TOPICS) await fill(before, topic, history);
-      await untilClean(before);
-      await deleteRecords(before.port, 'cut', 0, history.length - CUT_AT);
-      const written = await settled(before);
+      for (const topic of TOPICS) await fill(broker, topic, history);
+      await untilClean(broker);
+      await deleteRecords(broker.port, 'cut', 0, history.length - CUT_AT);
+      const written = await settled(broker);
       expectCompacted(written, history);
       expect(written.get('cut')?.[0]?.offset).toBe(history.length - CUT_AT);
-      const upTo = cleanedUpTo(before.dataDirectory, 'kept', 0);
-      await before.stop();
-      await expectNoComplaints(before);
+      const upTo = cleanedUpTo(broker.dataDirectory, 'kept', 0);
+      await broker.stop();
+      await expectNoComplaints(broker);
 
-      await after.start();
-      expect(await readAll(after)).toEqual(written);
-      expect(cleanedUpTo(after.dataDirectory, 'kept', 0)).toBe(upTo);
+      broker.switchTo(await launchOf(second));
+      await broker.start();
+      expect(await readAll(broker)).toEqual(written);
+      expect(cleanedUpTo(broker.dataDirectory, 'kept', 0)).toBe(upTo);
       const more = historyOf('second');
-      for (const topic of TOPICS) await fill(after, topic, more);
-      await untilClean(after);
-      const grown = await settled(after);
+      for (const topic of TOPICS) await fill(broker, topic, more);
+      await untilClean(broker);
+      const grown = await settled(broker);
       expectCompacted(grown, [...history, ...more]);
-      expect(cleanedUpTo(after.dataDirectory, 'kept', 0)).toBeGreaterThan(upTo);
-      expect(doubts(after)).toEqual([]);
-      await after.stop();
-      await expectNoComplaints(after);
+      expect(cleanedUpTo(broker.dataDirectory, 'kept', 0)).toBeGreaterThan(upTo);
+      expect(doubts(broker)).toEqual([]);
+      await broker.stop();
+      await expectNoComplaints(broker);
 
-      await before.start();
-      expect(await readAll(before)).toEqual(grown);
-      expect(doubts(before)).toEqual([]);
-      expect(segmentFiles(before.dataDirectory, 'cut', 0)[0]).not.toBe('00000000000000000000.log');
+      broker.switchTo(await launchOf(first));
+      await broker.start();
+      expect(await readAll(broker)).toEqual(grown);
+      expect(doubts(broker)).toEqual([]);
+      expect(segmentFiles(broker.dataDirectory, 'cut', 0)[0]).not.toBe('00000000000000000000.log');
     } finally {
-      await before.dispose();
-      await after.dispose();
+      await broker.dispose();
       folder.remove();
     }
   });

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { freePort } from '../../support/free-ports.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import {
   COMPACTED_TOPICS,
   type CompactedFiles,
@@ -186,26 +186,17 @@ async function runOf(
   index: number,
 ): Promise<Run> {
   const base = `${folder.path}/of-${index}`;
-  const ports = { port: await freePort(), controllerPort: await freePort() };
-  const create = async (name: TargetName, turn: string) => {
-    const options = {
-      workDirectory: `${base}/${turn}`,
-      dataDirectory: `${base}/data`,
-      properties: PROPERTIES,
-    };
-    const broker = await BrokerProcess.create(await launchOf(name), { ...options, ...ports });
-    brokers.push(broker);
-    return broker;
-  };
-  const broker = await create(first, 'first');
-  const successor = await create(second, 'second');
+  const options = { workDirectory: base, properties: PROPERTIES };
+  const broker = await ClusterProcess.createSingle(await launchOf(first), options);
+  brokers.push(broker);
   await broker.start();
   const run: Run = { side: new CompactionSide(broker, `${base}/copies`), seen: new Map(), heldFrom: 0 };
   await untilHeld(run);
   await afterwards(run);
   await run.side.stop();
-  await successor.start();
-  await run.side.goOnWith(successor);
+  broker.switchTo(await launchOf(second));
+  await broker.start();
+  await run.side.reconnect();
   await onTheOtherDirectory(run);
   await run.side.stop();
   return run;

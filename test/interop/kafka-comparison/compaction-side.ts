@@ -58,7 +58,7 @@ export interface CompactedFiles {
 
 /** One broker to which a history of transactions is written, and which compacts it when it is told to. */
 export class CompactionSide {
-  private broker: BrokerProcess;
+  private readonly broker: BrokerProcess;
   private readonly copies: string;
   private readonly producers = new Map<string, WireProducer>();
   private readonly names = new Map<string, string>();
@@ -319,10 +319,9 @@ export class CompactionSide {
     await this.broker.stop();
   }
 
-  /** Goes on with another broker, which has been started on the directory. */
-  async goOnWith(broker: BrokerProcess): Promise<void> {
-    this.broker = broker;
-    for (const producer of this.producers.values()) await producer.reconnect(broker.port);
+  /** Connects the producers again, after a restart of the broker. */
+  async reconnect(): Promise<void> {
+    for (const producer of this.producers.values()) await producer.reconnect(this.broker.port);
   }
 
   close(): void {

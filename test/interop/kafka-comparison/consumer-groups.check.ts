@@ -7,9 +7,8 @@ import {
 import { CONSUMER_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
 import { createTopic } from '../../support/client-records.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { freePort } from '../../support/free-ports.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 
 const PROPERTIES = { 'offsets.topic.num.partitions': '1', 'group.consumer.assignment.interval.ms': '0' };
@@ -87,12 +86,10 @@ class Beats {
 
 test('members live in a group as with Apache Kafka, and go on when the broker is changed for it and back', async () => {
   const folder = temporaryFolder('consumer-groups');
-  const ports = { port: await freePort(), controllerPort: await freePort() };
-  const dataDirectory = `${folder.path}/data`;
+  const options = { workDirectory: folder.path, properties: PROPERTIES };
+  const broker = await ClusterProcess.createSingle(await launchOf('apache-kafka-4.4.0'), options);
   const turn = async <T>(name: TargetName, label: string, use: (client: WireClient) => Promise<T>) => {
-    const workDirectory = `${folder.path}/${label}`;
-    const options = { workDirectory, dataDirectory, properties: PROPERTIES, ...ports };
-    const broker = await BrokerProcess.create(await launchOf(name), options);
+    broker.switchTo(await launchOf(name));
     try {
       await broker.start();
       if (label === 'first') await createTopic(broker.bootstrap, 't', 4);

@@ -1,13 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { BrokerProcess } from '../../support/broker-process.ts';
-import { freePort } from '../../support/free-ports.ts';
-import {
-  launchOf,
-  NEIGHBOURS,
-  type TargetName,
-  targetName,
-  temporaryFolder,
-} from '../../support/broker-target.ts';
+import { launchOf, NEIGHBOURS, targetName, temporaryFolder } from '../../support/broker-target.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import {
   type BrokerContents,
   clientOf,
@@ -20,26 +13,8 @@ import {
 
 const BATCHES = 12;
 
-/** Two kinds of broker that take turns on one data directory, with the same ports and the same config. */
-async function turnsOnOneDirectory(first: TargetName, second: TargetName, release: string) {
-  const folder = temporaryFolder('exchange');
-  const ports = { port: await freePort(), controllerPort: await freePort() };
-  // Few partitions, so that a start loads quickly.
-  const properties = { 'offsets.topic.num.partitions': '4' };
-  const dataDirectory = `${folder.path}/data`;
-  const create = async (name: TargetName, turn: string) =>
-    BrokerProcess.create(await launchOf(name, release), {
-      workDirectory: `${folder.path}/${turn}`,
-      dataDirectory,
-      properties,
-      ...ports,
-    });
-  return {
-    first: await create(first, 'first'),
-    second: await create(second, 'second'),
-    remove: folder.remove,
-  };
-}
+/** Few partitions, so that a start loads quickly. */
+const PROPERTIES = { 'offsets.topic.num.partitions': '4' };
 
 function expectFilled(contents: BrokerContents, batches: number): void {
   expect(contents.topics).toEqual([FILLED_TOPIC]);
@@ -70,27 +45,30 @@ vi.setConfig({ maxConcurrency: 3 });
 test.concurrent.each(EXCHANGES)(
   '$second finds topics, records and committed offsets on a directory that $first wrote, after $end',
   async ({ first, second, release, end }) => {
-    const turns = await turnsOnOneDirectory(first, second, release);
+    const folder = temporaryFolder('exchange');
+    const options = { workDirectory: folder.path, properties: PROPERTIES };
+    const broker = await ClusterProcess.createSingle(await launchOf(first, release), options);
     try {
-      await turns.first.start();
-      await fillBroker(turns.first, 'first', BATCHES);
-      const written = await readContents(turns.first);
+      await broker.start();
+      await fillBroker(broker, 'first', BATCHES);
+      const written = await readContents(broker);
       expectFilled(written, BATCHES);
-      await turns.first[end]();
+      await broker[end]();
 
-      await turns.second.start();
-      expect(await readContents(turns.second)).toEqual(written);
-      await produceBatches(clientOf(turns.second), 'second', BATCHES);
-      const grown = await readContents(turns.second);
+      broker.switchTo(await launchOf(second));
+      await broker.start();
+      expect(await readContents(broker)).toEqual(written);
+      await produceBatches(clientOf(broker), 'second', BATCHES);
+      const grown = await readContents(broker);
       expectFilled(grown, 2 * BATCHES);
-      await turns.second[end]();
+      await broker[end]();
 
-      await turns.first.start();
-      expect(await readContents(turns.first)).toEqual(grown);
+      broker.switchTo(await launchOf(first));
+      await broker.start();
+      expect(await readContents(broker)).toEqual(grown);
     } finally {
-      await turns.first.dispose();
-      await turns.second.dispose();
-      turns.remove();
+      await broker.dispose();
+      folder.remove();
     }
   },
 );

@@ -4,8 +4,9 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { apacheKafka } from '../../support/apache-kafka.ts';
-import { type BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { HostFolder } from '../../support/host-folder.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
@@ -38,7 +39,7 @@ test('Apache Kafka and Odradek refuse the directory of each other, until the oth
   const folder = newFolder();
   const create = async (launch: BrokerLaunch, name: string): Promise<BrokerProcess> => {
     const options = { workDirectory: join(folder, name), dataDirectory: join(folder, 'data') };
-    const broker = await BrokerProcess.create(launch, options);
+    const broker = await ClusterProcess.createSingle(launch, options);
     onTestFinished(() => (broker.running ? broker.kill() : undefined));
     return broker;
   };

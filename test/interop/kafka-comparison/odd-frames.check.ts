@@ -7,9 +7,9 @@ import type { CheckingCodec } from '../../../src/common/compression/codec.ts';
 import { type CompressionType, compressionNameOf } from '../../../src/common/compression/compression-type.ts';
 import { RecordCursor } from '../../../src/common/record/record-cursor.ts';
 import { fetchApacheKafka } from '../../support/apache-kafka.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { compileAgainst, fetchKcat, JAVA_FLAGS } from '../../support/client-tools.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { batchAround, IMPLEMENTATIONS, OddFrames, recordOf } from '../../support/odd-frames.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
@@ -69,7 +69,7 @@ async function readByJava(segment: string): Promise<string[]> {
 
 /** Serves `log` as the only segment of a topic. kcat does not get past a batch that it cannot read. */
 async function readByKcat(folder: string, log: Buffer): Promise<string[]> {
-  const broker = await BrokerProcess.create(odradek(), { workDirectory: folder });
+  const broker = await ClusterProcess.createSingle(odradek(), { workDirectory: folder });
   onTestFinished(() => broker.dispose());
   const kcat = `${await fetchKcat()} -b ${broker.bootstrap} -t odd`;
   await broker.start();

@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { waitForLeaders } from '../../support/wire/serving-topics.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
-import { type BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { makeOld } from '../../support/old-broker.ts';
@@ -15,7 +16,7 @@ const SMALL = { closedSegments: 2, segmentBytes: 2 ** 21, activeBytes: 2 ** 20, 
 
 async function started(launch: BrokerLaunch, properties = {}): Promise<BrokerProcess> {
   const folder = temporaryFolder('old-broker');
-  const broker = await BrokerProcess.create(launch, { workDirectory: folder.path, properties });
+  const broker = await ClusterProcess.createSingle(launch, { workDirectory: folder.path, properties });
   onTestFinished(() => broker.kill().then(folder.remove));
   await broker.start();
   return broker;

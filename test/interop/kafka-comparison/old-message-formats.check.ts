@@ -2,11 +2,9 @@ import { readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
-import { parsePropertiesFile } from '../../../src/common/config/properties/properties-file.ts';
 import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { storedBatchAt } from '../../../src/common/record/stored-batch.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess } from '../../support/cluster-process.ts';
 import { createTopic, reassign, waitForReassignment } from '../../support/cluster-process-admin.ts';
@@ -31,8 +29,6 @@ const TEST = { timeout: 400_000 };
 const folder = temporaryFolder('old-formats');
 let cluster: ClusterProcess;
 let old: ReturnType<typeof oldFormatLog>;
-/** The process that runs on the directory of each broker. */
-const running = new Map<number, BrokerProcess>();
 
 beforeAll(async () => {
   await prepareCodecs();
@@ -70,7 +66,6 @@ beforeAll(async () => {
 }, TEST.timeout);
 
 afterAll(async () => {
-  for (const process of running.values()) await process.dispose();
   await cluster?.dispose();
   folder.remove();
 });
@@ -91,26 +86,15 @@ function writeOldLog(directory: string): void {
 
 /** Starts Apache Kafka as one of the two brokers, and this broker as the other. */
 async function runApacheKafkaOn(apacheId: number): Promise<void> {
-  for (const process of running.values()) await process.stop();
-  for (const id of BROKERS) {
-    const { process } = cluster.node(id);
-    const { entries } = parsePropertiesFile(process.configFile, readFileSync(process.configFile));
-    const options = {
-      workDirectory: join(folder.path, `apache-${id}`),
-      dataDirectory: process.dataDirectory,
-      port: process.port,
-      properties: Object.fromEntries(entries.map(({ key, value }) => [key, value])),
-    };
-    running.set(
-      id,
-      id === apacheId ? await BrokerProcess.create(await launchOf('apache-kafka-4.4.0'), options) : process,
-    );
-  }
-  await Promise.all([...running.values()].map(process => process.start()));
+  const processes = BROKERS.map(id => cluster.node(id).process);
+  for (const process of processes) await process.stop();
+  for (const id of BROKERS)
+    cluster.node(id).process.switchTo(await launchOf(id === apacheId ? 'apache-kafka-4.4.0' : targetName()));
+  await Promise.all(processes.map(process => process.start()));
 }
 
 async function ask<T>(id: number, question: (client: WireClient) => Promise<T>): Promise<T> {
-  const client = await WireClient.open(running.get(id)!.port, { patienceMs: 30_000 });
+  const client = await WireClient.open(cluster.node(id).process.port, { patienceMs: 30_000 });
   return question(client).finally(() => client.close());
 }
 

@@ -19,9 +19,10 @@ import type { Infer, Input, Message } from '../../../src/common/protocol/schema.
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { formatStorage, type InitialVoters } from '../../../src/programs/nodes/format/storage-formatter.ts';
-import { apacheKafka, runKafkaTool } from '../../support/apache-kafka.ts';
-import { type BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
+import { apacheKafka } from '../../support/apache-kafka.ts';
+import { ClusterProcess, NO_INITIAL_CONTROLLERS } from '../../support/cluster-process.ts';
 import { freePort } from '../../support/free-ports.ts';
+import { ONE_REPLICA } from '../../support/node-properties.ts';
 
 const METADATA = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
 /** Of the node that is Apache Kafka's. */
@@ -96,31 +97,18 @@ class MixedQuorum {
   async apache(
     port: number,
     quorum: Record<string, string>,
-    format: (properties: string, clusterId: string) => string[],
+    formatArguments: readonly string[],
   ): Promise<void> {
-    const kafka = await apacheKafka();
-    const launch: BrokerLaunch = {
-      ...kafka,
-      async format(configFile, clusterId) {
-        await runKafkaTool('kafka.tools.StorageTool', format(configFile, clusterId), { timeoutMs: 60_000 });
-      },
-    };
-    const process = await BrokerProcess.create(launch, {
-      workDirectory: join(this.folder, 'apache'),
+    const launch = await apacheKafka();
+    const cluster = await ClusterProcess.create({
+      workDirectory: this.folder,
+      nodes: [{ id: APACHE, roles: ['controller'], launch, controllerPort: port, ready: async () => true }],
       clusterId: this.clusterId,
-      controllerPort: port,
-      properties: {
-        'process.roles': 'controller',
-        'node.id': String(APACHE),
-        listeners: `CONTROLLER://127.0.0.1:${port}`,
-        'advertised.listeners': null,
-        'inter.broker.listener.name': null,
-        'controller.listener.names': 'CONTROLLER',
-        'controller.quorum.voters': null,
-        ...quorum,
-      },
-      ready: async () => true,
+      formatArguments,
+      baseProperties: ONE_REPLICA,
+      properties: { 'controller.quorum.voters': null, ...quorum },
     });
+    const { process } = cluster.node(APACHE);
     this.controllers.set(APACHE, {
       id: APACHE,
       port,
@@ -278,13 +266,7 @@ describe('a voter of Apache Kafka 4.4 beside two of ours', () => {
     const fixed = { 'controller.quorum.voters': voters };
     quorum.ours(1, ports[0]!, fixed, { kind: 'fixed' });
     quorum.ours(2, ports[1]!, fixed, { kind: 'fixed' });
-    await quorum.apache(ports[2]!, fixed, (config, clusterId) => [
-      'format',
-      '--cluster-id',
-      clusterId,
-      '--config',
-      config,
-    ]);
+    await quorum.apache(ports[2]!, fixed, []);
     await quorum.start(...ALL);
 
     await writeMetadata(await quorum.madeLeader(id => id !== APACHE), 'first');
@@ -304,14 +286,7 @@ describe('a voter of Apache Kafka 4.4 beside two of ours', () => {
     const bootstrap = { 'controller.quorum.bootstrap.servers': `127.0.0.1:${ports[0]}` };
     quorum.ours(1, ports[0]!, bootstrap, { kind: 'standalone' });
     quorum.ours(2, ports[1]!, bootstrap, { kind: 'none' });
-    await quorum.apache(ports[2]!, bootstrap, (config, clusterId) => [
-      'format',
-      '--cluster-id',
-      clusterId,
-      '--config',
-      config,
-      '--no-initial-controllers',
-    ]);
+    await quorum.apache(ports[2]!, bootstrap, [NO_INITIAL_CONTROLLERS]);
     await quorum.start(...ALL);
     expect(await quorum.settled()).toBe(1);
     for (const id of [2, APACHE]) {

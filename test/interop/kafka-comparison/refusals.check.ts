@@ -11,10 +11,11 @@ import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offs
 import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
 import { OFFSET_FOR_LEADER_EPOCH } from '../../../src/common/protocol/messages/23-offset-for-leader-epoch.ts';
 import { apacheKafka, runKafkaTool } from '../../support/apache-kafka.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, startTarget, targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { fetchKcat } from '../../support/client-tools.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { QUIRKS, quirkyKeySet, quirkyToken } from '../../support/provider-quirks.ts';
 import { runCommand } from '../../support/run-command.ts';
@@ -76,7 +77,7 @@ describe.each([targetName(), 'apache-kafka-4.4.0'] as const)('%s', name => {
       `-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${keysUrl}`,
     ];
     const launch = await (isKafka ? apacheKafka('4.4.0', flags) : launchOf(name));
-    broker = await BrokerProcess.create(launch, {
+    broker = await ClusterProcess.createSingle(launch, {
       workDirectory: folder.path,
       port,
       controllerPort,

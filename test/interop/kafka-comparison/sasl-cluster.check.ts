@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { CREATE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
 import { logInByScram } from '../../support/wire/sasl-login.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
+import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
+import { ONE_REPLICA } from '../../support/node-properties.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
 
@@ -20,64 +20,54 @@ const SCRAM = `${MODULES}.scram.ScramLoginModule required`;
 const PLAIN = `${MODULES}.plain.PlainLoginModule required`;
 
 const folder = temporaryFolder('sasl-cluster');
-const nodes: BrokerProcess[] = [];
-let clients: string[];
+let cluster: ClusterProcess;
 /** Of the listeners at which brokers log in. */
-let loginPorts: number[];
+const loginPorts: number[] = [];
 
 beforeAll(async () => {
-  const launches = [odradek(), odradek(), await apacheKafka()];
-  const ports = await Promise.all(
-    launches.map(async () => [await freePort(), await freePort(), await freePort()]),
-  );
-  const voters = ports.map(([, controller], i) => `${i + 1}@127.0.0.1:${controller}`).join(',');
-  loginPorts = ports.map(([, , port]) => port!);
-  clients = ports.map(([broker]) => `127.0.0.1:${broker}`);
-  for (const [i, launch] of launches.entries()) {
-    const [port, controllerPort, brokersPort] = ports[i]!;
-    const listeners = `PLAINTEXT://127.0.0.1:${port},BROKERS://127.0.0.1:${brokersPort}`;
-    const node = await BrokerProcess.create(launch, {
-      workDirectory: join(folder.path, `node-${i + 1}`),
-      port: port!,
-      controllerPort: controllerPort!,
-      formatArguments: [
-        '--add-scram',
-        'SCRAM-SHA-256=[name=node,password=secret]',
-        '--release-version',
-        '4.3',
-      ],
-      properties: {
-        'node.id': String(i + 1),
-        'controller.quorum.voters': voters,
-        listeners: `${listeners},CONTROLLER://127.0.0.1:${controllerPort}`,
-        'advertised.listeners': listeners,
-        'listener.security.protocol.map':
-          'PLAINTEXT:PLAINTEXT,BROKERS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
-        'inter.broker.listener.name': 'BROKERS',
-        'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
-        'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-256',
-        'listener.name.brokers.scram-sha-256.sasl.jaas.config': `${SCRAM} username="node" password="secret";`,
-        'sasl.mechanism.controller.protocol': 'PLAIN',
-        'listener.name.controller.sasl.enabled.mechanisms': 'PLAIN',
-        'listener.name.controller.plain.sasl.jaas.config': `${PLAIN} username="node" password="x" user_node="x";`,
-        'connections.max.reauth.ms': '5000',
-        'delegation.token.secret.key': 'a secret',
-        'default.replication.factor': '3',
-        'min.insync.replicas': '3',
-      },
-    });
-    nodes.push(node);
+  const nodes: NodeOptions[] = [];
+  for (const [index, launch] of [odradek(), odradek(), await apacheKafka()].entries()) {
+    const [port, controllerPort, loginPort] = [await freePort(), await freePort(), await freePort()];
+    loginPorts.push(loginPort);
+    const listeners = `PLAINTEXT://127.0.0.1:${port},BROKERS://127.0.0.1:${loginPort}`;
+    const properties = {
+      listeners: `${listeners},CONTROLLER://127.0.0.1:${controllerPort}`,
+      'advertised.listeners': listeners,
+    };
+    nodes.push({ id: index + 1, roles: ['broker', 'controller'], launch, port, controllerPort, properties });
   }
-  await Promise.all(nodes.map(node => node.start()));
+  cluster = await ClusterProcess.create({
+    workDirectory: folder.path,
+    nodes,
+    formatArguments: ['--add-scram', 'SCRAM-SHA-256=[name=node,password=secret]', '--release-version', '4.3'],
+    baseProperties: ONE_REPLICA,
+    properties: {
+      'listener.security.protocol.map':
+        'PLAINTEXT:PLAINTEXT,BROKERS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+      'inter.broker.listener.name': 'BROKERS',
+      'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+      'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-256',
+      'listener.name.brokers.scram-sha-256.sasl.jaas.config': `${SCRAM} username="node" password="secret";`,
+      'sasl.mechanism.controller.protocol': 'PLAIN',
+      'listener.name.controller.sasl.enabled.mechanisms': 'PLAIN',
+      'listener.name.controller.plain.sasl.jaas.config': `${PLAIN} username="node" password="x" user_node="x";`,
+      'connections.max.reauth.ms': '5000',
+      'delegation.token.secret.key': 'a secret',
+      'default.replication.factor': '3',
+      'min.insync.replicas': '3',
+    },
+  });
+  await cluster.start();
 });
 
 afterAll(async () => {
-  await Promise.all(nodes.map(node => (node.running ? node.kill() : undefined)));
+  await cluster?.dispose();
   folder.remove();
 });
 
 test('nodes of both kinds log in to each other, and again, and every leader has its followers', async () => {
-  const kafka = new Kafka({ brokers: clients, logLevel: logLevel.NOTHING, retry: { retries: 10 } });
+  const brokers = cluster.bootstrap.split(',');
+  const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { retries: 10 } });
   const admin = kafka.admin();
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner, idempotent: true });
   await Promise.all([admin.connect(), producer.connect()]);
@@ -95,8 +85,8 @@ test('nodes of both kinds log in to each other, and again, and every leader has 
   const offsets = await admin.fetchTopicOffsets('events');
   expect(offsets.map(({ offset }) => offset)).toEqual(['8', '8', '8', '8', '8', '8']);
   await Promise.all([admin.disconnect(), producer.disconnect()]);
-  for (const { logFile } of nodes) {
-    expect(readFileSync(logFile, 'utf8')).not.toMatch(
+  for (const { process } of cluster.nodes) {
+    expect(readFileSync(process.logFile, 'utf8')).not.toMatch(
       /session has ended|cannot log in|closed the connection/,
     );
   }

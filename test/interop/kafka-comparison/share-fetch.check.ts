@@ -6,9 +6,8 @@ import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-t
 import { SHARE_FETCH, type ShareFetchRequest } from '../../../src/common/protocol/messages/78-share-fetch.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { freePort } from '../../support/free-ports.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { ShareGroup } from '../../support/groups/share-group-requests.ts';
 
@@ -108,12 +107,9 @@ async function listedPartitions(client: WireClient): Promise<Record<string, stri
 
 async function listedBy(name: TargetName): Promise<Record<string, string[]>> {
   const folder = temporaryFolder('share-fetch');
-  const broker = await BrokerProcess.create(await launchOf(name), {
-    workDirectory: `${folder.path}/work`,
-    dataDirectory: `${folder.path}/data`,
+  const broker = await ClusterProcess.createSingle(await launchOf(name), {
+    workDirectory: folder.path,
     properties: PROPERTIES,
-    port: await freePort(),
-    controllerPort: await freePort(),
   });
   try {
     await broker.start();

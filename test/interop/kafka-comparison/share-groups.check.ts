@@ -2,9 +2,8 @@ import { expect, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { freePort } from '../../support/free-ports.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { ShareGroup, TOPICS } from '../../support/groups/share-group-requests.ts';
 
@@ -31,12 +30,10 @@ async function createTopics(client: WireClient): Promise<void> {
 
 test('share groups live as with Apache Kafka, and go on when the broker is changed for it and back', async () => {
   const folder = temporaryFolder('share-groups');
-  const ports = { port: await freePort(), controllerPort: await freePort() };
-  const dataDirectory = `${folder.path}/data`;
+  const options = { workDirectory: folder.path, properties: PROPERTIES };
+  const broker = await ClusterProcess.createSingle(await launchOf('apache-kafka-4.4.0'), options);
   const turn = async <T>(name: TargetName, label: string, use: (client: WireClient) => Promise<T>) => {
-    const workDirectory = `${folder.path}/${label}`;
-    const options = { workDirectory, dataDirectory, properties: PROPERTIES, ...ports };
-    const broker = await BrokerProcess.create(await launchOf(name), options);
+    broker.switchTo(await launchOf(name));
     try {
       await broker.start();
       const client = await WireClient.open(broker.port, { patienceMs: 20_000 });

@@ -10,9 +10,8 @@ import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { createTopic } from '../../support/client-records.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { freePort } from '../../support/free-ports.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { segmentFiles } from '../../support/log-directory-files.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 
@@ -171,13 +170,11 @@ function recordsOf(dataDirectory: string, groupId: string): unknown[] {
 
 test('share groups have the same state as with Apache Kafka, also when the broker is changed for it', async () => {
   const folder = temporaryFolder('share-state');
-  const ports = { port: await freePort(), controllerPort: await freePort() };
-  const dataDirectory = `${folder.path}/data`;
+  const options = { workDirectory: folder.path, properties: PROPERTIES };
+  const broker = await ClusterProcess.createSingle(await launchOf('apache-kafka-4.4.0'), options);
   let topicId = '';
   const turn = async (name: TargetName, label: string, use: (client: WireClient) => Promise<void>) => {
-    const workDirectory = `${folder.path}/${label}`;
-    const options = { workDirectory, dataDirectory, properties: PROPERTIES, ...ports };
-    const broker = await BrokerProcess.create(await launchOf(name), options);
+    broker.switchTo(await launchOf(name));
     try {
       await broker.start();
       if (label === 'first') await createTopic(broker.bootstrap, 't', 4);
@@ -229,7 +226,7 @@ test('share groups have the same state as with Apache Kafka, also when the broke
       state = await kafka.state(7);
     });
     expect(state).toMatchObject([{ partitions: [{ errorCode: 0 }, { errorCode: 0 }] }]);
-    const records = recordsOf(dataDirectory, 'by-kafka');
+    const records = recordsOf(broker.dataDirectory, 'by-kafka');
     expect(records.length).toBeGreaterThan(10);
     await turn(targetName(), 'second', async client => {
       expect(await coordinators(client)).toEqual(keys);
@@ -239,7 +236,7 @@ test('share groups have the same state as with Apache Kafka, also when the broke
       expect(await ours.state(7)).toEqual(state);
     });
     expect(ours!.said).toEqual(kafka!.said);
-    expect(recordsOf(dataDirectory, 'by-us')).toEqual(records);
+    expect(recordsOf(broker.dataDirectory, 'by-us')).toEqual(records);
     await turn('apache-kafka-4.4.0', 'third', async client => {
       await coordinators(client);
       expect(await new Group(client, 'by-us', topicId).state(9)).toEqual(state);

@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { createTopic } from '../../support/client-records.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { freePort } from '../../support/free-ports.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { StreamsBeats } from '../../support/groups/streams-beats.ts';
 
@@ -26,16 +25,10 @@ function withoutCounts(described: unknown): unknown {
 
 test('threads of an application live in a group as with Apache Kafka, and go on when the broker is changed', async () => {
   const folder = temporaryFolder('streams-groups');
-  const ports = { port: await freePort(), controllerPort: await freePort() };
-  const dataDirectory = `${folder.path}/data`;
+  const options = { workDirectory: folder.path, properties: PROPERTIES };
+  const broker = await ClusterProcess.createSingle(await launchOf('apache-kafka-4.4.0'), options);
   const turn = async <T>(name: TargetName, label: string, use: (client: WireClient) => Promise<T>) => {
-    const options = {
-      workDirectory: `${folder.path}/${label}`,
-      dataDirectory,
-      properties: PROPERTIES,
-      ...ports,
-    };
-    const broker = await BrokerProcess.create(await launchOf(name), options);
+    broker.switchTo(await launchOf(name));
     try {
       await broker.start();
       if (label === 'first') await createTopic(broker.bootstrap, 't', 4);

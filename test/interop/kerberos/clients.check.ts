@@ -24,13 +24,11 @@ beforeAll(async () => {
   realm = await Realm.start(folder.path);
   await realm.add(NODE, 'alice', 'bob', 'carol', 'etl/Nightly');
   node = await createNode(realm, 'node', {
-    properties: {
-      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-      'super.users': 'User:kafka',
-      'listener.name.clients.gssapi.connections.max.reauth.ms': String(SESSION_MS),
-      'listener.name.clients.sasl.kerberos.principal.to.local.rules':
-        'RULE:[2:$1-$2](etl-.*)s/etl/job//L, RULE:[1:$1](alice|bob), RULE:[2:$1](kafka)',
-    },
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:kafka',
+    'listener.name.clients.gssapi.connections.max.reauth.ms': String(SESSION_MS),
+    'listener.name.clients.sasl.kerberos.principal.to.local.rules':
+      'RULE:[2:$1-$2](etl-.*)s/etl/job//L, RULE:[1:$1](alice|bob), RULE:[2:$1](kafka)',
   });
   await node.start();
   for (const words of [

@@ -23,7 +23,7 @@ beforeAll(async () => {
   await realm.administer('delprinc', 'gone/localhost');
   // This node needs no ticket of its own.
   const properties = { 'listener.security.protocol.map': 'CLIENTS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT' };
-  node = await createNode(realm, 'node', { properties });
+  node = await createNode(realm, 'node', properties);
   await node.start();
 });
 

@@ -12,12 +12,12 @@ import { ServiceTickets } from '../../../src/common/security/kerberos/service-ti
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { askMetadata } from '../../support/cluster-process.ts';
-import { freePort } from '../../support/free-ports.ts';
+import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
 import { framed } from '../../support/wire/frames.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
-import { CACHE_CLIENT, command, createNode, NODE } from './nodes.ts';
+import { CACHE_CLIENT, command, createNodes, NODE } from './nodes.ts';
 import { Realm } from './realm.ts';
 
 /* A broker and a controller in two processes, which log in by Kerberos, and all that goes wrong with tickets. */
@@ -37,14 +37,11 @@ beforeAll(async () => {
   realm = await Realm.start(folder.path);
   await realm.add(NODE, 'alice', 'web/localhost');
   await realm.newKey('web/localhost', realm.keytabOf(NODE));
-  const [port, controllerPort] = [await freePort(), await freePort()];
-  const node = (role: string, properties: Record<string, string | null>) =>
-    createNode(realm, role, { port, controllerPort, properties: { 'process.roles': role, ...properties } });
-  controller = await node('controller', {
-    listeners: `CONTROLLER://localhost:${controllerPort}`,
-    'inter.broker.listener.name': null,
-  });
-  broker = await node('broker', { 'node.id': '2', listeners: `CLIENTS://localhost:${port}` });
+  const cluster = await createNodes(realm, 'nodes', [
+    { id: 1, roles: ['controller'], launch: odradek() },
+    { id: 2, roles: ['broker'], launch: odradek() },
+  ]);
+  [controller, broker] = [cluster.node(1).process, cluster.node(2).process];
   await controller.start();
   await broker.start();
 });

@@ -2,13 +2,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { MigrationFinding } from '../../../src/programs/diagnosis/migration/finding.ts';
 import type { MigrationStatus } from '../../../src/programs/diagnosis/migration/migration-status.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
-import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { fetchKcat, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { freePorts } from '../../support/free-ports.ts';
+import { type ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { runCommand } from '../../support/run-command.ts';
-import { command, createNode, kcatArguments, NODE } from './nodes.ts';
+import { command, createNodes, kcatArguments, NODE } from './nodes.ts';
 import { Realm } from './realm.ts';
 
 /*
@@ -18,9 +18,7 @@ import { Realm } from './realm.ts';
 
 const folder = temporaryFolder('kerberos-move');
 let realm: Realm;
-const nodes: BrokerProcess[] = [];
-/** The program that the next start of a node runs. */
-let program: BrokerLaunch;
+let cluster: ClusterProcess;
 let apache: BrokerLaunch;
 const written: string[] = [];
 
@@ -29,42 +27,37 @@ beforeAll(async () => {
   await realm.add(NODE, 'alice');
   await realm.kinit('alice');
   apache = await apacheKafka('4.4.0', [...JAVA_FLAGS, ...realm.javaFlags]);
-  program = apache;
-  const launch = { ...apache, name: 'server', command: (file: string) => program.command(file, '') };
-  const controllerPorts = await freePorts(3);
-  for (const [index, controllerPort] of controllerPorts.entries()) {
-    const properties = {
-      'node.id': String(index + 1),
-      'controller.quorum.voters': controllerPorts.map((port, each) => `${each + 1}@localhost:${port}`).join(),
-      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-      'super.users': 'User:kafka',
-      'min.insync.replicas': '2',
-      'log.cleaner.dedupe.buffer.size': '4194304',
-      'controller.quorum.fetch.timeout.ms': '4000',
-    };
-    nodes.push(await createNode(realm, `node-${index + 1}`, { controllerPort, properties }, launch));
-  }
-  await Promise.all(nodes.map(node => node.start()));
+  const properties = {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:kafka',
+    'min.insync.replicas': '2',
+    'log.cleaner.dedupe.buffer.size': '4194304',
+    'controller.quorum.fetch.timeout.ms': '4000',
+  };
+  cluster = await createNodes(
+    realm,
+    'nodes',
+    combinedNodes(apache).map(node => ({ ...node, properties })),
+  );
+  await cluster.start();
   await administer('topic', 'create', 'events', '-p', '3', '-r', '3');
   await administer('acl', 'allow', 'User:alice', 'read', 'write', '--topic', 'events');
 });
 
 afterAll(async () => {
-  await Promise.all(nodes.map(node => node.kill()));
+  await cluster?.dispose();
   await realm?.dispose();
   folder.remove();
 });
 
-const bootstrap = () => nodes.map(node => node.bootstrap).join();
-
 async function administer(...words: string[]): Promise<string> {
-  const { exitCode, stdout, stderr } = await command(bootstrap(), realm.clientFile(NODE), ...words);
+  const { exitCode, stdout, stderr } = await command(cluster.bootstrap, realm.clientFile(NODE), ...words);
   expect(exitCode, stdout + stderr).toBe(0);
   return stdout;
 }
 
 async function kcat(args: string[], input = ''): Promise<string> {
-  const all = [...kcatArguments(bootstrap()), '-t', 'events', '-m', '60', ...args];
+  const all = [...kcatArguments(cluster.bootstrap), '-t', 'events', '-m', '60', ...args];
   return (await runCommand(await fetchKcat(), all, { env: realm.kcatEnvironment, input })).stdout;
 }
 
@@ -78,7 +71,8 @@ async function write(): Promise<void> {
 
 test('the commands log in at Apache Kafka, and migrate check accepts the cluster and each file', async () => {
   await write();
-  for (const { configFile } of nodes) {
+  for (const node of cluster.nodes) {
+    const { configFile } = node.process;
     const { findings } = JSON.parse(await administer('migrate', 'check', '-c', configFile, '--json'));
     expect(
       findings.filter(({ result }: MigrationFinding) => result !== 'ok' && result !== 'warning'),
@@ -90,13 +84,13 @@ test.each(['odradek', 'apache-kafka'])(
   'the nodes move to %s, and keep all records',
   { timeout: 800_000 },
   async to => {
-    program = to === 'odradek' ? odradek() : apache;
+    cluster.switchTo(to === 'odradek' ? odradek() : apache);
     const words = ['migrate', 'status', '--wait', '200', '--json', ...(to === 'odradek' ? [] : ['--back'])];
     const status = async (): Promise<MigrationStatus> => JSON.parse(await administer(...words));
-    for (let moved = 0; moved < nodes.length; moved++) {
+    for (let moved = 0; moved < cluster.nodes.length; moved++) {
       const { answer, next } = await status();
       expect(answer).toBe('stop');
-      const node = nodes[next! - 1]!;
+      const node = cluster.node(next!).process;
       await node.stop();
       await write();
       await node.start();

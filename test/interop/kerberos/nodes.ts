@@ -1,8 +1,10 @@
 import { join } from 'node:path';
 import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
-import { type BrokerLaunch, type BrokerOptions, BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerProcess } from '../../support/broker-process.ts';
+import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
 import { propertiesOf, snippetWith } from '../../support/document-snippets.ts';
 import { freePort } from '../../support/free-ports.ts';
+import { type NodeProperties, ONE_REPLICA } from '../../support/node-properties.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import type { CommandResult } from '../../support/run-command.ts';
 import { runTool } from '../../support/tool-runner.ts';
@@ -15,35 +17,49 @@ export const NODE = 'kafka/localhost';
 /** The file of the manual for the tickets of `kinit`. */
 export const CACHE_CLIENT = snippetWith('Krb5LoginModule required useTicketCache=true');
 
-/** Formats a combined node with the file of the manual, which has GSSAPI on every listener. Starts nothing. */
+/** Formats nodes with the file of the manual, which has GSSAPI on every listener. Starts nothing. */
+export async function createNodes(
+  realm: Realm,
+  label: string,
+  nodes: readonly NodeOptions[],
+): Promise<ClusterProcess> {
+  return ClusterProcess.create({
+    workDirectory: join(realm.folder, label),
+    nodes: await Promise.all(nodes.map(node => withKerberos(realm, node))),
+    baseProperties: ONE_REPLICA,
+  });
+}
+
+/** As {@link createNodes}, for one node that is broker and controller. */
 export async function createNode(
   realm: Realm,
   label: string,
-  options: Partial<BrokerOptions> = {},
-  launch: BrokerLaunch = odradek(),
+  properties: NodeProperties = {},
 ): Promise<BrokerProcess> {
-  const { port = await freePort(), controllerPort = await freePort() } = options;
+  const node: NodeOptions = { id: 1, roles: ['broker', 'controller'], launch: odradek(), properties };
+  return (await createNodes(realm, label, [node])).node(1).process;
+}
+
+async function withKerberos(realm: Realm, node: NodeOptions): Promise<NodeOptions> {
+  const [port, controllerPort] = [await freePort(), await freePort()];
   const manual = snippetWith('listener.name.controller.gssapi.sasl.jaas.config')
     .replaceAll('kafka1.example.com', 'localhost')
     .replaceAll('EXAMPLE.COM', REALM)
     .replaceAll('/etc/kafka/kafka.keytab', realm.keytabOf(NODE))
     .replace(/:909([23])\b/g, (_, last) => `:${last === '2' ? port : controllerPort}`);
+  const isBroker = node.roles.includes('broker');
   const properties = {
-    'controller.quorum.voters': `1@localhost:${controllerPort}`,
     'advertised.listeners': null,
     ...propertiesOf(manual),
-    ...options.properties,
+    ...(!isBroker && {
+      listeners: `CONTROLLER://localhost:${controllerPort}`,
+      'inter.broker.listener.name': null,
+    }),
+    ...(!node.roles.includes('controller') && { listeners: `CLIENTS://localhost:${port}` }),
+    ...node.properties,
   };
-  const servedPort = options.properties?.['process.roles'] === 'controller' ? controllerPort : port;
-  return await BrokerProcess.create(launch, {
-    workDirectory: join(realm.folder, label),
-    host: 'localhost',
-    ready: () => answersVersions(servedPort),
-    ...options,
-    port,
-    controllerPort,
-    properties,
-  });
+  const ready = () => answersVersions(isBroker ? port : controllerPort);
+  return { ...node, host: 'localhost', port, controllerPort, properties, ready };
 }
 
 /** ApiVersions is answered before a login. */

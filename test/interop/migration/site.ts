@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { apacheKafka, fetchApacheKafka } from '../../support/apache-kafka.ts';
-import { type BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { JAVA_FLAGS } from '../../support/client-tools.ts';
 import {
   type ClusterNode,
@@ -58,10 +58,9 @@ const GROUP_PROPERTIES: Properties = {
 export class Site {
   readonly folder: string;
   cluster!: ClusterProcess;
+  private apache!: BrokerLaunch;
   /** The addresses for clients, by broker id. */
   readonly addresses = new Map<number, string>();
-  /** The program that each configuration file is started with next. */
-  private readonly programs = new Map<string, Program>();
 
   private constructor(folder: string) {
     this.folder = folder;
@@ -70,25 +69,18 @@ export class Site {
   /** Starts nothing. */
   static async create(folder: string, scenario: Scenario): Promise<Site> {
     const site = new Site(folder);
-    const apache = await site.install(scenario);
+    site.apache = await site.install(scenario);
     const security = scenario.security === 'secured' ? secured(folder) : PLAIN;
     for (const [name, properties] of Object.entries(security.clients)) {
       const lines = Object.entries(properties).map(([key, value]) => `${key}=${value}\n`);
       writeFileSync(site.clientFile(name), lines.join(''));
     }
-    const launch: BrokerLaunch = {
-      name: 'server',
-      format: (file, clusterId, more) =>
-        apache.format(file, clusterId, [...more, ...security.formatArguments]),
-      command(file) {
-        const text = COMMANDS[site.programs.get(file) ?? 'apache-kafka'];
-        return { file: 'sh', args: ['-c', `exec ${text}`], env: site.environment(file) };
-      },
-    };
+    const launch = site.launchOf('apache-kafka');
     site.cluster = await ClusterProcess.create({
       workDirectory: folder,
       nodes: scenario.controllers === 'combined' ? combinedNodes(launch) : separateNodes(launch),
       quorum: scenario.voters,
+      formatArguments: security.formatArguments,
       properties: {
         ...NODE_PROPERTIES,
         ...(scenario.version === '3.9.1' ? {} : GROUP_PROPERTIES),
@@ -123,8 +115,18 @@ export class Site {
 
   /** Starts a node with the command of the manual. Resolves when it serves. */
   async start(node: ClusterNode, program: Program): Promise<void> {
-    this.programs.set(node.process.configFile, program);
+    node.process.switchTo(this.launchOf(program));
     await node.process.start();
+  }
+
+  /** Formats with Apache Kafka's tool, and starts with the manual's command for `program`. */
+  private launchOf(program: Program): BrokerLaunch {
+    const args = ['-c', `exec ${COMMANDS[program]}`];
+    return {
+      ...this.apache,
+      name: 'server',
+      command: file => ({ file: 'sh', args, env: this.environment(file) }),
+    };
   }
 
   private environment(configFile = ''): NodeJS.ProcessEnv {
@@ -162,7 +164,7 @@ async function brokerClasses(version: Scenario['version'], folder: string): Prom
   if (flags(false).length === 0) {
     const launch = await apacheKafka(version, [...JAVA_FLAGS, ...flags(true)]);
     const options = { workDirectory: join(folder, 'classes'), properties: { 'log.cleaner.enable': 'false' } };
-    const broker = await BrokerProcess.create(launch, options);
+    const broker = await ClusterProcess.createSingle(launch, options);
     await broker.start();
     await broker.stop();
   }

@@ -1,10 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { propertiesText } from '../../support/node-properties.ts';
 import { AUDIENCE, ISSUER, TokenIssuer } from '../../support/token-issuer.ts';
 import { addSecuredListeners } from '../../support/secured-listeners/add-secured-listeners.ts';
 import type { Properties } from '../../support/secured-listeners/security.ts';
-import { KraftSite, PATIENCE, propertiesText } from './site.ts';
+import { KraftSite, PATIENCE } from './site.ts';
 
 /* The logins that move.check.ts does not use. The identity provider is a server of this process, on loopback. */
 

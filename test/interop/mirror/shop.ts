@@ -4,11 +4,12 @@ import { Kafka, logLevel } from 'kafkajs';
 import { onTestFinished } from 'vitest';
 import { compileAgainst, fetchKafkaStreams, fetchPython, JAVA_FLAGS } from '../../support/client-tools.ts';
 import type { ReadRecord } from '../../support/kcat-records.ts';
+import { propertiesText } from '../../support/node-properties.ts';
 import { projectRoot } from '../../support/project.ts';
 import { startCommand } from '../../support/run-command.ts';
 import { until } from '../../support/until.ts';
 import type { Properties } from '../../support/secured-listeners/security.ts';
-import { PATIENCE, propertiesText, testFolder } from './site.ts';
+import { PATIENCE, testFolder } from './site.ts';
 
 const HERE = join(projectRoot, 'test/interop/mirror');
 const LIFE_MAX_MS = 900_000;

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
@@ -6,7 +5,7 @@ import type { MirrorStatus } from '../../../src/common/client/admin/mirrors.ts';
 import type { MirrorSummary } from '../../../src/programs/diagnosis/mirror-summary.ts';
 import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
+import { ClusterProcess, combinedNodes, newKafkaId } from '../../support/cluster-process.ts';
 import { type ReadRecord, readTopic } from '../../support/kcat-records.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
@@ -49,12 +48,6 @@ export function testFolder(label: string): string {
   const { path, remove } = temporaryFolder(label);
   onTestFinished(remove);
   return path;
-}
-
-export function propertiesText(properties: Properties): string {
-  return Object.entries(properties)
-    .map(([key, value]) => `${key}=${value}\n`)
-    .join('');
 }
 
 /** A cluster of any kind as its administrator sees it, at listeners without a login. */
@@ -123,12 +116,11 @@ export class KraftSite extends Site {
     const { launch = odradek(), ids = [1, 2, 3], formatArguments = [] } = options;
     const folder = testFolder('mirror-site');
     mkdirSync(join(folder, 'mirrors'));
-    const clusterId = `A${randomBytes(16).toString('base64url').slice(1)}`;
-    const format: BrokerLaunch['format'] = (file, _id, more) =>
-      launch.format(file, clusterId, [...more, ...formatArguments]);
     const cluster = await ClusterProcess.create({
       workDirectory: join(folder, 'nodes'),
-      nodes: combinedNodes({ ...launch, format }, ids),
+      nodes: combinedNodes(launch, ids),
+      clusterId: newKafkaId(),
+      formatArguments,
       properties: {
         ...NODE_PROPERTIES,
         ...(ids.length === 1 && ON_ONE_NODE),

@@ -3,14 +3,15 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { fetchApacheKafka, fetchWithMaven, quietLogging } from '../../support/apache-kafka.ts';
-import { answersMetadata } from '../../support/broker-process.ts';
+import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { JAVA_FLAGS } from '../../support/client-tools.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { fetchCondaProgram } from '../../support/conda.ts';
 import { freePorts } from '../../support/free-ports.ts';
+import { propertiesText } from '../../support/node-properties.ts';
 import { projectRoot, toolsDirectory } from '../../support/project.ts';
 import { type ServerCommand, ServerProcess } from '../../support/server-process.ts';
-import type { Properties } from '../../support/secured-listeners/security.ts';
-import { propertiesText, Site, testFolder } from './site.ts';
+import { Site, testFolder } from './site.ts';
 
 const FLAGS = [
   ...JAVA_FLAGS,
@@ -19,14 +20,14 @@ const FLAGS = [
   '-Dzookeeper.jmx.log4j.disable=true',
 ];
 
-class JavaServer extends ServerProcess {
+class ZooKeeper extends ServerProcess {
   protected readonly command: () => ServerCommand;
   protected readonly isReady: () => Promise<boolean>;
 
-  constructor(name: string, logFile: string, command: ServerCommand, isReady: () => Promise<boolean>) {
-    super(name, logFile);
+  constructor(logFile: string, command: ServerCommand, port: number) {
+    super('zookeeper', logFile);
     this.command = () => command;
-    this.isReady = isReady;
+    this.isReady = () => listens(port);
   }
 }
 
@@ -41,14 +42,10 @@ export async function startWithZooKeeper(version: '2.1.0' | '3.9.1'): Promise<Si
           fetchWithMaven(pom, 'broker.version', version, join(toolsDirectory, 'apache-kafka', version)),
         ])
       : ['java', await fetchApacheKafka(version)];
-  const start = async (name: string, main: string, keys: Properties, isReady: () => Promise<boolean>) => {
-    const config = join(folder, `${name}.properties`);
-    writeFileSync(config, propertiesText(keys));
-    const command = { file, args: [...FLAGS, '-cp', `${libraries}/*`, main, config] };
-    const server = new JavaServer(name, join(folder, `${name}.log`), command, isReady);
-    onTestFinished(() => server.kill());
-    await server.start();
-  };
+  const java = (main: string, config: string): ServerCommand => ({
+    file,
+    args: [...FLAGS, '-cp', `${libraries}/*`, main, config],
+  });
   const [keeperPort, port] = (await freePorts(2)) as [number, number];
   const keeper = {
     dataDir: join(folder, 'zookeeper'),
@@ -56,10 +53,13 @@ export async function startWithZooKeeper(version: '2.1.0' | '3.9.1'): Promise<Si
     clientPort: `${keeperPort}`,
     'admin.enableServer': 'false',
   };
-  await start('zookeeper', 'org.apache.zookeeper.server.ZooKeeperServerMain', keeper, () =>
-    listens(keeperPort),
-  );
-  const broker = {
+  const keeperFile = join(folder, 'zookeeper.properties');
+  writeFileSync(keeperFile, propertiesText(keeper));
+  const keeperCommand = java('org.apache.zookeeper.server.ZooKeeperServerMain', keeperFile);
+  const zooKeeper = new ZooKeeper(join(folder, 'zookeeper.log'), keeperCommand, keeperPort);
+  onTestFinished(() => zooKeeper.kill());
+  await zooKeeper.start();
+  const properties = {
     'broker.id': '1',
     'zookeeper.connect': `127.0.0.1:${keeperPort}`,
     'zookeeper.session.timeout.ms': '60000',
@@ -73,8 +73,17 @@ export async function startWithZooKeeper(version: '2.1.0' | '3.9.1'): Promise<Si
     'transaction.state.log.min.isr': '1',
     'group.initial.rebalance.delay.ms': '0',
   };
-  await start('kafka', 'kafka.Kafka', broker, () => answersMetadata(port, 1_000));
-  return new Site(`127.0.0.1:${port}`);
+  // With ZooKeeper, a broker's storage is not formatted.
+  const launch: BrokerLaunch = {
+    name: 'kafka',
+    format: async () => {},
+    command: config => java('kafka.Kafka', config),
+  };
+  const options = { workDirectory: folder, port, configText: propertiesText(properties) };
+  const broker = await ClusterProcess.createSingle(launch, options);
+  onTestFinished(() => broker.kill());
+  await broker.start();
+  return new Site(broker.bootstrap);
 }
 
 function listens(port: number): Promise<boolean> {

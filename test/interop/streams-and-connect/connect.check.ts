@@ -4,13 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import { SimRandom } from '../../support/sim-random.ts';
 import { targetName, temporaryFolder } from '../../support/broker-target.ts';
-import type { ClusterProcess } from '../../support/cluster-process.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { createTopic, endOffset } from '../../support/cluster-process-admin.ts';
 import { type ReadRecord, readTopic } from '../../support/kcat-records.ts';
 import { ConnectCluster } from './connect-cluster.ts';
 import { WORKER_SESSION_MS } from '../../support/connect-worker.ts';
 import { GrowingFile } from './growing-file.ts';
-import { startTransactionalCluster } from '../../support/transactional-cluster.ts';
+import { transactionalCluster } from '../../support/transactional-cluster.ts';
 import { lastSeen, untilPasses } from '../../support/until.ts';
 
 /*
@@ -138,8 +138,9 @@ function topicOf(index: number): string {
 async function start(brokers: number, workers: number): Promise<Scene> {
   const folder = temporaryFolder('connect');
   close.push(folder.remove);
-  const cluster = await startTransactionalCluster(brokers, folder.path);
+  const cluster = await ClusterProcess.create(await transactionalCluster(brokers, folder.path));
   close.push(() => cluster.dispose());
+  await cluster.start();
   const names = Array.from({ length: FILES }, (_, index) => topicOf(index));
   for (const name of names) await createTopic(cluster, { name, partitions: 1, replicationFactor: brokers });
   await cluster.waitUntilHealthy(names);

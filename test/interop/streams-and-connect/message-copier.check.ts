@@ -3,13 +3,13 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { SimRandom } from '../../support/sim-random.ts';
 import { targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { compileJava, JAVA_FLAGS } from '../../support/client-tools.ts';
-import type { ClusterProcess } from '../../support/cluster-process.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { committedOffsets, createTopic } from '../../support/cluster-process-admin.ts';
 import { readTopic } from '../../support/kcat-records.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
 import { differenceOf } from './difference.ts';
 import { MessageCopier } from './message-copier.ts';
-import { startTransactionalCluster } from '../../support/transactional-cluster.ts';
+import { transactionalCluster } from '../../support/transactional-cluster.ts';
 
 /*
  * Two of Apache Kafka's own TransactionalMessageCopier, members of one group, copy a topic to another in transactions,
@@ -47,8 +47,9 @@ afterEach(async () => {
 async function start(brokers: number): Promise<ClusterProcess> {
   const folder = temporaryFolder('copier');
   close.push(folder.remove);
-  const cluster = await startTransactionalCluster(brokers, folder.path);
+  const cluster = await ClusterProcess.create(await transactionalCluster(brokers, folder.path));
   close.push(() => cluster.dispose());
+  await cluster.start();
   for (const name of [INPUT, OUTPUT]) {
     await createTopic(cluster, { name, partitions: PARTITIONS, replicationFactor: brokers });
   }

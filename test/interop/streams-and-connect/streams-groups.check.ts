@@ -1,9 +1,9 @@
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { STREAMS_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/89-streams-group-describe.ts';
-import type { ClusterProcess } from '../../support/cluster-process.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { targetName } from '../../support/broker-target.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
-import { startTransactionalCluster } from '../../support/transactional-cluster.ts';
+import { transactionalCluster } from '../../support/transactional-cluster.ts';
 import { untilPasses } from '../../support/until.ts';
 import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 import { INPUTS, RESULTS, ShopLedger, shopRecord } from './shop-ledger.ts';
@@ -77,8 +77,9 @@ async function waitForEvenTasks(cluster: ClusterProcess): Promise<{ warmedUp: st
 
 test(`an application of the streams protocol on ${targetName()} has every result once when an instance is killed`, async () => {
   const folder = shopFolder('streams-groups');
-  const cluster = await startTransactionalCluster(1, folder, () => BROKER_PROPERTIES);
+  const cluster = await ClusterProcess.create(await transactionalCluster(1, folder, () => BROKER_PROPERTIES));
   dispose = () => cluster.dispose();
+  await cluster.start();
   const topics = [...INPUTS, ...RESULTS];
   for (const name of topics)
     await createTopic(cluster, { name, partitions: PARTITIONS, replicationFactor: 1 });

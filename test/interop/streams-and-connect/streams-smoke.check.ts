@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import { targetName, temporaryFolder } from '../../support/broker-target.ts';
 import { fetchKafkaStreams, JAVA_FLAGS } from '../../support/client-tools.ts';
-import type { ClusterProcess } from '../../support/cluster-process.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
-import { startTransactionalCluster } from '../../support/transactional-cluster.ts';
+import { transactionalCluster } from '../../support/transactional-cluster.ts';
 
 /*
  * Apache Kafka's own smoke test of Kafka Streams 4.3.0, the last that is published whole (classifier `test`), with
@@ -87,15 +87,14 @@ async function untilPrinted(it: Program, words: RegExp, enough = () => false): P
 describe.each(SIZES)(`the smoke test of Kafka Streams on ${targetName()}, brokers: %i`, size => {
   test('succeeds with clients and brokers that are killed', { timeout: DRIVER_MS + 60_000 }, async () => {
     const folder = temporaryFolder('streams-smoke');
-    const cluster: ClusterProcess = await startTransactionalCluster(
-      size,
-      folder.path,
-      () => BROKER_PROPERTIES,
+    const cluster = await ClusterProcess.create(
+      await transactionalCluster(size, folder.path, () => BROKER_PROPERTIES),
     );
     dispose = async () => {
       await cluster.dispose();
       folder.remove();
     };
+    await cluster.start();
     for (const name of TOPICS)
       await createTopic(cluster, { name, partitions: PARTITIONS, replicationFactor: size });
     await cluster.waitUntilHealthy(TOPICS);

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import { targetName } from '../../support/broker-target.ts';
-import type { ClusterProcess } from '../../support/cluster-process.ts';
+import { ClusterProcess } from '../../support/cluster-process.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
-import { startTransactionalCluster } from '../../support/transactional-cluster.ts';
+import { transactionalCluster } from '../../support/transactional-cluster.ts';
 import { INPUTS, RESULTS, ShopLedger, shopRecord } from './shop-ledger.ts';
 import {
   Instance,
@@ -71,8 +71,9 @@ const DEEDS: readonly Deed[] = [
 describe.each(SIZES)(`Kafka Streams on ${targetName()}, brokers: %i`, size => {
   test('has every result once, whatever is killed, stopped or deleted', { timeout: TEST_MS }, async () => {
     const folder = shopFolder('streams');
-    const cluster = await startTransactionalCluster(size, folder);
+    const cluster = await ClusterProcess.create(await transactionalCluster(size, folder));
     dispose = () => cluster.dispose();
+    await cluster.start();
     const topics = [...INPUTS, ...RESULTS];
     for (const name of topics)
       await createTopic(cluster, { name, partitions: PARTITIONS, replicationFactor: size });

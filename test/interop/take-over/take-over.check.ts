@@ -3,7 +3,6 @@ import { tmpdir, totalmem } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { commandOf } from '../../support/traffic/traffic.ts';
 import { apacheKafka, SHIPPED_FLAGS } from '../../support/apache-kafka.ts';
-import { replaceable } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
 import { activeController } from '../../support/cluster-process-admin.ts';
@@ -49,13 +48,13 @@ test(`three brokers take over ${(BYTES / GB).toFixed(1)} GB from Apache Kafka, l
   checkSize();
   for (const client of CLIENTS) await commandOf(client);
   // The JVM's second compiler pays only with much data.
-  const program = replaceable(await apacheKafka('4.4.0', IS_SMALL ? undefined : SHIPPED_FLAGS), odradek());
+  const [apache, ours] = [await apacheKafka('4.4.0', IS_SMALL ? undefined : SHIPPED_FLAGS), odradek()];
   const folder = temporaryFolder('take-over');
   onTestFinished(folder.remove);
   const cluster = await ClusterProcess.create({
     workDirectory: folder.path,
-    nodes: combinedNodes(program.launch),
-    hasDefaults: true,
+    nodes: combinedNodes(apache),
+    baseProperties: {},
     properties: IS_SMALL ? SMALL_PROPERTIES : {},
   });
   const run = new TakeOver(cluster, BYTES / REPLICAS);
@@ -66,7 +65,7 @@ test(`three brokers take over ${(BYTES / GB).toFixed(1)} GB from Apache Kafka, l
   await run.phase(`Apache Kafka writes ${sizes}`, () => run.writeOldRecords());
   expect(run.storedBytes()).toBeGreaterThanOrEqual(BYTES);
   await run.phase('the Java and librdkafka clients start', () => run.startTraffic());
-  program.replace();
+  cluster.switchTo(ours);
   await run.phase('Odradek takes over, node by node', () => run.restartAll());
   await run.phase('rolling restart', () => run.restartAll());
   const controller = cluster.node(await activeController(cluster));

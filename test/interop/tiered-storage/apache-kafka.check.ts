@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
 import { DELETE_TOPICS } from '../../../src/common/protocol/messages/20-delete-topics.ts';
 import { WireProducer } from '../../support/wire/wire-producer.ts';
-import { BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
 import { launchOf, temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess } from '../../support/cluster-process.ts';
 import { createTopic, reassign, waitForReassignment } from '../../support/cluster-process-admin.ts';
@@ -111,23 +111,17 @@ async function verdictsOf(broker: BrokerProcess): Promise<string[]> {
 }
 
 test('Apache Kafka, Odradek and Apache Kafka again give the same records and offsets from one tier', async () => {
-  const { path, properties, tierFiles, ...launches } = await setUp('tier-exchange');
-  const apache = await BrokerProcess.create(launches.apache, { workDirectory: path, properties });
-  const { port, controllerPort } = apache;
-  const ours = await BrokerProcess.create(launches.ours, {
-    workDirectory: path,
-    properties,
-    port,
-    controllerPort,
-  });
-  onTestFinished(async () => void (await Promise.all([apache.kill(), ours.kill()])));
+  const { path, properties, tierFiles, apache, ours } = await setUp('tier-exchange');
+  const broker = await ClusterProcess.createSingle(apache, { workDirectory: path, properties });
+  const { port } = broker;
+  onTestFinished(() => broker.kill());
   const writer = new Writer();
   const expected: string[] = [];
 
-  await apache.start();
-  const verdicts = await verdictsOf(apache);
-  expect(await create(apache, 'orders', TIERED)).toBe(0);
-  await expect.poll(() => localSegments(apache, 'orders')).toEqual([0]);
+  await broker.start();
+  const verdicts = await verdictsOf(broker);
+  expect(await create(broker, 'orders', TIERED)).toBe(0);
+  await expect.poll(() => localSegments(broker, 'orders')).toEqual([0]);
   const open = (id: string | null) => WireProducer.open(port, id, { timeoutMs: 600_000 });
   const producers = [await open(null), await open('short'), await open('long')] as const;
   const [plain, short, long] = producers;
@@ -150,31 +144,32 @@ test('Apache Kafka, Odradek and Apache Kafka again give the same records and off
     await long.addPartitions('orders', 0);
     await writer.write(long, 'orders', 'aborted', true);
   };
-  const handOver = async (from: BrokerProcess, to: BrokerProcess): Promise<void> => {
+  const handOver = async (next: BrokerLaunch): Promise<void> => {
     await fill();
-    await waitUntilTiered(from, 'orders');
-    const before = await viewOf(from, 'orders', writer.timestamps);
+    await waitUntilTiered(broker, 'orders');
+    const before = await viewOf(broker, 'orders', writer.timestamps);
     expect(before.committed[0]).toEqual(expected);
-    await from.stop();
+    await broker.stop();
     const files = tierFiles();
-    await to.start();
-    await waitUntilTiered(to, 'orders');
-    const after = await viewOf(to, 'orders', writer.timestamps);
+    broker.switchTo(next);
+    await broker.start();
+    await waitUntilTiered(broker, 'orders');
+    const after = await viewOf(broker, 'orders', writer.timestamps);
     expect(after).toEqual(before);
     expect(tierFiles()).toEqual(files);
     for (const producer of producers) await producer.reconnect(port);
   };
 
-  await handOver(apache, ours);
-  expect(await verdictsOf(ours)).toEqual(verdicts);
-  await handOver(ours, apache);
+  await handOver(ours);
+  expect(await verdictsOf(broker)).toEqual(verdicts);
+  await handOver(apache);
 
   // Apache Kafka goes on where Odradek has stopped, and can delete the segments of both.
   await fill();
-  await waitUntilTiered(apache, 'orders');
-  expect((await viewOf(apache, 'orders', [])).committed[0]).toEqual(expected);
+  await waitUntilTiered(broker, 'orders');
+  expect((await viewOf(broker, 'orders', [])).committed[0]).toEqual(expected);
   const request = { topicNames: ['orders'], timeoutMs: 30_000 };
-  await withClient(apache, client => client.send(DELETE_TOPICS, 5, request));
+  await withClient(broker, client => client.send(DELETE_TOPICS, 5, request));
   await expect.poll(tierFiles).toEqual([]);
 });
 

@@ -25,7 +25,6 @@ test.each(PEERS)(
   'a mirror and a broker of $peer exclude each other, and that broker serves the promoted topics afterwards',
   async ({ launch, refusal }) => {
     const [older, current] = [await launch(), odradek()];
-    let program: BrokerLaunch = older;
     const east = await Site.start({ topics: { orders: 1 } });
     const folder = temporaryFolder('older-nodes');
     writeFileSync(join(folder.path, 'east.properties'), `bootstrap.servers=${east.cluster.bootstrapServers}`);
@@ -33,7 +32,7 @@ test.each(PEERS)(
       workDirectory: folder.path,
       nodes: [
         { id: 1, roles: ['broker'], launch: current },
-        { id: 2, roles: ['broker'], launch: { ...older, command: (...args) => program.command(...args) } },
+        { id: 2, roles: ['broker'], launch: older },
         { id: 3, roles: ['controller'], launch: current },
       ],
       properties: {
@@ -56,7 +55,7 @@ test.each(PEERS)(
     };
     const restartAs = async (next: BrokerLaunch): Promise<void> => {
       if (process.running) await process.stop();
-      program = next;
+      process.switchTo(next);
       await process.start();
     };
 

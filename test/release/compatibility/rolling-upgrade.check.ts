@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { Arena } from '../../support/traffic/arena.ts';
-import { replaceable } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
 import { writeTopic } from '../../support/kcat-records.ts';
@@ -19,15 +18,15 @@ test.each([
 ])(
   'three nodes of release $commit are $ways, one after another, under load',
   async ({ commit, ways }) => {
-    const program = replaceable(await releasedOdradek(commit), odradek());
+    const [release, current] = [await releasedOdradek(commit), odradek()];
     const arena = await Arena.start({
       clients: ['java', 'kafkajs'],
       strictCommits: true,
-      nodes: combinedNodes(program.launch),
+      nodes: combinedNodes(release),
     });
     try {
-      for (const _way of ways) {
-        program.replace();
+      for (const way of ways) {
+        arena.cluster.switchTo(way === 'upgraded' ? current : release);
         for (const { process } of arena.cluster.nodes) {
           await process.stop();
           await process.start();
@@ -46,11 +45,11 @@ test.each([
 test(
   'the records that release f678fee8 keeps for a replica without its oldest segment outlast the upgrade',
   async () => {
-    const program = replaceable(await releasedOdradek('f678fee8'), odradek());
+    const [release, current] = [await releasedOdradek('f678fee8'), odradek()];
     const folder = temporaryFolder('kept-range');
     const cluster = await ClusterProcess.create({
       workDirectory: folder.path,
-      nodes: combinedNodes(program.launch),
+      nodes: combinedNodes(release),
       properties: { 'log.retention.check.interval.ms': '200', 'log.initial.task.delay.ms': '200' },
     });
     onTestFinished(() => cluster.dispose().then(folder.remove));
@@ -74,7 +73,7 @@ test(
     for (const id of [2, 3])
       await expect.poll(() => readFileSync(pathOf(id, '.manifest.deleted'), 'utf8')).toContain('"keptEnd":1');
 
-    program.replace();
+    cluster.switchTo(current);
     for (const id of [1, 2, 3]) await restart(id);
     await tool('kafka-leader-election --election-type preferred --topic kept --partition 0');
     for (const id of [2, 3]) {

@@ -7,7 +7,8 @@ import { CREATE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/3
 import { DESCRIBE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
 import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
 import { createTopic } from '../../support/client-records.ts';
-import type { BrokerOptions, BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerProcess } from '../../support/broker-process.ts';
+import type { SingleNodeOptions } from '../../support/cluster-process.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { builtRelease, GATE_RELEASES } from '../../support/released-odradek.ts';
 import { runCommand } from '../../support/run-command.ts';
@@ -23,7 +24,7 @@ const PATIENCE_MS = 90_000;
 const ANY = 1;
 
 /** The listener PLAINTEXT is the administrator's. Users log in at `loginPort`. */
-async function securedOptions(loginPort: number, snapshotBytes: number): Promise<Partial<BrokerOptions>> {
+async function securedOptions(loginPort: number, snapshotBytes: number): Promise<Partial<SingleNodeOptions>> {
   const [port, controllerPort] = [await freePort(), await freePort()];
   const listeners = `PLAINTEXT://127.0.0.1:${port},USERS://127.0.0.1:${loginPort}`;
   const properties = {

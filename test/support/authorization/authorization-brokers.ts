@@ -13,8 +13,9 @@ import { READ_SHARE_GROUP_STATE_SUMMARY } from '../../../src/common/protocol/mes
 import type { Api } from '../../../src/common/protocol/api.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import { errorCodes } from '../wire/sample-request.ts';
-import { type BrokerLaunch, BrokerProcess } from '../broker-process.ts';
+import type { BrokerLaunch, BrokerProcess } from '../broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../broker-target.ts';
+import { ClusterProcess } from '../cluster-process.ts';
 import { freePort } from '../free-ports.ts';
 import type { WireClient } from '../wire/wire-client.ts';
 import type { Acl } from './acl-for.ts';
@@ -98,7 +99,7 @@ export async function createBroker(
   // Java's second compiler costs more time than it saves in a life so short.
   const env = { ...process.env, JDK_JAVA_OPTIONS: '-XX:TieredStopAtLevel=1' };
   const command: BrokerLaunch['command'] = (...args) => ({ ...launch.command(...args), env });
-  const broker = await BrokerProcess.create(
+  const broker = await ClusterProcess.createSingle(
     { ...launch, command },
     {
       workDirectory,

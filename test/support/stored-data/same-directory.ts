@@ -1,6 +1,7 @@
 import { onTestFinished } from 'vitest';
-import { type BrokerLaunch, type BrokerOptions, BrokerProcess } from '../broker-process.ts';
+import type { BrokerLaunch, BrokerProcess } from '../broker-process.ts';
 import { temporaryFolder } from '../broker-target.ts';
+import { ClusterProcess, type SingleNodeOptions } from '../cluster-process.ts';
 import { freePort } from '../free-ports.ts';
 import { odradek } from '../odradek-process.ts';
 import { releasedOdradek } from '../released-odradek.ts';
@@ -11,7 +12,7 @@ import { releasedOdradek } from '../released-odradek.ts';
  */
 export async function onSameDirectory(
   commit: string,
-  options: Partial<BrokerOptions>,
+  options: Partial<SingleNodeOptions>,
 ): Promise<{ released: BrokerProcess; current: BrokerProcess }> {
   const folder = temporaryFolder('released');
   const brokers: BrokerProcess[] = [];
@@ -26,7 +27,7 @@ export async function onSameDirectory(
   };
   const create = async (launch: BrokerLaunch) => {
     const workDirectory = `${folder.path}/${launch.name}`;
-    brokers.push(await BrokerProcess.create(launch, { workDirectory, ...shared, ...options }));
+    brokers.push(await ClusterProcess.createSingle(launch, { workDirectory, ...shared, ...options }));
     return brokers.at(-1)!;
   };
   return { released: await create(await releasedOdradek(commit)), current: await create(odradek()) };

@@ -2,11 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { targetName, temporaryFolder } from '../broker-target.ts';
 import { compileJava, JAVA_FLAGS } from '../client-tools.ts';
-import type { ClusterProcess } from '../cluster-process.ts';
+import { ClusterProcess } from '../cluster-process.ts';
 import { createTopic } from '../cluster-process-admin.ts';
 import type { LateBytesProxy } from '../late-bytes-proxy.ts';
 import { type RunningCommand, startCommand } from '../run-command.ts';
-import { createTransactionalCluster } from '../transactional-cluster.ts';
+import { transactionalCluster } from '../transactional-cluster.ts';
 import { BankLedger, type PartitionEnds } from './bank-ledger.ts';
 
 const TOPICS = 6;
@@ -65,10 +65,11 @@ export class Bank {
   static async open(options: BankOptions): Promise<Bank> {
     const { brokers, proxy } = options;
     const folder = temporaryFolder('bank');
-    const cluster = await createTransactionalCluster(brokers, folder.path, at => {
+    const clusterOptions = await transactionalCluster(brokers, folder.path, at => {
       const port = proxy?.ports[at];
       return port === undefined ? {} : { 'advertised.listeners': `PLAINTEXT://127.0.0.1:${port}` };
     });
+    const cluster = await ClusterProcess.create(clusterOptions);
     const bank = new Bank(options, cluster, folder.remove);
     try {
       await proxy?.start(cluster.nodes.map(({ process }) => process.port));

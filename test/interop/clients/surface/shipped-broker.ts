@@ -1,10 +1,9 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { answersMetadata } from '../../../support/broker-process.ts';
 import { launchOf, targetName, temporaryFolder } from '../../../support/broker-target.ts';
+import { ClusterProcess, type NodeOptions } from '../../../support/cluster-process.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { projectRoot } from '../../../support/project.ts';
-import { type ServerCommand, ServerProcess } from '../../../support/server-process.ts';
 
 const CLUSTER_ID = 'c2hpcHBlZC1jb25maWd1cg';
 
@@ -45,48 +44,40 @@ export async function startShipped(which: 'server.properties' | 'cluster'): Prom
   );
   const folder = temporaryFolder('shipped');
   const launch = await launchOf(targetName());
-  const nodes: ShippedNode[] = [];
+  const more = alone && launch.name !== 'odradek' ? APACHE_KAFKA_ALONE : '';
+  const nodes = files.map((file, i): NodeOptions => {
+    const dataDirectory = join(folder.path, `data-${i + 1}`);
+    const placed = readFileSync(join(projectRoot, 'config', file), 'utf8')
+      .replaceAll(/(?<=localhost:)\d+/g, port => `${portOf.get(port)}`)
+      .replace(/(?<=^log\.dirs=).*/m, dataDirectory);
+    const configText = placed + NO_WAITING + more;
+    return {
+      id: i + 1,
+      roles: ['broker', 'controller'],
+      launch,
+      port: ports[2 * i]!,
+      dataDirectory,
+      configText,
+    };
+  });
+  let cluster: ClusterProcess | undefined;
   const dispose = async () => {
-    await Promise.all(nodes.map(node => node.dispose()));
+    await cluster?.dispose();
     folder.remove();
   };
   try {
-    for (const [i, file] of files.entries()) {
-      const shipped = readFileSync(join(projectRoot, 'config', file), 'utf8');
-      const placed = shipped
-        .replaceAll(/(?<=localhost:)\d+/g, port => `${portOf.get(port)}`)
-        .replace(/(?<=^log\.dirs=).*/m, join(folder.path, `data-${i + 1}`));
-      const config = join(folder.path, `server-${i + 1}.properties`);
-      const more = alone && launch.name !== 'odradek' ? APACHE_KAFKA_ALONE : '';
-      writeFileSync(config, placed + NO_WAITING + more);
-      await launch.format(config, CLUSTER_ID, alone ? ['--standalone'] : []);
-      const command = launch.command(config, folder.path);
-      nodes.push(new ShippedNode(join(folder.path, `node-${i + 1}.log`), ports[2 * i]!, command));
-    }
-    await Promise.all(nodes.map(node => node.start()));
+    const formatArguments = alone ? ['--standalone'] : [];
+    cluster = await ClusterProcess.create({
+      workDirectory: folder.path,
+      nodes,
+      clusterId: CLUSTER_ID,
+      formatArguments,
+    });
+    await cluster.start();
   } catch (error) {
     await dispose();
     throw error;
   }
   const bootstrap = files.map((_, i) => `localhost:${ports[2 * i]}`).join(',');
   return { bootstrap, count: files.length, dispose };
-}
-
-class ShippedNode extends ServerProcess {
-  private readonly port: number;
-  private readonly serverCommand: ServerCommand;
-
-  constructor(logFile: string, port: number, command: ServerCommand) {
-    super('a broker of the shipped configuration', logFile);
-    this.port = port;
-    this.serverCommand = command;
-  }
-
-  protected command(): ServerCommand {
-    return this.serverCommand;
-  }
-
-  protected isReady(): Promise<boolean> {
-    return answersMetadata(this.port, 1_000);
-  }
 }
