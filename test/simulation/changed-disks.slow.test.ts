@@ -30,7 +30,7 @@ interface Setup {
 }
 
 /** Broker 2 has stopped, so broker 1 has the last replicas in sync. Its disks change while it is stopped. */
-class Site {
+class StoppedPair {
   readonly world: World;
 
   private constructor({
@@ -55,13 +55,13 @@ class Site {
     new Probe(this.world, new History(() => this.world.nowMs));
   }
 
-  static async begin(setup: Setup = {}): Promise<Site> {
+  static async begin(setup: Setup = {}): Promise<StoppedPair> {
     await prepareCodecs();
-    const site = new Site(setup);
-    const { world } = site;
+    const pair = new StoppedPair(setup);
+    const { world } = pair;
     for (const node of world.nodes) world.start(node);
-    await site.until(() => world.lack() === undefined);
-    if (setup.hasElr === false) await site.switchElrOff();
+    await pair.until(() => world.lack() === undefined);
+    if (setup.hasElr === false) await pair.switchElrOff();
     const topics = REPLICAS.map((brokerIds, index) => ({
       name: `t${index}`,
       numPartitions: -1,
@@ -69,13 +69,13 @@ class Site {
       assignments: [{ partitionIndex: 0, brokerIds }],
       configs: [],
     }));
-    void site.controller.createTopics({ topics, timeoutMs: 10_000, validateOnly: false });
-    await site.until(() => site.isLed(0, 1, 2));
-    for (let count = 0; count < RECORDS; count++) for (const index of [0, 2]) await site.write(index);
-    await site.stop(2);
-    site.act(() => site.replica(0)!.deleteRecordsOnLeader(DELETED));
-    await site.pass(100);
-    return site;
+    void pair.controller.createTopics({ topics, timeoutMs: 10_000, validateOnly: false });
+    await pair.until(() => pair.isLed(0, 1, 2));
+    for (let count = 0; count < RECORDS; count++) for (const index of [0, 2]) await pair.write(index);
+    await pair.stop(2);
+    pair.act(() => pair.replica(0)!.deleteRecordsOnLeader(DELETED));
+    await pair.pass(100);
+    return pair;
   }
 
   get controller() {
@@ -209,27 +209,27 @@ class Site {
 const FOLDERS = /\/t\d-0\//;
 
 /** Each changes the disk `/a` of the stopped broker, and returns its new `log.dirs`. */
-const CHANGES: Record<string, (site: Site) => string> = {
+const CHANGES: Record<string, (pair: StoppedPair) => string> = {
   'an empty disk is added': () => '/a,/b',
-  'the folders are copied to a disk that replaces the old one': site => {
-    site.replace('/a', '/b', FOLDERS);
+  'the folders are copied to a disk that replaces the old one': pair => {
+    pair.replace('/a', '/b', FOLDERS);
     return '/b';
   },
-  'the folders are copied to a new disk at the same path': site => {
-    site.replace('/a', '/a', FOLDERS);
+  'the folders are copied to a new disk at the same path': pair => {
+    pair.replace('/a', '/a', FOLDERS);
     return '/a';
   },
-  'all but meta.properties is copied': site => {
-    site.replace('/a', '/b', /^(?!.*meta\.properties)/);
+  'all but meta.properties is copied': pair => {
+    pair.replace('/a', '/b', /^(?!.*meta\.properties)/);
     return '/b';
   },
-  'all but the hidden files is copied': site => {
-    site.replace('/a', '/b', /^(?!.*\/\.)/);
+  'all but the hidden files is copied': pair => {
+    pair.replace('/a', '/b', /^(?!.*\/\.)/);
     return '/b';
   },
-  'one folder moves to an added disk': site => {
-    site.copy('/a', '/b', /\/t0-0\//);
-    site.storage.removeTreeSync('/a/t0-0');
+  'one folder moves to an added disk': pair => {
+    pair.copy('/a', '/b', /\/t0-0\//);
+    pair.storage.removeTreeSync('/a/t0-0');
     return '/a,/b';
   },
 };
@@ -242,42 +242,42 @@ describe('the last replicas in sync lead at once, with their records,', { timeou
     ['below min.insync.replicas', { minInsyncReplicas: 2 }],
   ])('%s,', (_, setup) => {
     test.each(Object.keys(CHANGES))('after %s', async change => {
-      const site = await Site.begin(setup);
-      await site.stop();
-      await site.start(CHANGES[change]!(site));
-      await site.expectWhole();
+      const pair = await StoppedPair.begin(setup);
+      await pair.stop();
+      await pair.start(CHANGES[change]!(pair));
+      await pair.expectWhole();
     });
   });
 
   test('after the disk with the metadata log is replaced, and the folders are copied', async () => {
-    const site = await Site.begin({ logDirs: ['/a', '/b'], metadataLogDir: '/a' });
-    await site.stop();
-    site.replace('/a', '/a', FOLDERS);
-    await site.start('/a,/b');
-    await site.expectWhole();
+    const pair = await StoppedPair.begin({ logDirs: ['/a', '/b'], metadataLogDir: '/a' });
+    await pair.stop();
+    pair.replace('/a', '/a', FOLDERS);
+    await pair.start('/a,/b');
+    await pair.expectWhole();
   });
 
   test('after they have moved online, and their old disk is removed', async () => {
-    const site = await Site.begin({ logDirs: ['/a', '/b'] });
-    for (const index of REPLICAS.keys()) await site.moveOnline(index, '/b');
-    await site.stop();
-    await site.start('/b');
-    await site.expectWhole();
+    const pair = await StoppedPair.begin({ logDirs: ['/a', '/b'] });
+    for (const index of REPLICAS.keys()) await pair.moveOnline(index, '/b');
+    await pair.stop();
+    await pair.start('/b');
+    await pair.expectWhole();
   });
 
   test('and deleted records stay deleted if the broker is killed right after the move', async () => {
-    const site = await Site.begin();
-    await site.stop();
-    site.replace('/a', '/b', FOLDERS);
-    await site.start('/b');
-    site.world.kill(site.world.node(1));
-    await site.start('/b');
-    expect(site.bounds(0)[0]).toBe(DELETED);
+    const pair = await StoppedPair.begin();
+    await pair.stop();
+    pair.replace('/a', '/b', FOLDERS);
+    await pair.start('/b');
+    pair.world.kill(pair.world.node(1));
+    await pair.start('/b');
+    expect(pair.bounds(0)[0]).toBe(DELETED);
   });
 
   test('and also if it was killed before the move', async () => {
-    const site = await Site.begin();
-    const { replicaManager } = site.world.node(1).server!.services!;
+    const pair = await StoppedPair.begin();
+    const { replicaManager } = pair.world.node(1).server!.services!;
     const entries = ['t0', 't2'].map(topic => ({
       topicPartition: { topic, partition: 0 },
       offset: DELETED + 1,
@@ -286,103 +286,103 @@ describe('the last replicas in sync lead at once, with their records,', { timeou
     const onAnswer = () => {
       isAnswered = true;
     };
-    site.act(() => replicaManager.deleteRecords(entries, 5_000, onAnswer));
-    await site.until(() => isAnswered);
-    site.world.kill(site.world.node(1));
-    site.replace('/a', '/b', FOLDERS);
-    await site.start('/b');
-    expect([site.bounds(0)[0], site.bounds(2)[0]]).toEqual([DELETED + 1, DELETED + 1]);
+    pair.act(() => replicaManager.deleteRecords(entries, 5_000, onAnswer));
+    await pair.until(() => isAnswered);
+    pair.world.kill(pair.world.node(1));
+    pair.replace('/a', '/b', FOLDERS);
+    await pair.start('/b');
+    expect([pair.bounds(0)[0], pair.bounds(2)[0]]).toEqual([DELETED + 1, DELETED + 1]);
   });
 });
 
 describe('a replica that may lack records is not elected as complete', { timeout: 120_000 }, () => {
-  async function spread(): Promise<Site> {
-    const site = await Site.begin({ logDirs: ['/a', '/b'], minInsyncReplicas: 2 });
-    for (const index of REPLICAS.keys()) await site.moveOnline(index, index === 0 ? '/a' : '/b');
-    await site.pass(1_000);
-    return site;
+  async function spread(): Promise<StoppedPair> {
+    const pair = await StoppedPair.begin({ logDirs: ['/a', '/b'], minInsyncReplicas: 2 });
+    for (const index of REPLICAS.keys()) await pair.moveOnline(index, index === 0 ? '/a' : '/b');
+    await pair.pass(1_000);
+    return pair;
   }
 
   /** Only the other partitions get a leader. When broker 2 returns, it leads the first one with all records. */
-  async function expectWaitForBroker2(site: Site): Promise<void> {
-    await site.pass(40_000);
-    expect(site.leaders).toEqual([-1, 1, 1]);
-    site.world.start(site.world.node(2));
-    await site.until(() => site.replica(0)!.log!.highWatermark === RECORDS);
-    expect([site.leaders[0], site.controller.activity.uncleanElections]).toEqual([2, 0]);
+  async function expectWaitForBroker2(pair: StoppedPair): Promise<void> {
+    await pair.pass(40_000);
+    expect(pair.leaders).toEqual([-1, 1, 1]);
+    pair.world.start(pair.world.node(2));
+    await pair.until(() => pair.replica(0)!.log!.highWatermark === RECORDS);
+    expect([pair.leaders[0], pair.controller.activity.uncleanElections]).toEqual([2, 0]);
   }
 
-  test.each<[string, string, (site: Site) => void]>([
-    ['its disk is replaced by an empty one', '/a,/b', site => site.storage.removeTreeSync('/a')],
+  test.each<[string, string, (pair: StoppedPair) => void]>([
+    ['its disk is replaced by an empty one', '/a,/b', pair => pair.storage.removeTreeSync('/a')],
     ['its disk is removed', '/b', () => {}],
-    ['its folder is removed', '/a,/b', site => site.storage.removeTreeSync('/a/t0-0')],
-    ['its segment is not copied', '/b,/c', site => site.replace('/a', '/c', /t0-0\/partition\.metadata/)],
+    ['its folder is removed', '/a,/b', pair => pair.storage.removeTreeSync('/a/t0-0')],
+    ['its segment is not copied', '/b,/c', pair => pair.replace('/a', '/c', /t0-0\/partition\.metadata/)],
   ])('if %s', async (_, logDirs, change) => {
-    const site = await spread();
-    await site.stop();
-    change(site);
-    await site.startWithLoss(logDirs);
-    await expectWaitForBroker2(site);
+    const pair = await spread();
+    await pair.stop();
+    change(pair);
+    await pair.startWithLoss(logDirs);
+    await expectWaitForBroker2(pair);
   });
 
   test.each(['/a,/b', '/b'])('if its disk has failed, and the next start has %s', async logDirs => {
-    const site = await spread();
-    site.act(() => localLogOf(site.replica(0)!.log!).dir.fail(new Error('EIO')));
-    await site.until(() => site.leaders[0] === -1);
-    await site.stop();
-    site.storage.removeTreeSync('/a');
-    await site.startWithLoss(logDirs);
-    await expectWaitForBroker2(site);
+    const pair = await spread();
+    pair.act(() => localLogOf(pair.replica(0)!.log!).dir.fail(new Error('EIO')));
+    await pair.until(() => pair.leaders[0] === -1);
+    await pair.stop();
+    pair.storage.removeTreeSync('/a');
+    await pair.startWithLoss(logDirs);
+    await expectWaitForBroker2(pair);
   });
 
   test('without the ELR, also after a restart; it follows when the other replica is elected', async () => {
-    const site = await Site.begin({ hasElr: false, lossAllowed: true });
-    await site.stop();
-    await site.startWithLoss('/b');
-    await site.stop();
-    await site.start('/b');
-    site.world.start(site.world.node(2));
-    await site.pass(40_000);
-    expect(site.leaders).toEqual([-1, -1, 1]);
+    const pair = await StoppedPair.begin({ hasElr: false, lossAllowed: true });
+    await pair.stop();
+    await pair.startWithLoss('/b');
+    await pair.stop();
+    await pair.start('/b');
+    pair.world.start(pair.world.node(2));
+    await pair.pass(40_000);
+    expect(pair.leaders).toEqual([-1, -1, 1]);
     const topicPartitions = [{ topic: 't0', partitions: [0] }];
-    void site.controller.electLeaders({ electionType: 1, topicPartitions, timeoutMs: 10_000 });
-    await site.until(() => site.replica(0)!.registration.isr.length === 2);
-    expect(site.replica(0)!.log!.logEndOffset).toBe(RECORDS);
+    void pair.controller.electLeaders({ electionType: 1, topicPartitions, timeoutMs: 10_000 });
+    await pair.until(() => pair.replica(0)!.registration.isr.length === 2);
+    expect(pair.replica(0)!.log!.logEndOffset).toBe(RECORDS);
   });
 
   test('if its folder is a copy from an earlier stop', async () => {
-    const site = await Site.begin();
-    await site.stop();
-    site.copy('/a', '/b', FOLDERS);
-    await site.start('/a');
-    await site.until(() => site.isLed(0));
-    await site.write(0);
-    await site.stop();
-    await site.startWithLoss('/b');
-    await site.pass(10_000);
-    expect(site.leaders).toEqual([-1, 1, 1]);
+    const pair = await StoppedPair.begin();
+    await pair.stop();
+    pair.copy('/a', '/b', FOLDERS);
+    await pair.start('/a');
+    await pair.until(() => pair.isLed(0));
+    await pair.write(0);
+    await pair.stop();
+    await pair.startWithLoss('/b');
+    await pair.pass(10_000);
+    expect(pair.leaders).toEqual([-1, 1, 1]);
   });
 
   test('if the broker was killed before its folder moved; it leads when the logs are compared', async () => {
-    const site = await Site.begin();
-    await site.stop();
-    await site.start('/a');
-    await site.until(() => site.isLed(0, 1, 2));
-    site.world.kill(site.world.node(1));
-    site.replace('/a', '/b', FOLDERS);
-    await site.start('/b');
-    await site.pass(10_000);
-    expect(site.leaders).toEqual([-1, -1, 1]);
-    site.world.start(site.world.node(2));
-    await site.until(() => site.isLed(0, 1, 2), 2_000);
-    expect(site.bounds(2)).toEqual([0, RECORDS]);
+    const pair = await StoppedPair.begin();
+    await pair.stop();
+    await pair.start('/a');
+    await pair.until(() => pair.isLed(0, 1, 2));
+    pair.world.kill(pair.world.node(1));
+    pair.replace('/a', '/b', FOLDERS);
+    await pair.start('/b');
+    await pair.pass(10_000);
+    expect(pair.leaders).toEqual([-1, -1, 1]);
+    pair.world.start(pair.world.node(2));
+    await pair.until(() => pair.isLed(0, 1, 2), 2_000);
+    expect(pair.bounds(2)).toEqual([0, RECORDS]);
   });
 
   test('and an only replica on an empty disk counts as an unclean election', async () => {
-    const site = await Site.begin();
-    await site.stop();
-    await site.startWithLoss('/b');
-    await site.pass(40_000);
-    expect([site.leaders, site.controller.activity.uncleanElections]).toEqual([[-1, -1, 1], 1]);
+    const pair = await StoppedPair.begin();
+    await pair.stop();
+    await pair.startWithLoss('/b');
+    await pair.pass(40_000);
+    expect([pair.leaders, pair.controller.activity.uncleanElections]).toEqual([[-1, -1, 1], 1]);
   });
 });

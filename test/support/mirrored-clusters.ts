@@ -15,7 +15,7 @@ import { runTool } from './tool-runner.ts';
 export const PATIENCE = { timeout: 45_000, interval: 100 };
 
 /** A cluster in this process with its clients. All end with the test. */
-export class Site {
+export class ClusterWithClients {
   readonly cluster: Cluster;
   readonly client: ClusterClient;
   readonly kafka: Kafka;
@@ -33,14 +33,14 @@ export class Site {
     });
   }
 
-  static async start(options: ClusterOptions = {}): Promise<Site> {
+  static async start(options: ClusterOptions = {}): Promise<ClusterWithClients> {
     const logger = new MemoryLogger();
-    const site = new Site(await createCluster({ brokers: 1, logger, ...options }), logger);
+    const started = new ClusterWithClients(await createCluster({ brokers: 1, logger, ...options }), logger);
     onTestFinished(async () => {
-      site.client.close();
-      await site.cluster.close();
+      started.client.close();
+      await started.cluster.close();
     });
-    return site;
+    return started;
   }
 
   /** Runs a command of `odradek` against this cluster. */
@@ -89,10 +89,7 @@ export class Site {
 }
 
 /** Starts a cluster whose brokers have the file of a mirror `east` with `properties`. It does not create the mirror. */
-export async function startTarget(
-  properties: Readonly<Record<string, string>>,
-  options: ClusterOptions = {},
-) {
+export async function startWest(properties: Readonly<Record<string, string>>, options: ClusterOptions = {}) {
   const directory = mkdtempSync(join(tmpdir(), 'odradek-mirrors-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const file = join(directory, 'east.properties');
@@ -103,11 +100,14 @@ export async function startTarget(
       .join(''),
   );
   const own = { 'odradek.mirror.directory': directory, 'odradek.mirror.interval.ms': 200 };
-  return { west: await Site.start({ ...options, properties: { ...own, ...options.properties } }), file };
+  return {
+    west: await ClusterWithClients.start({ ...options, properties: { ...own, ...options.properties } }),
+    file,
+  };
 }
 
 /** Two clusters: `west` can mirror `east`. */
-export async function startSites(source: ClusterOptions = {}, target: ClusterOptions = {}) {
-  const east = await Site.start(source);
-  return { east, ...(await startTarget(east.cluster.clientSettings().java, target)) };
+export async function startEastAndWest(source: ClusterOptions = {}, target: ClusterOptions = {}) {
+  const east = await ClusterWithClients.start(source);
+  return { east, ...(await startWest(east.cluster.clientSettings().java, target)) };
 }

@@ -7,7 +7,7 @@ import { committedOffsets, createTopic } from '../../support/cluster-process-adm
 import { readTopic } from '../../support/kcat-records.ts';
 import { KeyedTopic } from './keyed-topic.ts';
 import { MirroredSource } from './mirrored-source.ts';
-import { MONTH_MS, PATIENCE_MS, type Site } from './site.ts';
+import { MONTH_MS, PATIENCE_MS, type Fleet } from './fleet.ts';
 
 const RECORDS_PER_SECOND = 2;
 const TRANSACTION_PAUSE_MS = 1_000;
@@ -41,15 +41,15 @@ export class Applications {
   readonly deletedTopics: string[] = [];
   /** Set by {@link startMirror}. */
   source: MirroredSource | undefined;
-  private readonly site: Site;
+  private readonly fleet: Fleet;
   private generation = 0;
   private traffic: Traffic | undefined;
   private ledger: Ledger | undefined;
   private isWriting = true;
   private writers: Promise<unknown> = Promise.resolve();
 
-  constructor(site: Site) {
-    this.site = site;
+  constructor(fleet: Fleet) {
+    this.fleet = fleet;
     this.table = this.newTopic('table');
     this.changing = this.newTopic('changing');
     this.queue = this.newTopic('queue');
@@ -67,12 +67,12 @@ export class Applications {
 
   /** Returns the ledger of a topic that is about to be created. */
   newTopic(name: string): KeyedTopic {
-    return new KeyedTopic(name, this.generation++, () => this.site.bootstrap);
+    return new KeyedTopic(name, this.generation++, () => this.fleet.bootstrap);
   }
 
   /** Creates the topics, and returns when every client has written. */
   async start(soloBroker: number): Promise<void> {
-    const { cluster } = this.site;
+    const { cluster } = this.fleet;
     const create = (name: string, assignments: number[][], configs: Record<string, string> = {}) =>
       createTopic(cluster, { name, partitions: assignments.length, assignments, configs });
     await create(Traffic.topicOf('franz-go'), SPREAD);
@@ -90,7 +90,7 @@ export class Applications {
 
   /** Adds two topics of another cluster. A mirror needs the current version on all nodes. */
   async startMirror(): Promise<void> {
-    this.source = await MirroredSource.start(this.site);
+    this.source = await MirroredSource.start(this.fleet);
     await this.source.createMirror();
     this.startWriters(this.source.topics);
   }
@@ -114,8 +114,8 @@ export class Applications {
   /** After all writes have ended: reads everything from the present leaders, and compares it with the ledger. */
   async problems(): Promise<string[]> {
     const [{ history, group, topic }, ledger] = [this.traffic!, this.ledger!];
-    const committed = await this.site.cluster.eventually(`the offsets of ${group}`, PATIENCE_MS, () =>
-      committedOffsets(this.site.cluster, group, topic, PARTITIONS),
+    const committed = await this.fleet.cluster.eventually(`the offsets of ${group}`, PATIENCE_MS, () =>
+      committedOffsets(this.fleet.cluster, group, topic, PARTITIONS),
     );
     const found = await Promise.all([
       this.plainLogs().then(logs => problemsIn(history, logs)),
@@ -150,7 +150,7 @@ export class Applications {
 
   private async plainLogs() {
     const logs = Array.from({ length: PARTITIONS }, () => ({ values: [] as string[], batchOf: () => '' }));
-    for (const { partition, offset, value } of await readTopic(this.site.bootstrap, this.traffic!.topic))
+    for (const { partition, offset, value } of await readTopic(this.fleet.bootstrap, this.traffic!.topic))
       logs[partition]!.values[offset] = value!;
     return logs;
   }

@@ -18,7 +18,7 @@ import { LEDGER_TOPIC } from '../../support/traffic/ledger.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
 import { COMPACT } from './applications.ts';
 import { type Scene, shuffled } from './scene.ts';
-import type { Site } from './site.ts';
+import type { Fleet } from './fleet.ts';
 
 /** The routine events that an operator causes through the cluster's APIs. Most return before they take effect. */
 export const CHORES = {
@@ -47,9 +47,9 @@ export const CHORES = {
   },
 
   /** Half of these moves are cancelled or reversed at once. */
-  async moveBetweenDisks({ site, random, note }) {
-    await site.admin('a move between disks', async client => {
-      const broker = site.addressOf(random.pick(site.responsive));
+  async moveBetweenDisks({ fleet, random, note }) {
+    await fleet.admin('a move between disks', async client => {
+      const broker = fleet.addressOf(random.pick(fleet.responsive));
       const disks = (await describeLogDirs(client, broker)).filter(({ isCordoned }) => !isCordoned);
       const [from, to] = shuffled(random, disks);
       if (from === undefined || to === undefined) throw new Error(`broker ${broker.id} has one disk`);
@@ -63,15 +63,15 @@ export const CHORES = {
     });
   },
 
-  async electLeaders({ site }) {
-    await site.admin('an election', client => electLeaders(client, ElectionType.PREFERRED, undefined));
+  async electLeaders({ fleet }) {
+    await fleet.admin('an election', client => electLeaders(client, ElectionType.PREFERRED, undefined));
   },
 
-  async changeCleanupPolicy({ site, applications, random, note }) {
+  async changeCleanupPolicy({ fleet, applications, random, note }) {
     for (const topic of [applications.changing.name, LEDGER_TOPIC]) {
       const policy = random.pick(['delete', 'compact', 'compact', 'compact,delete']);
       note(`${topic}: ${policy}`);
-      await configureTopic(site, topic, { 'cleanup.policy': policy });
+      await configureTopic(fleet, topic, { 'cleanup.policy': policy });
     }
   },
 
@@ -79,9 +79,9 @@ export const CHORES = {
     await Promise.all([table, changing, solo].map(topic => topic.deleteKeys(random.fork(topic.name))));
   },
 
-  deleteRecords: ({ site, applications: { queue } }) =>
+  deleteRecords: ({ fleet, applications: { queue } }) =>
     queue.deleteRecords(offset =>
-      site.admin(`the deletion of the records below ${offset}`, async client => {
+      fleet.admin(`the deletion of the records below ${offset}`, async client => {
         const [result] = (
           await deleteRecords(client, [{ topic: queue.name, partition: 0, offset }])
         ).values();
@@ -95,27 +95,27 @@ export const CHORES = {
 
   /** Deletes a topic. In half of the cases the name is used again at once. */
   async deleteTopic(scene) {
-    const { site, applications, random, note } = scene;
+    const { fleet, applications, random, note } = scene;
     const { passing } = applications;
     if (passing.size === 0) await createPassingTopics(scene);
     const topic = random.pick([...passing.values()]);
     passing.delete(topic.name);
     note(topic.tracer);
-    const found = await site.admin(`the id of ${topic.name}`, async client => {
+    const found = await fleet.admin(`the id of ${topic.name}`, async client => {
       const state = (await listTopics(client)).find(({ name }) => name === topic.name);
       if (state === undefined) throw new Error('the topic is unknown');
       return state;
     });
     // A deletion by name that arrives late could strike the next topic with this name.
-    await site.admin(`the deletion of ${topic.name}`, client =>
+    await fleet.admin(`the deletion of ${topic.name}`, client =>
       deleteTopicById(client, found).catch(error => {
         if (error.code !== Errors.UNKNOWN_TOPIC_ID) throw error;
       }),
     );
     applications.deletedTopics.push(topic.tracer);
-    await site.admin(`the end of ${topic.name} on all brokers`, async client => {
-      for (const id of site.responsive) {
-        const topics = await listTopics(client, site.addressOf(id));
+    await fleet.admin(`the end of ${topic.name} on all brokers`, async client => {
+      for (const id of fleet.responsive) {
+        const topics = await listTopics(client, fleet.addressOf(id));
         if (topics.some(each => each.id === found.id)) throw new Error(`broker ${id} still has it`);
       }
     });
@@ -126,11 +126,11 @@ export const CHORES = {
   createTopics: createPassingTopics,
 
   /** Returns when each broker that runs presents its new certificate. */
-  async renewCertificates({ site }) {
-    const renewed = new Map([...site.machines.keys()].map(id => [id, site.renewCertificate(id)]));
-    await site.admin('the use of the new certificates', async () => {
-      for (const id of site.responsive) {
-        if ((await fingerprintAt(site, id)) !== new X509Certificate(renewed.get(id)!).fingerprint256)
+  async renewCertificates({ fleet }) {
+    const renewed = new Map([...fleet.machines.keys()].map(id => [id, fleet.renewCertificate(id)]));
+    await fleet.admin('the use of the new certificates', async () => {
+      for (const id of fleet.responsive) {
+        if ((await fingerprintAt(fleet, id)) !== new X509Certificate(renewed.get(id)!).fingerprint256)
           throw new Error(`broker ${id} presents the old one`);
       }
     });
@@ -142,11 +142,11 @@ export function nameOf({ topic, partition }: { topic: string; partition: number 
 }
 
 export function configureTopic(
-  site: Site,
+  fleet: Fleet,
   topic: string,
   configs: Record<string, string | null>,
 ): Promise<void> {
-  return site.admin(`${JSON.stringify(configs)} for ${topic}`, client =>
+  return fleet.admin(`${JSON.stringify(configs)} for ${topic}`, client =>
     alterConfigs(client, ConfigType.topic, topic, new Map(Object.entries(configs))).catch(error => {
       if (error.code !== Errors.UNKNOWN_TOPIC_OR_PARTITION) throw error;
     }),
@@ -157,18 +157,18 @@ async function createPassingTopics(scene: Scene): Promise<void> {
   for (const name of scene.applications.freeNames.splice(0)) await createPassingTopic(scene, name);
 }
 
-async function createPassingTopic({ site, applications, random, note }: Scene, name: string): Promise<void> {
+async function createPassingTopic({ fleet, applications, random, note }: Scene, name: string): Promise<void> {
   const topic = applications.newTopic(name);
-  await site.placing(async members => {
+  await fleet.placing(async members => {
     const assignments = [0, 1].map(() => shuffled(random, members).slice(0, 3));
     note(`${topic.tracer} on ${assignments.join(' and ')}`);
     const configs = random.chance(0.5) ? COMPACT : {};
-    await createTopic(site.cluster, { name, partitions: assignments.length, assignments, configs });
+    await createTopic(fleet.cluster, { name, partitions: assignments.length, assignments, configs });
   });
   // librdkafka fails its records if one broker knows the new topic, and the next one that it asks does not yet.
-  await site.admin(`the start of ${name} on all brokers`, async client => {
-    for (const id of site.responsive) {
-      const topics = await listTopics(client, site.addressOf(id));
+  await fleet.admin(`the start of ${name} on all brokers`, async client => {
+    for (const id of fleet.responsive) {
+      const topics = await listTopics(client, fleet.addressOf(id));
       if (!topics.some(each => each.name === name)) throw new Error(`broker ${id} does not have it yet`);
     }
   });
@@ -177,8 +177,8 @@ async function createPassingTopic({ site, applications, random, note }: Scene, n
 }
 
 /** All partitions with several replicas, including those of the internal topics. */
-async function movablePartitions({ site, applications }: Scene): Promise<PartitionDescription[]> {
-  const partitions = (await site.partitions()).filter(({ topic }) => topic !== applications.solo.name);
+async function movablePartitions({ fleet, applications }: Scene): Promise<PartitionDescription[]> {
+  const partitions = (await fleet.partitions()).filter(({ topic }) => topic !== applications.solo.name);
   return partitions.sort((a, b) => nameOf(a).localeCompare(nameOf(b)));
 }
 
@@ -188,11 +188,11 @@ async function somePartitions(scene: Scene): Promise<PartitionDescription[]> {
 
 /** Gives each partition `factor` random replicas, also on a broker that is down. `null` cancels the reassignments. */
 function reassign(
-  { site, random, note }: Scene,
+  { fleet, random, note }: Scene,
   partitions: readonly PartitionDescription[],
   factor: number | null,
 ): Promise<void> {
-  return site.placing(members => {
+  return fleet.placing(members => {
     const targets = partitions.map(({ topic, partition }) => ({
       topic,
       partition,
@@ -200,7 +200,7 @@ function reassign(
     }));
     note(targets.map(each => `${nameOf(each)} to ${each.replicas}`).join('; '));
     const harmless: number[] = [Errors.NO_REASSIGNMENT_IN_PROGRESS, Errors.UNKNOWN_TOPIC_OR_PARTITION];
-    return site.admin('a reassignment', async client => {
+    return fleet.admin('a reassignment', async client => {
       for (const refusal of (await alterReassignments(client, targets)).values())
         if (!harmless.includes(refusal.code)) throw refusal;
     });
@@ -215,7 +215,7 @@ async function whileThrottled(
   const partitions = await somePartitions(scene);
   const throttle = async (replicas: string | null) => {
     for (const topic of new Set(partitions.map(each => each.topic))) {
-      await configureTopic(scene.site, topic, {
+      await configureTopic(scene.fleet, topic, {
         'leader.replication.throttled.replicas': replicas,
         'follower.replication.throttled.replicas': replicas,
       });
@@ -229,10 +229,10 @@ async function whileThrottled(
   await throttle(null);
 }
 
-function fingerprintAt(site: Site, id: number): Promise<string> {
-  const ca = readFileSync(join(site.options.folder, 'authority.pem'));
+function fingerprintAt(fleet: Fleet, id: number): Promise<string> {
+  const ca = readFileSync(join(fleet.options.folder, 'authority.pem'));
   return new Promise((resolve, reject) => {
-    const socket = connect({ host: '127.0.0.1', port: site.machines.get(id)!.tlsPort, ca }, () => {
+    const socket = connect({ host: '127.0.0.1', port: fleet.machines.get(id)!.tlsPort, ca }, () => {
       resolve(socket.getPeerCertificate().fingerprint256);
       socket.destroy();
     });

@@ -12,7 +12,7 @@ import { CHORES } from './chores.ts';
 import { deletedBytes } from '../../support/leftovers.ts';
 import { activeSizes, loseUnsyncedBytes } from './power-loss.ts';
 import { type Scene, shuffled } from './scene.ts';
-import { directoriesIn, NEW_BROKER, type Site, VOTERS } from './site.ts';
+import { directoriesIn, NEW_BROKER, type Fleet, VOTERS } from './fleet.ts';
 
 export interface MachineEvent {
   /** The nodes that the event can strike. Default: all members. */
@@ -33,42 +33,42 @@ const AWAY_MS = 12_000;
 /** The routine events that happen to one machine. */
 export const MACHINE_EVENTS = {
   upgrade: {
-    candidates: ({ site }) => [...site.options.released],
+    candidates: ({ fleet }) => [...fleet.options.released],
     isAlone: true,
-    strike: ({ site }, id) => whileStopped(site, id, () => site.upgrade(id)),
+    strike: ({ fleet }, id) => whileStopped(fleet, id, () => fleet.upgrade(id)),
   },
 
-  restart: { strike: ({ site, random }, id) => whileStopped(site, id, () => sleep(random.below(1_000))) },
+  restart: { strike: ({ fleet, random }, id) => whileStopped(fleet, id, () => sleep(random.below(1_000))) },
 
   kill: {
     crashes: true,
-    async strike({ site, random }, id) {
-      await site.processOf(id).kill();
+    async strike({ fleet, random }, id) {
+      await fleet.processOf(id).kill();
       await sleep(random.below(3_000));
-      await site.start(id);
+      await fleet.start(id);
     },
   },
 
   powerLoss: {
     crashes: true,
     losesData: true,
-    async strike({ site, random, note }, id) {
-      const before = activeSizes(site.disksOf(id));
+    async strike({ fleet, random, note }, id) {
+      const before = activeSizes(fleet.disksOf(id));
       await sleep(2_000);
-      await site.processOf(id).kill();
-      for (const change of loseUnsyncedBytes(site.disksOf(id), before, random)) note(change);
+      await fleet.processOf(id).kill();
+      for (const change of loseUnsyncedBytes(fleet.disksOf(id), before, random)) note(change);
       await sleep(random.below(2_000));
-      await site.start(id);
+      await fleet.start(id);
     },
   },
 
-  pause: { strike: ({ site, random }, id) => pauseFor(site, id, random.between(1_000, 7_000)) },
+  pause: { strike: ({ fleet, random }, id) => pauseFor(fleet, id, random.between(1_000, 7_000)) },
 
   /** The process gets a fifth of the time, in slices. */
   busyMachine: {
-    async strike({ site, random }, id) {
+    async strike({ fleet, random }, id) {
       for (let slice = 0; slice < 10; slice++) {
-        await pauseFor(site, id, random.between(100, 700));
+        await pauseFor(fleet, id, random.between(100, 700));
         await sleep(100);
       }
     },
@@ -79,8 +79,8 @@ export const MACHINE_EVENTS = {
     candidates: withoutSolo,
     crashes: true,
     async strike(scene, id) {
-      const { site, applications, random, note } = scene;
-      await (random.chance(0.5) ? site.processOf(id).stop() : site.processOf(id).kill());
+      const { fleet, applications, random, note } = scene;
+      await (random.chance(0.5) ? fleet.processOf(id).stop() : fleet.processOf(id).kill());
       const days = sleep(AWAY_MS);
       const keys = new Set(await applications.table.deleteKeys(random));
       await CHORES.deleteTopic(scene);
@@ -88,21 +88,21 @@ export const MACHINE_EVENTS = {
       await days;
       const isGone = async () => {
         await sleep(1_000);
-        const others = site.listDisks().filter(({ broker }) => broker !== id);
+        const others = fleet.listDisks().filter(({ broker }) => broker !== id);
         return deletedBytes(others, keys).length === 0;
       };
       note(
         `the other brokers have ${(await lastSeen(isGone, { ...FAULT_PATIENCE, timeout: 25_000 })) ? 'removed' : 'kept'} the tombstones`,
       );
-      await site.start(id);
+      await fleet.start(id);
     },
   },
 
   addBroker: {
     candidates: () => [NEW_BROKER],
     async strike(scene, id) {
-      await scene.site.start(id);
-      scene.site.members.add(id);
+      await scene.fleet.start(id);
+      scene.fleet.members.add(id);
       await command(scene, 'cluster rebalance --execute');
     },
   },
@@ -111,18 +111,18 @@ export const MACHINE_EVENTS = {
     crashes: true,
     losesData: true,
     isAlone: true,
-    async strike({ site }, id) {
+    async strike({ fleet }, id) {
       // The other voters must have all metadata that the lost one has acknowledged.
-      const { highWatermark } = await describeQuorum(site.cluster, 'the quorum', () => true);
-      await describeQuorum(site.cluster, 'voters that have caught up', ({ currentVoters }) =>
+      const { highWatermark } = await describeQuorum(fleet.cluster, 'the quorum', () => true);
+      await describeQuorum(fleet.cluster, 'voters that have caught up', ({ currentVoters }) =>
         currentVoters.every(({ logEndOffset }) => logEndOffset >= highWatermark),
       );
-      await site.processOf(id).kill();
-      for (const disk of site.disksOf(id)) empty(disk);
-      await site.format(id);
-      await site.start(id);
-      if (site.options.quorum === 'dynamic' && VOTERS.includes(id))
-        await replaceVoter(site.cluster, site.cluster.node(id));
+      await fleet.processOf(id).kill();
+      for (const disk of fleet.disksOf(id)) empty(disk);
+      await fleet.format(id);
+      await fleet.start(id);
+      if (fleet.options.quorum === 'dynamic' && VOTERS.includes(id))
+        await replaceVoter(fleet.cluster, fleet.cluster.node(id));
     },
   },
 
@@ -130,22 +130,22 @@ export const MACHINE_EVENTS = {
     candidates: () => [4, NEW_BROKER],
     isAlone: true,
     async strike(scene, id) {
-      const { site, complain } = scene;
-      await site.retire(id);
+      const { fleet, complain } = scene;
+      await fleet.retire(id);
       const { exitCode, stdout, stderr } = await command(scene, `cluster decommission ${id}`, result =>
         /is unregistered/.test(result.stdout + result.stderr),
       );
       if (exitCode !== 0) complain(`its disks cannot be given up: ${stdout}${stderr}`);
-      await site.processOf(id).stop();
+      await fleet.processOf(id).stop();
     },
   },
 
   addDisk: {
     candidates: preferringSolo,
-    strike: ({ site }, id) =>
-      whileStopped(site, id, () => {
-        const disks = site.disksOf(id);
-        site.configure(id, 'log.dirs', [...disks, join(dirname(disks[0]!), 'added')].join());
+    strike: ({ fleet }, id) =>
+      whileStopped(fleet, id, () => {
+        const disks = fleet.disksOf(id);
+        fleet.configure(id, 'log.dirs', [...disks, join(dirname(disks[0]!), 'added')].join());
       }),
   },
 
@@ -155,9 +155,9 @@ export const MACHINE_EVENTS = {
     losesData: true,
     isAlone: true,
     strike: (scene, id) =>
-      whileStopped(scene.site, id, () => {
+      whileStopped(scene.fleet, id, () => {
         empty(spareDisk(scene, id));
-        return scene.site.format(id);
+        return scene.fleet.format(id);
       }),
   },
 
@@ -169,12 +169,12 @@ export const MACHINE_EVENTS = {
     },
     isAlone: true,
     strike: (scene, id) =>
-      whileStopped(scene.site, id, async () => {
+      whileStopped(scene.fleet, id, async () => {
         const disk = spareDisk(scene, id);
         const old = `${disk}.old`;
         renameSync(disk, old);
         mkdirSync(disk);
-        await scene.site.format(id);
+        await scene.fleet.format(id);
         for (const name of directoriesIn(old)) cpSync(join(old, name), join(disk, name), { recursive: true });
         rmSync(old, { recursive: true });
       }),
@@ -184,22 +184,22 @@ export const MACHINE_EVENTS = {
     candidates: withSeveralDisks,
     isAlone: true,
     async strike(scene, id) {
-      const { site } = scene;
+      const { fleet } = scene;
       const disk = spareDisk(scene, id);
-      const others = site.disksOf(id).filter(each => each !== disk);
+      const others = fleet.disksOf(id).filter(each => each !== disk);
       const cordon = (value: string | null) =>
-        site.admin(`cordoned.log.dirs=${value}`, client =>
+        fleet.admin(`cordoned.log.dirs=${value}`, client =>
           alterConfigs(
             client,
             ConfigType.broker,
             `${id}`,
             new Map([['cordoned.log.dirs', value]]),
-            site.addressOf(id),
+            fleet.addressOf(id),
           ),
         );
       await cordon(disk);
-      await site.admin(`emptying ${disk}`, async client => {
-        const broker = site.addressOf(id);
+      await fleet.admin(`emptying ${disk}`, async client => {
+        const broker = fleet.addressOf(id);
         const { replicas, isCordoned } = (await describeLogDirs(client, broker)).find(
           ({ path }) => path === disk,
         )!;
@@ -208,8 +208,8 @@ export const MACHINE_EVENTS = {
         await moveReplicas(client, broker, places);
         throw new Error(`it has ${JSON.stringify(replicas)}`);
       });
-      await whileStopped(site, id, () => {
-        site.configure(id, 'log.dirs', others.join());
+      await whileStopped(fleet, id, () => {
+        fleet.configure(id, 'log.dirs', others.join());
         rmSync(disk, { recursive: true });
       });
       await cordon(null);
@@ -218,10 +218,10 @@ export const MACHINE_EVENTS = {
 
   moveFolders: {
     candidates: withSeveralDisks,
-    strike: ({ site, random, note }, id) =>
-      whileStopped(site, id, () => {
-        const [from, to] = shuffled(random, site.disksOf(id)) as [string, string];
-        const all = site.disksOf(id).flatMap(directoriesIn);
+    strike: ({ fleet, random, note }, id) =>
+      whileStopped(fleet, id, () => {
+        const [from, to] = shuffled(random, fleet.disksOf(id)) as [string, string];
+        const all = fleet.disksOf(id).flatMap(directoriesIn);
         for (const [source, target] of [[from, to] as const, [to, from] as const]) {
           const replicas = directoriesIn(source).filter(name => /^(?!__cluster_metadata)[^.]+$/.test(name));
           // A replica that the broker is moving itself stays where it is.
@@ -237,24 +237,24 @@ export const MACHINE_EVENTS = {
 } satisfies Record<string, MachineEvent>;
 
 /** The members without the only replica of a partition. */
-export async function withoutSolo({ site, applications }: Scene): Promise<number[]> {
-  const { replicas } = (await site.partitions()).find(({ topic }) => topic === applications.solo.name)!;
-  return [...site.members].filter(id => !replicas.includes(id));
+export async function withoutSolo({ fleet, applications }: Scene): Promise<number[]> {
+  const { replicas } = (await fleet.partitions()).find(({ topic }) => topic === applications.solo.name)!;
+  return [...fleet.members].filter(id => !replicas.includes(id));
 }
 
 /** The members, among which the broker with the only replica of a partition appears several times. */
 async function preferringSolo(scene: Scene): Promise<number[]> {
   const others = await withoutSolo(scene);
-  return [...scene.site.members].flatMap(id => (others.includes(id) ? [id] : others.map(() => id)));
+  return [...scene.fleet.members].flatMap(id => (others.includes(id) ? [id] : others.map(() => id)));
 }
 
-function withSeveralDisks({ site }: Scene): number[] {
-  return [...site.members].filter(id => site.disksOf(id).length > 1);
+function withSeveralDisks({ fleet }: Scene): number[] {
+  return [...fleet.members].filter(id => fleet.disksOf(id).length > 1);
 }
 
 /** Chooses a disk without the metadata log. */
-function spareDisk({ site, random, note }: Scene, id: number): string {
-  const disk = random.pick(site.disksOf(id).slice(1));
+function spareDisk({ fleet, random, note }: Scene, id: number): string {
+  const disk = random.pick(fleet.disksOf(id).slice(1));
   note(`the disk is ${disk}`);
   return disk;
 }
@@ -264,26 +264,26 @@ function empty(disk: string): void {
   mkdirSync(disk);
 }
 
-async function whileStopped(site: Site, id: number, work: () => unknown): Promise<void> {
-  await site.processOf(id).stop();
+async function whileStopped(fleet: Fleet, id: number, work: () => unknown): Promise<void> {
+  await fleet.processOf(id).stop();
   await work();
-  await site.start(id);
+  await fleet.start(id);
 }
 
-async function pauseFor(site: Site, id: number, ms: number): Promise<void> {
-  site.processOf(id).pause();
+async function pauseFor(fleet: Fleet, id: number, ms: number): Promise<void> {
+  fleet.processOf(id).pause();
   await sleep(ms);
-  site.processOf(id).resume();
+  fleet.processOf(id).resume();
 }
 
 /** Runs a command of `odradek` until `isDone` accepts its result. Other reassignments may interrupt it. */
 function command(
-  { site, note }: Scene,
+  { fleet, note }: Scene,
   line: string,
   isDone = ({ exitCode }: CommandResult) => exitCode === 0,
 ): Promise<CommandResult> {
-  return site.admin(line, async () => {
-    const result = await runTool([...line.split(' '), '-b', site.bootstrap]);
+  return fleet.admin(line, async () => {
+    const result = await runTool([...line.split(' '), '-b', fleet.bootstrap]);
     if (isDone(result)) return result;
     note(`${line} is repeated: ${result.stderr.trim()}`);
     throw new Error(JSON.stringify(result));

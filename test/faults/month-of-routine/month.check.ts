@@ -6,11 +6,11 @@ import { odradek } from '../../support/odradek-process.ts';
 import { releasedOdradek } from '../../support/released-odradek.ts';
 import { SEED } from '../../support/seed.ts';
 import { Month } from './month.ts';
-import { MONTH_MS } from './site.ts';
+import { MONTH_MS } from './fleet.ts';
 
 /*
  * Routine events need no operator. Four or five brokers with a backup live through all of them in about three minutes,
- * while franz-go and kcat use plain, compacted and transactional topics. site.ts shortens the configured times to seconds.
+ * while franz-go and kcat use plain, compacted and transactional topics. fleet.ts shortens the configured times to seconds.
  * Each day has one of the machine-events.ts, sometimes a second one on another node, and some chores.ts of an operator. A
  * node loses data only while two other replicas of each of its partitions are in sync, and no day kills all replicas
  * in sync. Then the cluster is left alone, and end-state.ts demands this:

@@ -10,7 +10,7 @@ import { CHORES } from './chores.ts';
 import { judgeEndState } from './end-state.ts';
 import { MACHINE_EVENTS, type MachineEvent, withoutSolo } from './machine-events.ts';
 import type { Scene } from './scene.ts';
-import { Site, type SiteOptions } from './site.ts';
+import { Fleet, type FleetOptions } from './fleet.ts';
 
 /** The name that the shipped rules expect. */
 const JOB = 'kafka';
@@ -23,60 +23,60 @@ const THROTTLES = new Map([
 
 /** One seed: a cluster lives through the days of its calendar, and is then judged. */
 export class Month {
-  /** The events with their times, which is also the file `timeline` in the site's folder. */
+  /** The events with their times, which is also the file `timeline` in the fleet's folder. */
   readonly timeline: string[] = [];
   private readonly problems: string[] = [];
   private readonly seed: number;
-  private readonly site: Site;
+  private readonly fleet: Fleet;
   private readonly applications: Applications;
   private prometheus: Prometheus | undefined;
 
-  private constructor(seed: number, site: Site) {
+  private constructor(seed: number, fleet: Fleet) {
     this.seed = seed;
-    this.site = site;
-    this.applications = new Applications(site);
+    this.fleet = fleet;
+    this.applications = new Applications(fleet);
   }
 
   static async create(
     seed: number,
-    options: Pick<SiteOptions, 'folder' | 'release' | 'current'>,
+    options: Pick<FleetOptions, 'folder' | 'release' | 'current'>,
   ): Promise<Month> {
-    const random = new SimRandom(seed, 'site');
+    const random = new SimRandom(seed, 'fleet');
     const quorum = random.pick(['static', 'dynamic'] as const);
-    return new Month(seed, await Site.create({ ...options, quorum, released: [random.between(1, 4)] }));
+    return new Month(seed, await Fleet.create({ ...options, quorum, released: [random.between(1, 4)] }));
   }
 
   /** Returns whether all was well; the timeline ends with the problems. No process is left afterwards. */
   async live(): Promise<boolean> {
-    const { site, applications, problems } = this;
+    const { fleet, applications, problems } = this;
     try {
       await this.begin();
       for (const [index, day] of drawMonth(this.seed).entries()) {
         await this.liveDay(day, `day ${index + 1}`);
-        if (day.event === 'upgrade' && site.options.current !== undefined) await applications.startMirror();
+        if (day.event === 'upgrade' && fleet.options.current !== undefined) await applications.startMirror();
       }
       this.note('the month is over');
-      for await (const found of judgeEndState(site, applications, this.prometheus!)) problems.push(...found);
+      for await (const found of judgeEndState(fleet, applications, this.prometheus!)) problems.push(...found);
     } catch (error) {
       problems.push(error instanceof Error ? `${error.stack}` : `${error}`);
     }
-    for (const { id, process } of site.cluster.nodes) {
+    for (const { id, process } of fleet.cluster.nodes) {
       if (process.unexpectedExit !== undefined) problems.push(`node ${id} has ended: ${process.logTail()}`);
     }
     this.note(problems.length === 0 ? 'passed' : `failed:\n${problems.join('\n')}`);
-    await Promise.all([site.close(), applications.abandon(), this.prometheus?.close()]);
+    await Promise.all([fleet.close(), applications.abandon(), this.prometheus?.close()]);
     return problems.length === 0;
   }
 
   private async begin(): Promise<void> {
-    const { site, applications } = this;
+    const { fleet, applications } = this;
     const scene = this.sceneOf('begin');
-    scene.note(`${site.options.quorum} quorum`);
-    await Promise.all([...site.members].map(id => site.start(id)));
+    scene.note(`${fleet.options.quorum} quorum`);
+    await Promise.all([...fleet.members].map(id => fleet.start(id)));
     const job = { name: JOB, intervalMs: 3_000, ports: this.metricsPorts };
-    this.prometheus = await Prometheus.start(join(site.options.folder, 'prometheus'), [job]);
-    await site.admin('the throttles', client => alterConfigs(client, ConfigType.broker, '', THROTTLES));
-    await applications.start(scene.random.pick([...site.members]));
+    this.prometheus = await Prometheus.start(join(fleet.options.folder, 'prometheus'), [job]);
+    await fleet.admin('the throttles', client => alterConfigs(client, ConfigType.broker, '', THROTTLES));
+    await applications.start(scene.random.pick([...fleet.members]));
     await CHORES.createTopics(scene);
   }
 
@@ -85,7 +85,7 @@ export class Month {
     const strikes = [{ name: event, id: victim, afterMs: 0 }];
     if (second !== undefined) {
       const { random } = this.sceneOf(`${day} second`);
-      const id = random.pick([...this.site.members].filter(each => each !== victim));
+      const id = random.pick([...this.fleet.members].filter(each => each !== victim));
       strikes.push({ name: second, id, afterMs: random.below(3_000) });
     }
     // A crash of all replicas in sync is no routine, and rightly raises KafkaUncleanElection.
@@ -101,7 +101,7 @@ export class Month {
   /** Chooses the node of an event, and waits until the event is within the fault model. */
   private async victimOf(name: MachineEventName, scene: Scene): Promise<number> {
     const { candidates, losesData }: MachineEvent = MACHINE_EVENTS[name];
-    const ids = (await candidates?.(scene)) ?? [...this.site.members];
+    const ids = (await candidates?.(scene)) ?? [...this.fleet.members];
     if (!losesData) return scene.random.pick(ids);
     const dispensable = await withoutSolo(scene);
     const victim = scene.random.pick(ids.filter(id => dispensable.includes(id)));
@@ -110,7 +110,7 @@ export class Month {
   }
 
   private untilInSyncBeside(victims: readonly number[], count: number): Promise<void> {
-    return this.site.untilAll(
+    return this.fleet.untilAll(
       `${count} replicas in sync beside the brokers ${victims}`,
       ({ topic, isr }) =>
         topic === this.applications.solo.name || isr.filter(id => !victims.includes(id)).length >= count,
@@ -134,13 +134,13 @@ export class Month {
   }
 
   private get metricsPorts(): number[] {
-    return [...this.site.members].map(id => this.site.machines.get(id)!.metricsPort);
+    return [...this.fleet.members].map(id => this.fleet.machines.get(id)!.metricsPort);
   }
 
   private sceneOf(name: string): Scene {
-    const { site, applications, seed } = this;
+    const { fleet, applications, seed } = this;
     return {
-      site,
+      fleet,
       applications,
       random: new SimRandom(seed, name),
       note: text => this.note(`${name}: ${text}`),
@@ -149,7 +149,7 @@ export class Month {
   }
 
   private note(text: string): void {
-    const { folder } = this.site.options;
+    const { folder } = this.fleet.options;
     const line = `${new Date().toISOString().slice(11, 23)} ${text.replaceAll(`${folder}/`, '')}`;
     this.timeline.push(line);
     appendFileSync(join(folder, 'timeline'), `${line}\n`);

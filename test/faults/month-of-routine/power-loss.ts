@@ -5,7 +5,7 @@ import { parseFacts } from '../../../src/broker/log/state/log-manifest.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import type { SimRandom } from '../../support/sim-random.ts';
 import { checkpointEntries, segmentFiles } from '../../support/log-directory-files.ts';
-import { directoriesIn, readIfThere } from './site.ts';
+import { directoriesIn, readIfThere } from './fleet.ts';
 
 const SECTOR_BYTES = 512;
 

@@ -1,10 +1,10 @@
 import type { SimRandom } from '../../support/sim-random.ts';
 import type { Applications } from './applications.ts';
-import type { Site } from './site.ts';
+import type { Fleet } from './fleet.ts';
 
 /** Everything that one event acts on. */
 export interface Scene {
-  readonly site: Site;
+  readonly fleet: Fleet;
   readonly applications: Applications;
   /** The event's own choices. */
   readonly random: SimRandom;

@@ -4,7 +4,7 @@ import { compileAgainst, fetchKafkaStreams, JAVA_FLAGS } from '../../support/cli
 import { projectRoot } from '../../support/project.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
 import { History } from './history.ts';
-import type { Site } from './site.ts';
+import type { Deployment } from './deployment.ts';
 
 const LIFE_MAX_MS = 900_000;
 
@@ -22,16 +22,16 @@ export class Clients {
     });
   }
 
-  static async start(site: Site, groupKinds: readonly string[]): Promise<Clients> {
+  static async start(deployment: Deployment, groupKinds: readonly string[]): Promise<Clients> {
     const sources = join(projectRoot, 'test/interop/migration/java');
     const classPath = await compileAgainst(await fetchKafkaStreams(), sources, 'migration');
     const files = ['admin', 'app'].map(user => {
-      const file = join(site.folder, `java-${user}.properties`);
-      copyFileSync(site.clientFile(user), file);
-      appendFileSync(file, `bootstrap.servers=${site.bootstrap}\n`);
+      const file = join(deployment.folder, `java-${user}.properties`);
+      copyFileSync(deployment.clientFile(user), file);
+      appendFileSync(file, `bootstrap.servers=${deployment.bootstrap}\n`);
       return file;
     });
-    const state = join(site.folder, 'streams');
+    const state = join(deployment.folder, 'streams');
     return new Clients([...JAVA_FLAGS, '-cp', classPath, 'Main', ...files, state, groupKinds.join(',')]);
   }
 

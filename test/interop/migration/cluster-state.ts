@@ -9,12 +9,12 @@ import type { ClusterClient } from '../../../src/common/client/cluster/cluster-c
 import { committedOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
 import { withClient } from '../../../src/programs/tools/frame/with-cluster.ts';
 import { toolContext } from '../../support/tool-runner.ts';
-import type { Site } from './site.ts';
+import type { Deployment } from './deployment.ts';
 
 /** Asks each broker for all state that only an administrator changes. Returns sorted lines for each broker. */
-export function statesOf(site: Site): Promise<string[][]> {
-  const commandConfig = site.clientFile('admin');
-  const addresses = [...site.addresses.values()];
+export function statesOf(deployment: Deployment): Promise<string[][]> {
+  const commandConfig = deployment.clientFile('admin');
+  const addresses = [...deployment.addresses.values()];
   return Promise.all(
     addresses.map(bootstrapServer => withClient(toolContext(), { bootstrapServer, commandConfig }, stateOf)),
   );

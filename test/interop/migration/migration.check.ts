@@ -6,7 +6,7 @@ import { Clients } from './clients.ts';
 import { Migration, SOON } from './migration.ts';
 import { unusualErrors } from './restart-errors.ts';
 import { ALL_SCENARIOS, groupKindsOf, QUICK_SCENARIOS } from './scenarios.ts';
-import { Site } from './site.ts';
+import { Deployment } from './deployment.ts';
 
 /*
  * The whole move and the way back, with the commands of docs/operators/MIGRATION.md, under load. QUICK=1 runs two scenarios.
@@ -17,31 +17,31 @@ const SCENARIOS = process.env['QUICK'] === '1' ? QUICK_SCENARIOS : ALL_SCENARIOS
 
 describe.each(SCENARIOS)('$version $voters $controllers $signal $security', scenario => {
   let folder: ReturnType<typeof temporaryFolder>;
-  let site: Site | undefined;
+  let deployment: Deployment | undefined;
   let clients: Clients | undefined;
   let migration: Migration;
 
   beforeAll(async () => {
     folder = temporaryFolder('migration');
-    site = await Site.create(folder.path, scenario);
-    await site.cluster.start();
-    clients = await Clients.start(site, groupKindsOf(scenario));
-    migration = new Migration(scenario, site, clients);
+    deployment = await Deployment.create(folder.path, scenario);
+    await deployment.cluster.start();
+    clients = await Clients.start(deployment, groupKindsOf(scenario));
+    migration = new Migration(scenario, deployment, clients);
   });
 
   afterAll(async () => {
     await clients?.dispose();
-    await site?.cluster.dispose();
+    await deployment?.cluster.dispose();
     folder.remove();
   });
 
   test('moves to Odradek and back, and keeps all state and all records', { timeout: 800_000 }, async () => {
-    const { cluster } = migration.site;
+    const { cluster } = migration.deployment;
     const { history } = migration.clients;
     await migration.begin();
     await Promise.all([
-      migration.site.run('checkCluster'),
-      ...cluster.nodes.map(node => migration.site.run('checkNode', [], node)),
+      migration.deployment.run('checkCluster'),
+      ...cluster.nodes.map(node => migration.deployment.run('checkNode', [], node)),
     ]);
     await migration.expectStateUnchanged();
 

@@ -5,7 +5,7 @@ import type { ClusterNode } from '../../support/cluster-process.ts';
 import type { Clients } from './clients.ts';
 import { statesOf } from './cluster-state.ts';
 import { groupKindsOf, type Scenario } from './scenarios.ts';
-import type { Program, Site } from './site.ts';
+import type { Program, Deployment } from './deployment.ts';
 
 const ONLY_APACHE = process.env['ONLY_APACHE'] === '1';
 
@@ -14,7 +14,7 @@ export const SOON = { interval: 400, timeout: 90_000 };
 
 /** A cluster under load, and the steps of the manual. */
 export class Migration {
-  readonly site: Site;
+  readonly deployment: Deployment;
   readonly clients: Clients;
   /** The groups that report their records. Kafka Streams is judged by its output. */
   readonly groups: readonly string[];
@@ -23,9 +23,9 @@ export class Migration {
   private steps = 0;
   private readonly shownErrors = new Set<string>();
 
-  constructor(scenario: Scenario, site: Site, clients: Clients) {
+  constructor(scenario: Scenario, deployment: Deployment, clients: Clients) {
     this.scenario = scenario;
-    this.site = site;
+    this.deployment = deployment;
     this.clients = clients;
     this.groups = groupKindsOf(scenario).filter(kind => kind !== 'streams');
   }
@@ -43,21 +43,21 @@ export class Migration {
 
   /** Replaces every node, in the order that `migrate status` names. */
   async moveAllTo(program: Program): Promise<void> {
-    const left = new Set(this.site.cluster.nodes.map(({ id }) => id));
+    const left = new Set(this.deployment.cluster.nodes.map(({ id }) => id));
     const started = ONLY_APACHE ? 'apache-kafka' : program;
     let status = await this.awaitNext(program, left);
     while (left.size > 0) {
       expect(status).toMatchObject({ answer: 'stop', obstacles: [] });
       expect(left.delete(status.next!)).toBe(true);
-      const node = this.site.cluster.node(status.next!);
+      const node = this.deployment.cluster.node(status.next!);
       const startedAt = performance.now();
       await this.stop(node);
       // As an operator would, ask at once: the answer must not come before the node is back.
-      const starting = this.site.start(node, started);
+      const starting = this.deployment.start(node, started);
       [status] = await Promise.all([this.awaitNext(program, left), starting]);
       const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
       expect(status.nodes.find(({ id }) => id === node.id)?.software?.product).toBe(started);
-      if (node.roles.includes('broker')) await this.site.run('elect');
+      if (node.roles.includes('broker')) await this.deployment.run('elect');
       await this.verifyStep();
       console.info(
         `Node ${node.id} ran ${started} in sync after ${seconds} s. New errors: ${this.newErrors()}`,
@@ -76,15 +76,15 @@ export class Migration {
 
   private async awaitNext(program: Program, left: ReadonlySet<number>): Promise<MigrationStatus> {
     const chosen = ONLY_APACHE && left.size > 0 ? ['--node', `${Math.min(...left)}`] : [];
-    const more = ['--json', '--controller-config', this.site.clientFile('controller'), ...chosen];
+    const more = ['--json', '--controller-config', this.deployment.clientFile('controller'), ...chosen];
     return JSON.parse(
-      (await this.site.run(program === 'odradek' && !ONLY_APACHE ? 'wait' : 'waitBack', more)).stdout,
+      (await this.deployment.run(program === 'odradek' && !ONLY_APACHE ? 'wait' : 'waitBack', more)).stdout,
     );
   }
 
   private async stop(node: ClusterNode): Promise<void> {
     const isKill = this.scenario.signal === 'KILL';
-    await this.site.run('stop', isKill ? ['--signal', 'KILL'] : [], node);
+    await this.deployment.run('stop', isKill ? ['--signal', 'KILL'] : [], node);
     // Java ends with 143 after SIGTERM.
     await expect.poll(() => node.process.unexpectedExit, SOON).toBeOneOf(isKill ? ['SIGKILL'] : [0, 143]);
   }
@@ -96,7 +96,7 @@ export class Migration {
   }
 
   async expectStateUnchanged(): Promise<void> {
-    await expect.poll(() => statesOf(this.site), SOON).toEqual([this.state, this.state, this.state]);
+    await expect.poll(() => statesOf(this.deployment), SOON).toEqual([this.state, this.state, this.state]);
   }
 
   /** Waits until every producer and group and Kafka Streams have gone on, and audits all records. */
@@ -137,7 +137,7 @@ export class Migration {
     );
     let states: string[][] = [];
     await expect
-      .poll(async () => (states = await statesOf(this.site)), SOON)
+      .poll(async () => (states = await statesOf(this.deployment)), SOON)
       .toEqual([changed, changed, changed]);
     expect(states[0]).toEqual(expect.arrayContaining(kept));
     this.state = states[0]!;

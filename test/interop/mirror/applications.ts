@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import { expect, onTestFinished } from 'vitest';
 import type { Address } from './shop.ts';
-import { PATIENCE } from './site.ts';
+import { PATIENCE } from './administered-cluster.ts';
 
 const PAUSE_MS = 100;
 

@@ -5,7 +5,7 @@ import { propertiesText } from '../../support/node-properties.ts';
 import { AUDIENCE, ISSUER, TokenIssuer } from '../../support/token-issuer.ts';
 import { addSecuredListeners } from '../../support/secured-listeners/add-secured-listeners.ts';
 import type { Properties } from '../../support/secured-listeners/security.ts';
-import { KraftSite, PATIENCE } from './site.ts';
+import { KraftCluster, PATIENCE } from './administered-cluster.ts';
 
 /* The logins that move.check.ts does not use. The identity provider is a server of this process, on loopback. */
 
@@ -18,8 +18,8 @@ async function startSites(sasl: Properties) {
   const protocols = 'PLAINTEXT:PLAINTEXT,BROKERS:PLAINTEXT,CONTROLLER:PLAINTEXT,CLIENTS:SASL_PLAINTEXT';
   const properties = { 'listener.security.protocol.map': protocols, ...sasl };
   const [source, target] = [
-    await KraftSite.create({ ids: [1], properties }),
-    await KraftSite.create({ ids: [1] }),
+    await KraftCluster.create({ ids: [1], properties }),
+    await KraftCluster.create({ ids: [1] }),
   ];
   const { process: broker } = source.cluster.node(1);
   const address = {

@@ -3,9 +3,9 @@ import { groupBy } from '../../../src/common/base/collections/lists.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
 import { odradek } from '../../support/odradek-process.ts';
-import { placeSourceFile, type Side, startSecured } from './secured-site.ts';
+import { placeSourceFile, type Side, startSecured } from './secured-cluster.ts';
 import { type Address, lineOf, Shop } from './shop.ts';
-import { KraftSite, PATIENCE, type Site } from './site.ts';
+import { KraftCluster, PATIENCE, type AdministeredCluster } from './administered-cluster.ts';
 import { startWithZooKeeper } from './zookeeper.ts';
 
 /* A shop moves from Apache Kafka to Odradek with the commands of docs/operators/MIRRORING.md. */
@@ -31,7 +31,7 @@ const SHOP_RIGHTS = [
 ];
 const TOPICS = ['orders', 'totals', 'counter-disk-changelog', 'counter-memory-changelog'];
 
-async function createTopics(source: Site): Promise<void> {
+async function createTopics(source: AdministeredCluster): Promise<void> {
   await source.must('topic create orders -p 3 -c retention.ms=86400000');
   await source.must('topic create totals -p 2');
 }
@@ -42,7 +42,12 @@ async function startReaders(shop: Shop, address: Address) {
 }
 
 /** Runs the shop at the source, follows the manual from `copy` on, and runs the shop at the target. */
-async function move(shop: Shop, from: Side<Site>, to: Side<KraftSite>, copy: string): Promise<void> {
+async function move(
+  shop: Shop,
+  from: Side<AdministeredCluster>,
+  to: Side<KraftCluster>,
+  copy: string,
+): Promise<void> {
   const variables = { NEW: to.site.bootstrap };
   let [till, readers] = await Promise.all([shop.till(from.address), startReaders(shop, from.address)]);
   await shop.until('the groups have read', () => shop.billed.length > 0 && shop.shipped.length > 0);
@@ -134,7 +139,7 @@ test('a shop moves from a secured Apache Kafka 4.4, with its ACLs', { timeout: 9
 });
 
 test('a shop moves from Apache Kafka 3.9 with ZooKeeper', { timeout: 900_000 }, async () => {
-  const [source, target] = [await startWithZooKeeper('3.9.1'), await KraftSite.create()];
+  const [source, target] = [await startWithZooKeeper('3.9.1'), await KraftCluster.create()];
   await target.cluster.start();
   await createTopics(source);
   target.place('old.properties', `bootstrap.servers=${source.bootstrap}\n`);

@@ -2,7 +2,7 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { deleteRecords } from '../../support/delete-records.ts';
 import { writeTopic } from '../../support/kcat-records.ts';
-import { KraftSite, PATIENCE, type Site } from './site.ts';
+import { KraftCluster, PATIENCE, type AdministeredCluster } from './administered-cluster.ts';
 import { startWithZooKeeper } from './zookeeper.ts';
 
 /** The message format of each topic, and the codecs of its batches. */
@@ -12,7 +12,7 @@ const FORMATS = {
   v2: { version: '2.1', codecs: ['none', 'gzip', 'snappy', 'lz4', 'zstd'] },
 };
 
-async function writeAllCodecs(site: Site): Promise<void> {
+async function writeAllCodecs(site: AdministeredCluster): Promise<void> {
   for (const [topic, { codecs }] of Object.entries(FORMATS)) {
     for (const codec of codecs) {
       const records = ['a', 'b', 'c'].map(key => ({ key, value: `${codec} `.repeat(20) }));
@@ -21,13 +21,13 @@ async function writeAllCodecs(site: Site): Promise<void> {
   }
 }
 
-function clientOf({ bootstrap }: Site): Kafka {
+function clientOf({ bootstrap }: AdministeredCluster): Kafka {
   const retry = { maxRetryTime: 2_000, retries: 60 };
   return new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING, connectionTimeout: 30_000, retry });
 }
 
 /** Returns a function that begins a transaction, and writes `value` in it. */
-async function tillOf(site: Site) {
+async function tillOf(site: AdministeredCluster) {
   const producer = clientOf(site).producer({
     transactionalId: 'till',
     maxInFlightRequests: 1,
@@ -44,7 +44,7 @@ async function tillOf(site: Site) {
 }
 
 test('Apache Kafka 2.1 is copied with all its formats and codecs, its transactions and its groups', async () => {
-  const [source, target] = [await startWithZooKeeper('2.1.0'), await KraftSite.create({ ids: [1] })];
+  const [source, target] = [await startWithZooKeeper('2.1.0'), await KraftCluster.create({ ids: [1] })];
   await target.cluster.start();
   const admin = clientOf(source).admin();
   await admin.connect();

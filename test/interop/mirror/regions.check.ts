@@ -6,7 +6,7 @@ import { difference, readReplica } from '../../support/replicas.ts';
 import { busiestLeader, committedOffsets } from '../../support/cluster-process-admin.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
 import { lineOf, Shop } from './shop.ts';
-import { KraftSite, PATIENCE, testFolder } from './site.ts';
+import { KraftCluster, PATIENCE, testFolder } from './administered-cluster.ts';
 import { SlowLink } from './slow-link.ts';
 
 /* Two clusters of Odradek, 80 ms apart, with the commands of docs/operators/MIRRORING.md for a second region. */
@@ -34,13 +34,13 @@ function lossesIn(output: string) {
   });
 }
 
-function offsetsOfBilling({ cluster }: KraftSite): Promise<number[]> {
+function offsetsOfBilling({ cluster }: KraftCluster): Promise<number[]> {
   return cluster.eventually('the offsets of billing', PATIENCE.timeout, () =>
     committedOffsets(cluster, 'billing', 'orders', PARTITIONS.length),
   );
 }
 
-function differencesOfReplicas({ cluster }: KraftSite): string[] {
+function differencesOfReplicas({ cluster }: KraftCluster): string[] {
   return PARTITIONS.flatMap(partition => {
     const [first, ...others] = cluster.nodes.map(node => readReplica(node, `orders-${partition}`)!);
     return others.flatMap(other => difference(first!, other) ?? []);
@@ -48,7 +48,7 @@ function differencesOfReplicas({ cluster }: KraftSite): string[] {
 }
 
 /** Writes an order to partition 0 in a transaction that stays open. */
-async function beginSlowOrder({ bootstrap }: KraftSite) {
+async function beginSlowOrder({ bootstrap }: KraftCluster) {
   const kafka = new Kafka({
     brokers: bootstrap.split(','),
     logLevel: logLevel.NOTHING,
@@ -68,7 +68,7 @@ async function beginSlowOrder({ bootstrap }: KraftSite) {
 }
 
 test('a copy goes on through failures, fails over with only the printed losses, and returns', async () => {
-  const [east, west] = [await KraftSite.create(), await KraftSite.create()];
+  const [east, west] = [await KraftCluster.create(), await KraftCluster.create()];
   const link = new SlowLink(80);
   west.place('east.properties', `bootstrap.servers=${await link.leadTo(east.cluster)}\n`);
   east.place('west.properties', `bootstrap.servers=${await link.leadTo(west.cluster)}\n`);
@@ -76,7 +76,7 @@ test('a copy goes on through failures, fails over with only the printed losses, 
   const variables = { EAST: east.bootstrap, WEST: west.bootstrap };
   await east.must('topic create orders -p 3');
   const shop = new Shop();
-  const startShop = (site: KraftSite) => Promise.all([shop.till(site), shop.billing(site)]);
+  const startShop = (site: KraftCluster) => Promise.all([shop.till(site), shop.billing(site)]);
   let [till, billing] = await startShop(east);
   await shop.until('the group has read', () => shop.billed.length > 0);
   await west.follow(STEPS.copy, variables);

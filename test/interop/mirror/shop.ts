@@ -9,7 +9,7 @@ import { projectRoot } from '../../support/project.ts';
 import { startCommand } from '../../support/run-command.ts';
 import { until } from '../../support/until.ts';
 import type { Properties } from '../../support/secured-listeners/security.ts';
-import { PATIENCE, testFolder } from './site.ts';
+import { PATIENCE, testFolder } from './administered-cluster.ts';
 
 const HERE = join(projectRoot, 'test/interop/mirror');
 const LIFE_MAX_MS = 900_000;

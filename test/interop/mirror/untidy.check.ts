@@ -9,9 +9,9 @@ import { odradek } from '../../support/odradek-process.ts';
 import { askRegistry, recordSchema, TestRegistry } from '../../support/test-registry.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { Application, kafkaOf, producerOf } from './applications.ts';
-import { placeSourceFile, type Side, startSecured } from './secured-site.ts';
+import { placeSourceFile, type Side, startSecured } from './secured-cluster.ts';
 import { SequencedProducer } from './sequenced-producer.ts';
-import { type KraftSite, PATIENCE } from './site.ts';
+import { type KraftCluster, PATIENCE } from './administered-cluster.ts';
 
 /*
  * An untidy Apache Kafka moves by docs/operators/MIRRORING.md, one application at a time. It has open ACLs, a denial beside
@@ -34,7 +34,7 @@ const USERS = ['mirror', 'shop', 'counter'].flatMap(user => [
 ]);
 const OPEN = { 'allow.everyone.if.no.acl.found': 'true' };
 
-async function makeUntidy({ site, address }: Side<KraftSite>): Promise<void> {
+async function makeUntidy({ site, address }: Side<KraftCluster>): Promise<void> {
   const others = [
     'shop-orders',
     'shop-secret',

@@ -11,7 +11,7 @@ import { freePorts } from '../../support/free-ports.ts';
 import { propertiesText } from '../../support/node-properties.ts';
 import { projectRoot, toolsDirectory } from '../../support/project.ts';
 import { type ServerCommand, ServerProcess } from '../../support/server-process.ts';
-import { Site, testFolder } from './site.ts';
+import { AdministeredCluster, testFolder } from './administered-cluster.ts';
 
 const FLAGS = [
   ...JAVA_FLAGS,
@@ -32,7 +32,7 @@ class ZooKeeper extends ServerProcess {
 }
 
 /** Starts one broker of Apache Kafka and the ZooKeeper that it ships with. Both end with the test. */
-export async function startWithZooKeeper(version: '2.1.0' | '3.9.1'): Promise<Site> {
+export async function startWithZooKeeper(version: '2.1.0' | '3.9.1'): Promise<AdministeredCluster> {
   const folder = testFolder('zookeeper');
   const pom = join(projectRoot, 'test/interop/mirror/java/oldest-pom.xml');
   const [file, libraries] =
@@ -83,7 +83,7 @@ export async function startWithZooKeeper(version: '2.1.0' | '3.9.1'): Promise<Si
   const broker = await ClusterProcess.createSingle(launch, options);
   onTestFinished(() => broker.kill());
   await broker.start();
-  return new Site(broker.bootstrap);
+  return new AdministeredCluster(broker.bootstrap);
 }
 
 function listens(port: number): Promise<boolean> {

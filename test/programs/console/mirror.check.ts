@@ -1,11 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { startSites } from '../../support/mirrored-clusters.ts';
+import { startEastAndWest } from '../../support/mirrored-clusters.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 
 test('the console shows a mirror, and explains why its topics cannot be changed', async () => {
   const browser = await launchChromium();
   onTestFinished(() => browser.close());
-  const { east, west } = await startSites({ topics: { orders: {}, clicks: {} } }, { console: true });
+  const { east, west } = await startEastAndWest({ topics: { orders: {}, clicks: {} } }, { console: true });
   await east.must('produce orders a');
   await west.must('mirror create east');
   await west.checkpoint();

@@ -5,7 +5,7 @@ import { apacheKafka } from '../../support/apache-kafka.ts';
 import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess } from '../../support/cluster-process.ts';
-import { Site } from '../../support/mirrored-clusters.ts';
+import { ClusterWithClients } from '../../support/mirrored-clusters.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { releasedOdradek } from '../../support/released-odradek.ts';
 import { runTool } from '../../support/tool-runner.ts';
@@ -25,7 +25,7 @@ test.each(PEERS)(
   'a mirror and a broker of $peer exclude each other, and that broker serves the promoted topics afterwards',
   async ({ launch, refusal }) => {
     const [older, current] = [await launch(), odradek()];
-    const east = await Site.start({ topics: { orders: 1 } });
+    const east = await ClusterWithClients.start({ topics: { orders: 1 } });
     const folder = temporaryFolder('older-nodes');
     writeFileSync(join(folder.path, 'east.properties'), `bootstrap.servers=${east.cluster.bootstrapServers}`);
     const cluster = await ClusterProcess.create({

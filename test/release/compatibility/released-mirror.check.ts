@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { deleteRecords } from '../../../src/common/client/admin/delete-records.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
-import { PATIENCE, Site } from '../../support/mirrored-clusters.ts';
+import { PATIENCE, ClusterWithClients } from '../../support/mirrored-clusters.ts';
 import { RELEASES } from '../../support/released-odradek.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
@@ -13,7 +13,7 @@ const TEST_MS = 420_000;
 test.each(RELEASES.filter(({ format }) => format >= 11))(
   'this version continues the mirror of release $commit, with its pause, stops, promotions and open transactions',
   async ({ commit }) => {
-    const east = await Site.start({ topics: { orders: 1, moved: 1, overtaken: 1 } });
+    const east = await ClusterWithClients.start({ topics: { orders: 1, moved: 1, overtaken: 1 } });
     const folder = temporaryFolder('released-mirror');
     onTestFinished(() => folder.remove());
     writeFileSync(join(folder.path, 'east.properties'), `bootstrap.servers=${east.cluster.bootstrapServers}`);

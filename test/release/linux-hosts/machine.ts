@@ -9,7 +9,7 @@ import {
 } from '../../support/run-command.ts';
 import { until } from '../../support/until.ts';
 import type { OPERATOR } from './base-system.ts';
-import { LIFETIME_MS, type Site } from './site.ts';
+import { LIFETIME_MS, type SiteNamespaces } from './site.ts';
 
 /** The machines of a site. Their names resolve on all of them, also while a machine does not exist. */
 const NAMES = ['workstation', ...Array.from({ length: 9 }, (_, index) => `kafka-${index + 1}`)];
@@ -36,14 +36,14 @@ export interface BootOptions {
 export class Machine {
   readonly name: string;
   readonly address: string;
-  private readonly site: Site;
+  private readonly site: SiteNamespaces;
   private readonly baseSystem: string;
   private container: RunningCommand | undefined;
   /** The id of the machine's systemd on the host. */
   private pid = 0;
   private isInstalled = false;
 
-  constructor(site: Site, baseSystem: string, name: string) {
+  constructor(site: SiteNamespaces, baseSystem: string, name: string) {
     if (!NAMES.includes(name)) throw new Error(`a site has no machine ${name}`);
     this.site = site;
     this.baseSystem = baseSystem;

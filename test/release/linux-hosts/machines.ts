@@ -1,14 +1,14 @@
 import { fetchBaseSystem } from './base-system.ts';
 import { type BootOptions, Machine } from './machine.ts';
-import { Site } from './site.ts';
+import { SiteNamespaces } from './site.ts';
 
 /** Machines on one private network: `workstation`, and `kafka-1` to `kafka-9`. They need root, overlayfs and loop devices. */
 export class Machines {
-  private readonly site: Site;
+  private readonly site: SiteNamespaces;
   private readonly baseSystem: string;
   private readonly byName = new Map<string, Machine>();
 
-  private constructor(site: Site, baseSystem: string) {
+  private constructor(site: SiteNamespaces, baseSystem: string) {
     this.site = site;
     this.baseSystem = baseSystem;
   }
@@ -16,7 +16,7 @@ export class Machines {
   /** All machines are off at first. */
   static async open(): Promise<Machines> {
     const baseSystem = await fetchBaseSystem();
-    return new Machines(await Site.open(), baseSystem);
+    return new Machines(await SiteNamespaces.open(), baseSystem);
   }
 
   get running(): Machine[] {

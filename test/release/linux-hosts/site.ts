@@ -36,7 +36,7 @@ rmdir "$FOLDER"`;
  * The namespaces that hold a group of machines: a bridge `lan` without a route out, and a folder in memory. The site ends
  * with the process that opened it, however that process ends.
  */
-export class Site {
+export class SiteNamespaces {
   /** Has its files only inside the site. */
   readonly folder: string;
   /** The parent of the machines' cgroups, by its path outside the site. */
@@ -51,7 +51,7 @@ export class Site {
     this.pid = pid;
   }
 
-  static async open(): Promise<Site> {
+  static async open(): Promise<SiteNamespaces> {
     const folder = mkdtempSync(join(tmpdir(), 'odradek-site-'));
     const mounts = await runCommand('findmnt', ['--noheadings', '--types', 'cgroup2', '--output', 'TARGET']);
     const cgroup = join(mounts.stdout.split('\n')[0]!, `odradek-site-${randomUUID()}`);
@@ -68,7 +68,7 @@ export class Site {
     });
     const failure = await Promise.race([ready, holder.result]);
     if (failure !== undefined) throw new Error(`the site's namespaces could not be made: ${failure.stderr}`);
-    return new Site(folder, cgroup, holder, await childOf(await childOf(`${holder.child.pid}`)));
+    return new SiteNamespaces(folder, cgroup, holder, await childOf(await childOf(`${holder.child.pid}`)));
   }
 
   /** The path by which the tests reach a path inside the site. */

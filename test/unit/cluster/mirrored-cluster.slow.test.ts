@@ -6,18 +6,18 @@ import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import { describeMirror } from '../../../src/common/client/admin/mirrors.ts';
 import { commitOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
 import { ODRADEK, startWithDev } from '../../support/dev-process.ts';
-import { PATIENCE, Site } from '../../support/mirrored-clusters.ts';
+import { PATIENCE, ClusterWithClients } from '../../support/mirrored-clusters.ts';
 import { askRegistry } from '../../support/test-registry.ts';
 
 const order = (value: string) => ({ topic: 'orders', messages: [{ value }] });
 
 describe('createCluster with mirror', { timeout: 120_000 }, () => {
   test('has the first copy when it resolves, and its registry has the schemas', async () => {
-    const east = await Site.start({ topics: { orders: 1 }, registry: true });
+    const east = await ClusterWithClients.start({ topics: { orders: 1 }, registry: true });
     await askRegistry(east.cluster.registryUrl!, 'POST', '/subjects/a/versions', { schema: '"int"' });
     await east.must('produce orders a b');
     await commitOffsets(east.client, 'billing', [{ topic: 'orders', partition: 0, offset: 1 }]);
-    const west = await Site.start({
+    const west = await ClusterWithClients.start({
       mirror: { 'bootstrap.servers': east.cluster.bootstrapServers },
       registry: true,
     });
@@ -39,8 +39,8 @@ describe('createCluster with mirror', { timeout: 120_000 }, () => {
   });
 
   test('fails over between secured clusters', async () => {
-    const east = await Site.start({ topics: { orders: 1 }, security: true });
-    const west = await Site.start({ mirror: east.cluster, security: true });
+    const east = await ClusterWithClients.start({ topics: { orders: 1 }, security: true });
+    const west = await ClusterWithClients.start({ mirror: east.cluster, security: true });
     await (await east.producer()).send(order('kept'));
     await west.cluster.caughtUp();
     await east.cluster.brokers[0]!.kill();
@@ -51,20 +51,20 @@ describe('createCluster with mirror', { timeout: 120_000 }, () => {
   test('goes on in the same directory without its source, and names the aborted transactions', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'odradek-west-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));
-    const east = await Site.start({ topics: { orders: 1 } });
-    const first = await Site.start({ mirror: east.cluster, directory });
+    const east = await ClusterWithClients.start({ topics: { orders: 1 } });
+    const first = await ClusterWithClients.start({ mirror: east.cluster, directory });
     await (await (await east.producer('writer')).transaction()).send(order('open'));
     await expect
       .poll(() => describeMirror(first.client, 'source'), PATIENCE)
       .toMatchObject({ partitions: [{ endOffset: 1 }] });
     await first.cluster.close();
     await east.cluster.brokers[0]!.kill();
-    const { cluster } = await Site.start({ mirror: east.cluster, directory });
+    const { cluster } = await ClusterWithClients.start({ mirror: east.cluster, directory });
     expect(await cluster.promote({ force: true })).toMatchObject([{ endOffset: 1, abortedFrom: 0 }]);
   });
 
   test('is also an option of odradek dev, with its methods over HTTP', async () => {
-    const { cluster } = await Site.start({ topics: { orders: 1 } });
+    const { cluster } = await ClusterWithClients.start({ topics: { orders: 1 } });
     const words = `dev --brokers 1 --port 0 --mirror ${cluster.bootstrapServers}`.split(' ');
     const { controlUrl } = JSON.parse(await startWithDev([process.execPath, ODRADEK, ...words]).firstLine());
     const call = async (method: string, body: object) => {
@@ -78,7 +78,7 @@ describe('createCluster with mirror', { timeout: 120_000 }, () => {
   });
 
   test('names what is wrong', async () => {
-    const { cluster } = await Site.start({ topics: { orders: 1 } });
+    const { cluster } = await ClusterWithClients.start({ topics: { orders: 1 } });
     await expect(cluster.promote()).rejects.toThrow('promote: the cluster was started without mirror');
     await expect(createCluster({ mirror: {} })).rejects.toThrow('mirror: it is another cluster, or');
     await expect(createCluster({ brokers: 1, mirror: cluster, topics: { orders: 1 } })).rejects.toThrow(

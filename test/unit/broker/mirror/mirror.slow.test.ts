@@ -3,34 +3,38 @@ import { alterConfigs, ConfigType, describeConfigs } from '../../../../src/commo
 import { deleteRecords } from '../../../../src/common/client/admin/delete-records.ts';
 import { commitOffsets } from '../../../../src/common/client/cluster/group-offsets.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { PATIENCE, type Site, startSites } from '../../../support/mirrored-clusters.ts';
+import { PATIENCE, type ClusterWithClients, startEastAndWest } from '../../../support/mirrored-clusters.ts';
 
 const messages = (...values: string[]) => values.map(value => ({ value, partition: 0 }));
 
 /** The records of a topic with their offsets and timestamps, in the order of each partition. */
-async function recordsOf(site: Site, topic: string, more = ''): Promise<Record<string, unknown>[]> {
+async function recordsOf(
+  site: ClusterWithClients,
+  topic: string,
+  more = '',
+): Promise<Record<string, unknown>[]> {
   const lines = (await site.must(`consume ${topic} --from beginning -e --json${more}`)).split('\n');
   const records = lines.filter(line => line !== '').map(line => JSON.parse(line));
   return records.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
 }
 
-const valuesOf = async (site: Site, topic: string) =>
+const valuesOf = async (site: ClusterWithClients, topic: string) =>
   (await recordsOf(site, topic, ' --committed')).map(({ value }) => value);
 
-const commit = (site: Site, group: string, offset: number, topic = 'orders') =>
+const commit = (site: ClusterWithClients, group: string, offset: number, topic = 'orders') =>
   commitOffsets(site.client, group, [{ topic, partition: 0, offset }]);
 
-async function settingOf(site: Site, topic: string, key: string) {
+async function settingOf(site: ClusterWithClients, topic: string, key: string) {
   const entries = (await describeConfigs(site.client, ConfigType.topic, [topic], { keys: [key] })).get(topic);
   return entries?.[0]?.value;
 }
 
-const untilStatusHas = (site: Site, text: string) =>
+const untilStatusHas = (site: ClusterWithClients, text: string) =>
   expect.poll(() => site.must('mirror status east'), PATIENCE).toContain(text);
 
 describe('a mirror', { timeout: 120_000 }, () => {
   test('copies records, transactions, settings and offsets, and a planned promotion continues them', async () => {
-    const { east, west } = await startSites(
+    const { east, west } = await startEastAndWest(
       { topics: { orders: { partitions: 2, configs: { 'retention.ms': 3_600_000 } } } },
       { brokers: 3 },
     );
@@ -86,7 +90,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
   });
 
   test('refuses changes to a copy, except those of its local settings', async () => {
-    const { west } = await startSites({ topics: { orders: 1 } });
+    const { west } = await startEastAndWest({ topics: { orders: 1 } });
     expect((await west.run('mirror check east --acls')).stdout).toContain('ACLs have no effect here');
     await west.must('mirror create east');
     await west.checkpoint();
@@ -121,7 +125,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
   });
 
   test('fails over without its source, aborts open transactions, and prints where the copy ends', async () => {
-    const { east, west } = await startSites({ topics: { orders: 1 } }, { brokers: 3 });
+    const { east, west } = await startEastAndWest({ topics: { orders: 1 } }, { brokers: 3 });
     await east.must('produce orders a b');
     await commit(east, 'billing', 1);
     await west.must('mirror create east');
@@ -144,7 +148,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
   });
 
   test('names a partition that its checkpoints go on without, also in a failover', async () => {
-    const { east, west } = await startSites({ topics: { orders: 1, legacy: 1 } });
+    const { east, west } = await startEastAndWest({ topics: { orders: 1, legacy: 1 } });
     await east.must('produce orders a b');
     await commit(east, 'billing', 2);
     const transaction = await (await east.producer('writer')).transaction();
@@ -164,7 +168,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
   });
 
   test('follows the start of its source, stops when that passes its end, and copies again on request', async () => {
-    const { east, west } = await startSites({ topics: { orders: 1, other: 1, 'app-repartition': 1 } });
+    const { east, west } = await startEastAndWest({ topics: { orders: 1, other: 1, 'app-repartition': 1 } });
     const producer = await east.producer();
     const purge = (topic: string, offset: number) =>
       deleteRecords(east.client, [{ topic, partition: 0, offset }]);
@@ -205,7 +209,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
   });
 
   test('leaves a group alone that was used here, and the offsets of a promoted topic', async () => {
-    const { east, west } = await startSites({ topics: { orders: 1, other: 1 } });
+    const { east, west } = await startEastAndWest({ topics: { orders: 1, other: 1 } });
     for (const topic of ['orders', 'other']) await east.must(`produce ${topic} a b c d`);
     await commit(east, 'moved', 1);
     await commit(east, 'ahead', 99, 'other');
@@ -238,7 +242,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
 
   test('compacts a copy, but not the records that follow a change of the policy at the source', async () => {
     const configs = { 'cleanup.policy': 'compact', 'segment.ms': 1, 'min.cleanable.dirty.ratio': 0 };
-    const { east, west } = await startSites(
+    const { east, west } = await startEastAndWest(
       { topics: { orders: { configs } }, properties: { 'log.cleaner.backoff.ms': 3_600_000 } },
       { properties: { 'log.cleaner.backoff.ms': 10 } },
     );
@@ -266,7 +270,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
   });
 
   test('keeps the copy of a topic that the source creates again', async () => {
-    const { east, west } = await startSites({ topics: { orders: 1 } });
+    const { east, west } = await startEastAndWest({ topics: { orders: 1 } });
     await east.must('produce orders a');
     await west.must('mirror create east');
     await west.checkpoint();

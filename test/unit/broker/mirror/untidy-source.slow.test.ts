@@ -2,7 +2,12 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { leftBehind } from '../../../../src/programs/tools/odradek/mirror/left-behind.ts';
-import { PATIENCE, Site, startSites, startTarget } from '../../../support/mirrored-clusters.ts';
+import {
+  PATIENCE,
+  ClusterWithClients,
+  startEastAndWest,
+  startWest,
+} from '../../../support/mirrored-clusters.ts';
 
 const OPEN_KEY = 'allow.everyone.if.no.acl.found';
 
@@ -13,13 +18,16 @@ const withAcls = (isOpen: boolean, superUser = 'User:ANONYMOUS') => ({
   [OPEN_KEY]: isOpen,
 });
 
-const may = async (site: Site, question: string) =>
+const may = async (site: ClusterWithClients, question: string) =>
   (await site.run(`acl why --principal User:shop --operation ${question}`)).exitCode === 0;
 
 describe('the rights of a move', { timeout: 120_000 }, () => {
   test('a moved application keeps its rights when the source takes them, and a copy loses them', async () => {
     const properties = withAcls(false);
-    const { east, west } = await startSites({ topics: { orders: 1, other: 1 }, properties }, { properties });
+    const { east, west } = await startEastAndWest(
+      { topics: { orders: 1, other: 1 }, properties },
+      { properties },
+    );
     for (const rights of ['write --topic *', 'read --group billing', 'write --transactional-id till'])
       await east.must(`acl allow User:shop ${rights}`);
     await west.must('mirror create east --acls');
@@ -41,7 +49,7 @@ describe('the rights of a move', { timeout: 120_000 }, () => {
 
   test('no copy is created before its ACLs', async () => {
     const properties = withAcls(true);
-    const { east, west } = await startSites({ topics: { orders: 1 }, properties }, { properties });
+    const { east, west } = await startEastAndWest({ topics: { orders: 1 }, properties }, { properties });
     await east.must('acl allow User:shop idempotent-write --cluster');
     await west.must('mirror create east --acls');
     await west.checkpoint();
@@ -54,11 +62,11 @@ describe('the rights of a move', { timeout: 120_000 }, () => {
   });
 
   test('check names hidden topics of an open source, and its advice shuts nobody out', async () => {
-    const east = await Site.start({
+    const east = await ClusterWithClients.start({
       topics: { orders: 1, payments: 1, 'hr-staff': 1 },
       properties: withAcls(true, 'User:admin'),
     });
-    const { west } = await startTarget(east.cluster.clientSettings().java, { properties: withAcls(false) });
+    const { west } = await startWest(east.cluster.clientSettings().java, { properties: withAcls(false) });
     const first = await east.run('acl allow User:pay read --topic payments');
     expect(first).toMatchObject({
       exitCode: 0,
@@ -85,7 +93,7 @@ describe('the rights of a move', { timeout: 120_000 }, () => {
 describe('what a move leaves behind', { timeout: 120_000 }, () => {
   test('check, create and promote name internal and unselected topics', async () => {
     const topics = { orders: 1, skipped: 1, '_confluent-metrics': 1, '_confluent-ksql-a': 1, __offsets: 1 };
-    const { east, west } = await startSites({ topics });
+    const { east, west } = await startEastAndWest({ topics });
     const byPrefix = JSON.parse(await west.must('mirror check east --topic _confluent* --json'));
     expect(byPrefix.topics).toEqual(['_confluent-ksql-a']);
     const created = await west.must('mirror create east --exclude-topic skipped');
@@ -112,7 +120,7 @@ describe('what a move leaves behind', { timeout: 120_000 }, () => {
     );
     await once(server.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => void server.close());
-    const { west } = await startTarget({
+    const { west } = await startWest({
       'bootstrap.servers': `127.0.0.1:${(server.address() as AddressInfo).port}`,
     });
     expect((await west.run('mirror check east')).stdout).toMatch(
@@ -121,7 +129,7 @@ describe('what a move leaves behind', { timeout: 120_000 }, () => {
   });
 
   test('check names the way on for a source with an old protocol', async () => {
-    const { east, west } = await startSites();
+    const { east, west } = await startEastAndWest();
     east.cluster.failNext('Fetch', 'UNSUPPORTED_VERSION');
     expect((await west.run('mirror check east')).stdout).toMatch(/Apache Kafka 2\.1 or later.*MirrorMaker 2/);
   });

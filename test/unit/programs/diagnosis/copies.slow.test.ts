@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Problem } from '../../../../src/programs/diagnosis/health/problem.ts';
-import { PATIENCE, startSites } from '../../../support/mirrored-clusters.ts';
+import { PATIENCE, startEastAndWest } from '../../../support/mirrored-clusters.ts';
 
 test('commands give advice that works for a copy', { timeout: 120_000 }, async () => {
-  const { east, west } = await startSites(
+  const { east, west } = await startEastAndWest(
     { topics: { orders: { partitions: 1 }, old: { partitions: 1, configs: { 'retention.ms': 1 } } } },
     { properties: { 'log.retention.check.interval.ms': 50, 'log.initial.task.delay.ms': 0 } },
   );

@@ -6,19 +6,19 @@ import { RecordProducer } from '../../../../src/common/client/producer/record-pr
 import { SCHEMAS_TOPIC, schemaRecord } from '../../../../src/common/schemas/topic/topic-records.ts';
 import { ID_GAP } from '../../../../src/programs/registry/topic/schemas-topic.ts';
 import { snippetWith } from '../../../support/document-snippets.ts';
-import { Site, startSites } from '../../../support/mirrored-clusters.ts';
+import { ClusterWithClients, startEastAndWest } from '../../../support/mirrored-clusters.ts';
 import { framed, versionOf } from '../../../support/schema-records.ts';
 import { askRegistry, recordSchema, TestRegistry, writeRecords } from '../../../support/test-registry.ts';
 import { runTool } from '../../../support/tool-runner.ts';
 
-async function registryAt({ cluster }: Site, topic = SCHEMAS_TOPIC): Promise<TestRegistry> {
+async function registryAt({ cluster }: ClusterWithClients, topic = SCHEMAS_TOPIC): Promise<TestRegistry> {
   const registry = await TestRegistry.start(cluster.bootstrapServers, { topic });
   onTestFinished(() => registry.close());
   return registry;
 }
 
 /** A topic as another registry leaves it: without id marks, and with its own way to print a schema. */
-async function foreignSchemas(site: Site): Promise<void> {
+async function foreignSchemas(site: ClusterWithClients): Promise<void> {
   await site.must(`topic create ${SCHEMAS_TOPIC} --config cleanup.policy=compact`);
   const version = versionOf('orders-value', 1, { id: 7, schema: '{ "type": "boolean" }' });
   await writeRecords(site.client, SCHEMAS_TOPIC, [schemaRecord(version)]);
@@ -26,7 +26,7 @@ async function foreignSchemas(site: Site): Promise<void> {
 
 describe('a registry on a mirrored topic', { timeout: 120_000 }, () => {
   test('reads until the promotion, then writes, and records are checked with its schemas', async () => {
-    const { east, west } = await startSites();
+    const { east, west } = await startEastAndWest();
     const source = await registryAt(east);
     const id = await source.register('orders-value', '"boolean"');
     await east.must('topic create orders --config value.schema.bytes.validation=true');
@@ -59,7 +59,7 @@ describe('a registry on a mirrored topic', { timeout: 120_000 }, () => {
   });
 
   test('skips ids after the failover from another kind of registry', async () => {
-    const { east, west } = await startSites();
+    const { east, west } = await startEastAndWest();
     expect(await west.must('mirror check east')).toContain("run 'odradek schema import'");
     await foreignSchemas(east);
     await west.must('mirror create east');
@@ -78,7 +78,7 @@ describe('odradek schema import', { timeout: 120_000 }, () => {
     runTool(['schema', 'import', source, '--schema-registry', target.url]);
 
   test('copies ids, versions, references, deletions and levels, and adds later ones', async () => {
-    const site = await Site.start();
+    const site = await ClusterWithClients.start();
     const [source, target] = [await registryAt(site), await registryAt(site, 'target')];
     await source.register('z-money', recordSchema('Money'));
     const order = JSON.stringify({ type: 'record', name: 'Order', fields: [{ name: 'sum', type: 'Money' }] });
@@ -111,7 +111,7 @@ describe('odradek schema import', { timeout: 120_000 }, () => {
   });
 
   test('writes nothing if an id or a version stands for another schema, however a schema is printed', async () => {
-    const site = await Site.start();
+    const site = await ClusterWithClients.start();
     await foreignSchemas(site);
     const [source, target] = [await registryAt(site), await registryAt(site, 'target')];
     expect((await run(source.url, target)).stdout).toContain('Imported 1 of 1');
@@ -131,10 +131,10 @@ describe('odradek schema import', { timeout: 120_000 }, () => {
   });
 
   test("takes the source's login from a file, and not from the command line", async () => {
-    const source = (await Site.start({ security: true, registry: true })).cluster.registryUrl!;
+    const source = (await ClusterWithClients.start({ security: true, registry: true })).cluster.registryUrl!;
     const authorization = `Basic ${btoa('admin:admin-secret')}`;
     await askRegistry(source, 'POST', '/subjects/a/versions', { schema: '"int"' }, { authorization });
-    const target = await registryAt(await Site.start());
+    const target = await registryAt(await ClusterWithClients.start());
     expect((await run(source, target)).stderr).toContain('the source cannot be read: it needs a login');
     expect((await run(source.replace('//', '//admin:admin-secret@'), target)).stderr).toContain(
       'into a file',

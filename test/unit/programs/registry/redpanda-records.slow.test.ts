@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { RecordProducer } from '../../../../src/common/client/producer/record-producer.ts';
 import { SCHEMAS_TOPIC, type TopicRecord } from '../../../../src/common/schemas/topic/topic-records.ts';
-import { Site, startSites } from '../../../support/mirrored-clusters.ts';
+import { ClusterWithClients, startEastAndWest } from '../../../support/mirrored-clusters.ts';
 import { framed } from '../../../support/schema-records.ts';
 import { TestRegistry, writeRecords } from '../../../support/test-registry.ts';
 
@@ -24,19 +24,19 @@ function schema(
   return record(seq, 'SCHEMA', { subject, version }, { subject, version, id, schema: `"${type}"` }, node);
 }
 
-async function fill(site: Site, records: readonly TopicRecord[]): Promise<void> {
+async function fill(site: ClusterWithClients, records: readonly TopicRecord[]): Promise<void> {
   await site.must(`topic create ${SCHEMAS_TOPIC} --config cleanup.policy=compact`);
   await writeRecords(site.client, SCHEMAS_TOPIC, records);
 }
 
-async function registryAt({ cluster }: Site): Promise<TestRegistry> {
+async function registryAt({ cluster }: ClusterWithClients): Promise<TestRegistry> {
   const registry = await TestRegistry.start(cluster.bootstrapServers);
   onTestFinished(() => registry.close());
   return registry;
 }
 
 async function registryOn(records: readonly TopicRecord[]): Promise<TestRegistry> {
-  const site = await Site.start();
+  const site = await ClusterWithClients.start();
   await fill(site, records);
   return await registryAt(site);
 }
@@ -102,7 +102,7 @@ describe("Redpanda's records", { timeout: 120_000 }, () => {
   });
 
   test('mean the same to the registry and to the brokers behind a mirror', async () => {
-    const { east, west } = await startSites();
+    const { east, west } = await startEastAndWest();
     await fill(east, [
       schema(0, 'orders-value', 1, 1, 'boolean'),
       schema(0, 'orders-value', 1, 1, 'string', 1),

@@ -5,7 +5,7 @@ import { deleteRecords } from '../../../../src/common/client/admin/delete-record
 import { describeMirror } from '../../../../src/common/client/admin/mirrors.ts';
 import { commitOffsets, committedOffsets } from '../../../../src/common/client/cluster/group-offsets.ts';
 import { freePort } from '../../../support/free-ports.ts';
-import { PATIENCE, Site, startSites } from '../../../support/mirrored-clusters.ts';
+import { PATIENCE, ClusterWithClients, startEastAndWest } from '../../../support/mirrored-clusters.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
@@ -19,7 +19,7 @@ const TEST_MS = 180_000;
 const messages = (...values: string[]) => values.map(value => ({ value }));
 
 /** The files and commands of a cluster with a backup that can mirror `east`. Each generation has new directories. */
-function targetOf(east: Site, properties: readonly string[] = []) {
+function targetOf(east: ClusterWithClients, properties: readonly string[] = []) {
   const site = new RestoreSite();
   onTestFinished(() => site.close());
   const store = join(site.root, 'store');
@@ -61,7 +61,7 @@ function targetOf(east: Site, properties: readonly string[] = []) {
 test(
   'a restored mirror is paused, and goes on inside a transaction that was open in the backup',
   async () => {
-    const east = await Site.start({ topics: { orders: 1, clicks: 1 } });
+    const east = await ClusterWithClients.start({ topics: { orders: 1, clicks: 1 } });
     const { site, store, must, configure } = targetOf(east, ['backup.exclude.topics=clicks']);
     const old = await configure('old');
     site.format('old');
@@ -114,7 +114,7 @@ test(
 test(
   'a restored mirror claims no checkpoint and no offset that the oldest backup lacks',
   async () => {
-    const east = await Site.start({ topics: { orders: 2 } });
+    const east = await ClusterWithClients.start({ topics: { orders: 2 } });
     const { site, store, must, configure } = targetOf(east);
     const old = await configure('old');
     const second = [
@@ -167,7 +167,7 @@ test(
 test(
   "checkpoints upload no metadata, and the tools read a mirror's records",
   async () => {
-    const east = await Site.start({ topics: { orders: 1 } });
+    const east = await ClusterWithClients.start({ topics: { orders: 1 } });
     const { site, store, must, configure } = targetOf(east);
     const west = await configure('old');
     site.format('old');
@@ -200,7 +200,7 @@ test(
 test(
   'the tier of a copy keeps records beyond retention.ms, until the source deletes them',
   async () => {
-    const { east, west } = await startSites(
+    const { east, west } = await startEastAndWest(
       {
         topics: { orders: { configs: { 'retention.ms': 1_000 } } },
         properties: { 'log.initial.task.delay.ms': 3_600_000 },

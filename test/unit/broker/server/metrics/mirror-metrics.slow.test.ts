@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { commitOffsets } from '../../../../../src/common/client/cluster/group-offsets.ts';
 import { freePort } from '../../../../support/free-ports.ts';
-import { PATIENCE, startSites } from '../../../../support/mirrored-clusters.ts';
+import { PATIENCE, startEastAndWest } from '../../../../support/mirrored-clusters.ts';
 import { scrape } from '../../../../support/scrape.ts';
 
 const LIMIT = 'odradek.mirror.max.bytes.per.second';
@@ -9,7 +9,7 @@ const GROUP_LAG = 'kafka_consumergroup_lag_sum{consumergroup="billing",topic="or
 
 test('the metrics follow a mirror from its first copy to its deletion', { timeout: 120_000 }, async () => {
   const port = await freePort();
-  const { east, west } = await startSites(
+  const { east, west } = await startEastAndWest(
     { topics: { orders: { partitions: 1 } } },
     { properties: { 'metrics.listener': port } },
   );

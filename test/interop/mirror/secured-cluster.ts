@@ -4,11 +4,11 @@ import { snippetWith } from '../../support/document-snippets.ts';
 import { addSecuredListeners } from '../../support/secured-listeners/add-secured-listeners.ts';
 import { type Properties, secured } from '../../support/secured-listeners/security.ts';
 import type { Address } from './shop.ts';
-import { KraftSite, type Site, testFolder } from './site.ts';
+import { KraftCluster, type AdministeredCluster, testFolder } from './administered-cluster.ts';
 
 const SOURCE_FILE = snippetWith('^# /etc/odradek/mirrors/old.properties');
 
-export interface Side<Kind extends Site> {
+export interface Side<Kind extends AdministeredCluster> {
   readonly site: Kind;
   readonly address: Address;
 }
@@ -18,9 +18,9 @@ export async function startSecured(
   launch: BrokerLaunch,
   more: readonly string[] = [],
   properties: Properties = {},
-): Promise<Side<KraftSite>> {
+): Promise<Side<KraftCluster>> {
   const { nodes, formatArguments, clients } = secured(testFolder('keys'));
-  const site = await KraftSite.create({
+  const site = await KraftCluster.create({
     launch,
     properties: { ...nodes, ...properties, 'super.users': `${nodes['super.users']};User:ANONYMOUS` },
     formatArguments: [...formatArguments, ...more],
@@ -33,7 +33,11 @@ export async function startSecured(
 }
 
 /** Gives `target` the manual's file for the mirror `old`. */
-export function placeSourceFile(target: KraftSite, { address }: Side<Site>, password: string): void {
+export function placeSourceFile(
+  target: KraftCluster,
+  { address }: Side<AdministeredCluster>,
+  password: string,
+): void {
   const file = SOURCE_FILE.replace('old-1:9094,old-2:9094', address.bootstrap);
   target.place('old.properties', file.replace('change-me', password));
   target.place('old-authority.pem', readFileSync(address.login!['ssl.truststore.location']!, 'utf8'));

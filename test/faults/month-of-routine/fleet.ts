@@ -43,7 +43,7 @@ const PROPERTIES = {
 /** The release does not know these keys. */
 const newProperties = (folder: string) => ({ 'healing.keep.ms': '8000', 'odradek.mirror.directory': folder });
 
-export interface SiteOptions {
+export interface FleetOptions {
   readonly folder: string;
   readonly quorum: 'static' | 'dynamic';
   readonly release: BrokerLaunch;
@@ -62,9 +62,9 @@ interface Machine {
  * The machines of a cluster with a backup: three voters that are brokers too, and up to two more brokers. Each begins
  * with two disks, the first of which has the metadata log. The brokers replicate over TLS.
  */
-export class Site {
+export class Fleet {
   readonly cluster: ClusterProcess;
-  readonly options: SiteOptions;
+  readonly options: FleetOptions;
   /** The brokers that may get replicas, whether they run or not. */
   readonly members = new Set([...VOTERS, 4]);
   readonly machines: ReadonlyMap<number, Machine>;
@@ -74,7 +74,7 @@ export class Site {
   private isClosed = false;
 
   private constructor(
-    options: SiteOptions,
+    options: FleetOptions,
     cluster: ClusterProcess,
     machines: ReadonlyMap<number, Machine>,
     authority: CertificateAuthority,
@@ -86,7 +86,7 @@ export class Site {
   }
 
   /** Formats all nodes, and starts none. */
-  static async create(options: SiteOptions): Promise<Site> {
+  static async create(options: FleetOptions): Promise<Fleet> {
     const { folder, quorum, release, current, released } = options;
     const authority = new CertificateAuthority();
     writeFileSync(join(folder, 'authority.pem'), authority.certificate);
@@ -123,7 +123,7 @@ export class Site {
       'backup.key': BACKUP_KEY,
     };
     const cluster = await ClusterProcess.create({ workDirectory: folder, nodes, quorum, properties });
-    return new Site(options, cluster, machines, authority);
+    return new Fleet(options, cluster, machines, authority);
   }
 
   /** The directory with the backup. */
@@ -165,7 +165,7 @@ export class Site {
 
   /** Starts a node, unless the month has failed meanwhile. */
   async start(id: number): Promise<void> {
-    if (this.isClosed) throw new Error('the site is closed');
+    if (this.isClosed) throw new Error('the fleet is closed');
     await this.processOf(id).start();
   }
 

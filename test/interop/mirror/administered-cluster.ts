@@ -34,7 +34,7 @@ const ON_ONE_NODE: Properties = Object.fromEntries(
   ].map(key => [key, '1']),
 );
 
-export interface SiteOptions {
+export interface KraftClusterOptions {
   /** Default: Odradek. */
   readonly launch?: BrokerLaunch;
   /** Default: 1, 2 and 3. */
@@ -51,7 +51,7 @@ export function testFolder(label: string): string {
 }
 
 /** A cluster of any kind as its administrator sees it, at listeners without a login. */
-export class Site {
+export class AdministeredCluster {
   readonly bootstrap: string;
   /** All that the commands for this cluster have printed. */
   protected output = '';
@@ -89,7 +89,7 @@ export class Site {
   }
 
   /** Expects the same offsets, timestamps, keys, values, headers and outcomes of transactions in both clusters. */
-  async expectCopyOf(source: Site, topics: readonly string[]): Promise<void> {
+  async expectCopyOf(source: AdministeredCluster, topics: readonly string[]): Promise<void> {
     for (const topic of topics) {
       for (const isolation of ['committed', 'uncommitted'] as const) {
         const records = await source.read(topic, isolation);
@@ -101,7 +101,7 @@ export class Site {
 }
 
 /** A cluster of processes in KRaft mode, which end with the test. */
-export class KraftSite extends Site {
+export class KraftCluster extends AdministeredCluster {
   readonly cluster: ClusterProcess;
   private readonly folder: string;
 
@@ -112,7 +112,7 @@ export class KraftSite extends Site {
   }
 
   /** Formats the nodes with a cluster id of their own, and starts nothing. */
-  static async create(options: SiteOptions = {}): Promise<KraftSite> {
+  static async create(options: KraftClusterOptions = {}): Promise<KraftCluster> {
     const { launch = odradek(), ids = [1, 2, 3], formatArguments = [] } = options;
     const folder = testFolder('mirror-site');
     mkdirSync(join(folder, 'mirrors'));
@@ -130,7 +130,7 @@ export class KraftSite extends Site {
       },
     });
     onTestFinished(() => cluster.dispose());
-    return new KraftSite(cluster, folder);
+    return new KraftCluster(cluster, folder);
   }
 
   /** Writes a file into the directory where the brokers look for their sources. */

@@ -55,7 +55,7 @@ const GROUP_PROPERTIES: Properties = {
 };
 
 /** A cluster that Apache Kafka has formatted, with both programs installed and the shell variables of the manual. */
-export class Site {
+export class Deployment {
   readonly folder: string;
   cluster!: ClusterProcess;
   private apache!: BrokerLaunch;
@@ -67,16 +67,16 @@ export class Site {
   }
 
   /** Starts nothing. */
-  static async create(folder: string, scenario: Scenario): Promise<Site> {
-    const site = new Site(folder);
-    site.apache = await site.install(scenario);
+  static async create(folder: string, scenario: Scenario): Promise<Deployment> {
+    const deployment = new Deployment(folder);
+    deployment.apache = await deployment.install(scenario);
     const security = scenario.security === 'secured' ? secured(folder) : PLAIN;
     for (const [name, properties] of Object.entries(security.clients)) {
       const lines = Object.entries(properties).map(([key, value]) => `${key}=${value}\n`);
-      writeFileSync(site.clientFile(name), lines.join(''));
+      writeFileSync(deployment.clientFile(name), lines.join(''));
     }
-    const launch = site.launchOf('apache-kafka');
-    site.cluster = await ClusterProcess.create({
+    const launch = deployment.launchOf('apache-kafka');
+    deployment.cluster = await ClusterProcess.create({
       workDirectory: folder,
       nodes: scenario.controllers === 'combined' ? combinedNodes(launch) : separateNodes(launch),
       quorum: scenario.voters,
@@ -87,13 +87,13 @@ export class Site {
         ...security.nodes,
       },
     });
-    for (const { id, process } of site.cluster.brokers) {
-      site.addresses.set(
+    for (const { id, process } of deployment.cluster.brokers) {
+      deployment.addresses.set(
         id,
         security === PLAIN ? process.bootstrap : await addSecuredListeners(process.configFile),
       );
     }
-    return site;
+    return deployment;
   }
 
   get bootstrap(): string {
