@@ -335,6 +335,13 @@ test('suites import from support/, not from each other, and support/ imports fro
   expect(wrong).toEqual([]);
 });
 
+test('only ClusterProcess creates the process of a node, and no other kind of process runs a launch', () => {
+  const pathsWith = (...patterns: RegExp[]): string[] =>
+    tests.filter(({ code }) => patterns.every(each => each.test(code))).map(({ path }) => path);
+  expect(pathsWith(/\bBrokerProcess\.create\(/)).toEqual(['test/support/cluster-process.ts']);
+  expect(pathsWith(/\bextends\sServerProcess\b/, /\.command\(/)).toEqual(['test/support/broker-process.ts']);
+});
+
 describe('sources', () => {
   const pure = sources.filter(
     ({ path }) => !path.startsWith('src/common/runtime/node/') && !path.startsWith(PAGE),

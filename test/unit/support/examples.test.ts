@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
@@ -8,8 +8,11 @@ import { TestBroker } from '../../support/test-broker.ts';
 import { until, untilPasses } from '../../support/until.ts';
 import { sendOnce, WireClient } from '../../support/wire/wire-client.ts';
 
-test('each example in CONTRIBUTING.md is a test of this file', () => {
-  const source = readFileSync(new URL(import.meta.url), 'utf8');
+test('each example in CONTRIBUTING.md is a test in a file of examples in this folder', () => {
+  const source = readdirSync(new URL('.', import.meta.url))
+    .filter(name => name.includes('examples.'))
+    .map(name => readFileSync(new URL(name, import.meta.url), 'utf8'))
+    .join('');
   for (const { text } of snippetsOf('docs/contributors/CONTRIBUTING.md', 'ts'))
     expect(source).toContain(text);
 });
