@@ -4,8 +4,12 @@ import { Errors } from '../../../src/common/protocol/errors.ts';
 import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
 import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
 import { snippetsOf } from '../../support/document-snippets.ts';
+import { Ledger } from '../../support/ledger/ledger.ts';
+import { readEntries } from '../../support/ledger/read-entries.ts';
 import { TestBroker } from '../../support/test-broker.ts';
 import { until, untilPasses } from '../../support/until.ts';
+import { createServingTopics } from '../../support/wire/serving-topics.ts';
+import { WireProducer } from '../../support/wire/wire-producer.ts';
 import { sendOnce, WireClient } from '../../support/wire/wire-client.ts';
 
 test('each example in CONTRIBUTING.md is a test of this file', () => {
@@ -34,4 +38,17 @@ test('a topic that a client asks for is created, and gets a leader', async () =>
   });
   expect(topics[0]?.partitions).toHaveLength(1);
   await untilPasses(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));
+});
+
+test('a restart keeps each acknowledged record once, at its offset', async () => {
+  const broker = await TestBroker.start();
+  onTestFinished(() => broker.close());
+  await createServingTopics(broker.port, ['orders'], 1);
+  const producer = await WireProducer.open(broker.port, null);
+  onTestFinished(() => producer.close());
+  const ledger = new Ledger();
+  const records = [{ value: 'first' }, { value: 'second' }];
+  ledger.takeBatch(await producer.produce('orders', 0, { records }), records);
+  await broker.restart();
+  expect(ledger.problems(await readEntries(broker.bootstrap, 'orders'))).toEqual([]);
 });
