@@ -239,7 +239,7 @@ export async function pythonEnvironment(folder: string, install: string[], editi
 
 /** Builds a franz-go program: that of `test/interop/clients/go`, or of a folder in it. Returns the program's path. */
 export async function buildFranzGo(
-  program?: 'traffic' | 'transactions' | 'steps' | 'login' | 'ledger',
+  program?: 'traffic' | 'transactions' | 'steps' | 'login' | 'numbered',
 ): Promise<string> {
   const output = join(toolsDirectory, 'franz-go', program ?? 'franzgo');
   const cwd = join(projectRoot, 'test/interop/clients/go');

@@ -44,11 +44,11 @@ test.for(CASES)('%s', OPTIONS, async ([name, args]) => {
 
 test.for([LOSSES].filter(name => ONLY.test(name)))('%s', OPTIONS, async () => {
   const found = (await sandbox.run('real-losses')).problems.join('\n');
-  expect(found).toMatch(/^aborted transactions that are shown/m);
+  expect(found).toMatch(/^aborted records that are visible/m);
   expect(found).toMatch(/no service within 1000 ms: silent partitions \[0,1,2\]/);
-  expect(found).toMatch(/^acknowledged records that are not at their offset/m);
-  expect(found).toMatch(/^records of partition 0 that were read otherwise/m);
-  expect(found).toMatch(/^partition 1: \d+ at \d+ and \d+/m);
+  expect(found).toMatch(/^in the logs, lost records: \d+ \(\d+ at 0\//m);
+  expect(found).toMatch(/^the consumer differs from the logs, .* never written: \d+ \(\d+ at 0\//m);
+  expect(found).toMatch(/^in the logs, repeated records: \d+ \(\d+ at 1\//m);
   expect(found).toMatch(/-2: node 1 and node 2 have \d+ and \d+ bytes, alike up to byte/);
   expect(found).toMatch(/committed offset -1 after \d+/);
 });

@@ -5,7 +5,7 @@ import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { until } from '../../support/until.ts';
 import { bitRot } from './bit-rot.ts';
 import { FOUR_NODES } from './layouts.ts';
-import { LEDGER_TOPIC } from '../../support/traffic/ledger.ts';
+import { NUMBERED_TOPIC } from '../../support/traffic/numbered-transactions.ts';
 import { longAbsence } from './long-absence.ts';
 import { addressSet, Cut } from './network.ts';
 import { setConfig } from '../../support/set-config.ts';
@@ -152,7 +152,7 @@ export const FAULTS: readonly Fault[] = [
       bed.setClock(victim, SKEW_SECONDS);
       bed.setClock(behind, -SKEW_SECONDS);
       // The markers of transactions have the time of the partition's leader.
-      const partitions = [0, 1, 2].map(index => `${LEDGER_TOPIC}-${index}`);
+      const partitions = [0, 1, 2].map(index => `${NUMBERED_TOPIC}-${index}`);
       await until(
         'a marker from the future',
         () => partitions.some(name => newestMs(victim, name) > Date.now() + 60_000),
@@ -175,6 +175,6 @@ function newestMs(node: ClusterNode, partition: string): number {
 async function writeMetadata({ cluster }: Testbed): Promise<void> {
   for (let count = 1; count <= 20; count++) {
     const replicas = Array.from({ length: 200 }, (_, partition) => `${partition + 10}:${count}`).join(',');
-    await setConfig(cluster, 'TOPIC', LEDGER_TOPIC, 'leader.replication.throttled.replicas', replicas);
+    await setConfig(cluster, 'TOPIC', NUMBERED_TOPIC, 'leader.replication.throttled.replicas', replicas);
   }
 }

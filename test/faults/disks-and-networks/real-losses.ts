@@ -2,12 +2,12 @@ import { appendFileSync, readFileSync, renameSync, truncateSync } from 'node:fs'
 import { join } from 'node:path';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { partitionsOn, waitForEqualReplicas } from '../../support/replicas.ts';
-import { problemsIn } from '../../support/traffic/verdict.ts';
+import { problemsIn } from '../../support/traffic/traffic-problems.ts';
 import type { ClusterNode } from '../../support/cluster-process.ts';
 import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { lastSeen } from '../../support/until.ts';
 import { flipBit } from './bit-rot.ts';
-import { LEDGER_TOPIC } from '../../support/traffic/ledger.ts';
+import { NUMBERED_TOPIC } from '../../support/traffic/numbered-transactions.ts';
 import type { Outcome } from './sandbox-main.ts';
 import { VOTERS } from './layouts.ts';
 import { Testbed } from './testbed.ts';
@@ -17,9 +17,9 @@ const SEGMENT = '00000000000000000000.log';
 /** Does to a real cluster the harm that each checker looks for. Returns their findings. */
 export async function checkRealLosses(): Promise<Outcome> {
   const bed = await Testbed.start({});
-  const { arena, cluster, ledger, traffic } = bed;
-  await Promise.all([ledger.drain(), traffic.drain()]);
-  const problems = await ledger.problemsOf(ledger.read(LEDGER_TOPIC, 'read_uncommitted'));
+  const { arena, cluster, transactions, traffic } = bed;
+  await Promise.all([transactions.drain(), traffic.drain()]);
+  const problems = await transactions.problemsOf(transactions.read(NUMBERED_TOPIC, 'read_uncommitted'));
   // The consumer would commit its offsets again.
   await traffic.abandon().catch(() => {});
   await Promise.all(cluster.nodes.map(({ process }) => process.kill()));

@@ -44,7 +44,7 @@ export async function runCase(each: Case): Promise<Outcome> {
     const records = bed.arena.traffics.map(
       ({ history }) => `${history.acked.length} records of ${history.client}`,
     );
-    figures.push(...records, `${bed.ledger.outcomes.size} transactions`);
+    figures.push(...records, `${bed.transactions.outcomes.size} transactions`);
   } catch (error) {
     problems.push(`${error}`);
     figures.push('broken off');

@@ -28,7 +28,7 @@ export class Sandbox {
     await launchOf(targetName());
     await fetchKcat();
     for (const client of ['franz-go', ...SECOND_CLIENTS] as const) await commandOf(client);
-    await buildFranzGo('ledger');
+    await buildFranzGo('numbered');
     // Inside the project, so that the program finds the project's root and its packages.
     const cache = join(projectRoot, 'node_modules/.cache');
     mkdirSync(cache, { recursive: true });

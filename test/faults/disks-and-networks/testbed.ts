@@ -11,7 +11,7 @@ import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { lastSeen, until } from '../../support/until.ts';
 import { Disk, type DiskKind } from './disk.ts';
 import { FOUR_NODES, type Layout, VOTERS } from './layouts.ts';
-import { LEDGER_TOPIC, Ledger } from '../../support/traffic/ledger.ts';
+import { NUMBERED_TOPIC, NumberedTransactions } from '../../support/traffic/numbered-transactions.ts';
 import { addressOf, createNetwork, onHostOf } from './network.ts';
 
 /** One of these runs beside franz-go. */
@@ -47,15 +47,20 @@ export class Testbed {
   readonly cluster: ClusterProcess;
   /** That of franz-go. */
   readonly traffic: Traffic;
-  readonly ledger: Ledger;
+  readonly transactions: NumberedTransactions;
   readonly layout: Layout;
   private readonly disks: ReadonlyMap<number, Disk>;
 
-  private constructor(arena: Arena, ledger: Ledger, layout: Layout, disks: ReadonlyMap<number, Disk>) {
+  private constructor(
+    arena: Arena,
+    transactions: NumberedTransactions,
+    layout: Layout,
+    disks: ReadonlyMap<number, Disk>,
+  ) {
     this.arena = arena;
     this.cluster = arena.cluster;
     this.traffic = arena.traffics[0]!;
-    this.ledger = ledger;
+    this.transactions = transactions;
     this.layout = layout;
     this.disks = disks;
   }
@@ -91,12 +96,12 @@ export class Testbed {
       assignments,
       strictCommits: targetName() === 'odradek',
     });
-    return new Testbed(arena, await Ledger.start(arena.cluster, assignments), layout, disks);
+    return new Testbed(arena, await NumberedTransactions.start(arena.cluster, assignments), layout, disks);
   }
 
   /** The topics of the clients. */
   get topics(): string[] {
-    return [...this.arena.topics, LEDGER_TOPIC];
+    return [...this.arena.topics, NUMBERED_TOPIC];
   }
 
   diskOf({ id }: ClusterNode): Disk {
@@ -121,17 +126,17 @@ export class Testbed {
    * committed and read. Returns the milliseconds that this took. Throws after `limitMs`.
    */
   async waitForService(limitMs: number): Promise<number> {
-    const { ledger, arena } = this;
+    const { transactions, arena } = this;
     const since = performance.now();
     // The transaction with the number `size` may have begun already.
-    const next = ledger.outcomes.size + 1;
+    const next = transactions.outcomes.size + 1;
     const waiting = () => arena.traffics.filter(({ history }) => history.silentSince(since).length > 0);
-    const serves = () => waiting().length === 0 && ledger.hasShown(next);
+    const serves = () => waiting().length === 0 && transactions.hasShown(next);
     if (await lastSeen(serves, { ...FAULT_PATIENCE, timeout: limitMs })) return performance.now() - since;
     const silent = waiting().map(
       ({ topic, history }) => `silent partitions [${history.silentSince(since)}] of ${topic}`,
     );
-    throw new Error(`no service within ${limitMs} ms: ${[...silent, ledger.describe()].join('; ')}`);
+    throw new Error(`no service within ${limitMs} ms: ${[...silent, transactions.describe()].join('; ')}`);
   }
 
   /** Waits until every broker is back and every replica of every topic is in sync. */
@@ -142,10 +147,10 @@ export class Testbed {
 
   /** Ends the load, and returns the findings of all checkers. */
   async verify(): Promise<string[]> {
-    await this.ledger.drain();
+    await this.transactions.drain();
     const ended = this.cluster.nodes.filter(({ process }) => process.unexpectedExit !== undefined);
     if (ended.length > 0) return ended.map(({ id }) => `node ${id} has ended by itself`);
-    return [...(await this.ledger.verify()), ...(await this.arena.verify())];
+    return [...(await this.transactions.verify()), ...(await this.arena.verify())];
   }
 }
 

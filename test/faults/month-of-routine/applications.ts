@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PARTITIONS } from '../../support/traffic/arena.ts';
 import { Traffic } from '../../support/traffic/traffic.ts';
-import { problemsIn } from '../../support/traffic/verdict.ts';
-import { LEDGER_TOPIC, Ledger } from '../../support/traffic/ledger.ts';
+import { problemsIn } from '../../support/traffic/traffic-problems.ts';
+import { NUMBERED_TOPIC, NumberedTransactions } from '../../support/traffic/numbered-transactions.ts';
 import { committedOffsets, createTopic } from '../../support/cluster-process-admin.ts';
 import { readTopic } from '../../support/kcat-records.ts';
 import { KeyedTopic } from './keyed-topic.ts';
@@ -21,7 +21,7 @@ const SPREAD = [
 ];
 
 /**
- * The clients of a month, and their ledger. franz-go writes and reads a plain topic in a group, and commits and aborts
+ * The clients of a month. franz-go writes and reads a plain topic in a group, and commits and aborts
  * transactions. kcat writes the keyed topics.
  */
 export class Applications {
@@ -44,7 +44,7 @@ export class Applications {
   private readonly site: Site;
   private generation = 0;
   private traffic: Traffic | undefined;
-  private ledger: Ledger | undefined;
+  private transactions: NumberedTransactions | undefined;
   private isWriting = true;
   private writers: Promise<unknown> = Promise.resolve();
 
@@ -65,7 +65,7 @@ export class Applications {
     return [this.table, this.changing, this.queue, this.solo, ...(this.source?.topics ?? [])];
   }
 
-  /** Returns the ledger of a topic that is about to be created. */
+  /** Returns the writer of a topic that is about to be created. */
   newTopic(name: string): KeyedTopic {
     return new KeyedTopic(name, this.generation++, () => this.site.bootstrap);
   }
@@ -83,7 +83,7 @@ export class Applications {
     this.traffic = await Traffic.start('franz-go', cluster.bootstrap, PARTITIONS, RECORDS_PER_SECOND, {
       lifeMs: MONTH_MS,
     });
-    this.ledger = await Ledger.start(cluster, SPREAD, TRANSACTION_PAUSE_MS);
+    this.transactions = await NumberedTransactions.start(cluster, SPREAD, TRANSACTION_PAUSE_MS);
     await Promise.all(this.steady.map(topic => topic.write(20)));
     this.startWriters(this.steady);
   }
@@ -97,13 +97,13 @@ export class Applications {
 
   /** Ends the clients of franz-go, once they have read and committed everything. Describes what they saw wrong. */
   async finishStreams(): Promise<string[]> {
-    const [traffic, ledger] = [this.traffic!, this.ledger!];
-    await Promise.all([traffic.drain(), ledger.drain()]);
+    const [traffic, transactions] = [this.traffic!, this.transactions!];
+    await Promise.all([traffic.drain(), transactions.drain()]);
     const ends = (await this.plainLogs()).map(({ values }) => values.length);
     await traffic.readUpTo(ends, PATIENCE_MS);
     await traffic.commitUpTo(ends, PATIENCE_MS);
     await traffic.end();
-    return [...traffic.history.problems, ...(await ledger.verify())];
+    return [...traffic.history.problems, ...(await transactions.verify())];
   }
 
   async stopKeyedWrites(): Promise<void> {
@@ -111,15 +111,15 @@ export class Applications {
     await this.writers;
   }
 
-  /** After all writes have ended: reads everything from the present leaders, and compares it with the ledger. */
+  /** After all writes have ended: reads everything from the present leaders, and compares it with the writes. */
   async problems(): Promise<string[]> {
-    const [{ history, group, topic }, ledger] = [this.traffic!, this.ledger!];
+    const [{ history, group, topic }, transactions] = [this.traffic!, this.transactions!];
     const committed = await this.site.cluster.eventually(`the offsets of ${group}`, PATIENCE_MS, () =>
       committedOffsets(this.site.cluster, group, topic, PARTITIONS),
     );
     const found = await Promise.all([
       this.plainLogs().then(logs => problemsIn(history, logs)),
-      ledger.problemsOf(ledger.read(LEDGER_TOPIC)),
+      transactions.problemsOf(transactions.read(NUMBERED_TOPIC)),
       ...[...this.steady, ...this.passing.values()].map(each => each.problems()),
     ]);
     if (`${committed}` !== `${history.committed}`)
@@ -130,7 +130,7 @@ export class Applications {
   /** Ends all clients, whatever they do. */
   async abandon(): Promise<void> {
     this.isWriting = false;
-    this.ledger?.abandon();
+    this.transactions?.abandon();
     await this.traffic?.abandon().catch(() => {});
     await this.source?.close();
   }

@@ -14,7 +14,7 @@ import {
   type PartitionDescription,
 } from '../../../src/common/client/admin/topics.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
-import { LEDGER_TOPIC } from '../../support/traffic/ledger.ts';
+import { NUMBERED_TOPIC } from '../../support/traffic/numbered-transactions.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
 import { COMPACT } from './applications.ts';
 import { type Scene, shuffled } from './scene.ts';
@@ -68,7 +68,7 @@ export const CHORES = {
   },
 
   async changeCleanupPolicy({ site, applications, random, note }) {
-    for (const topic of [applications.changing.name, LEDGER_TOPIC]) {
+    for (const topic of [applications.changing.name, NUMBERED_TOPIC]) {
       const policy = random.pick(['delete', 'compact', 'compact', 'compact,delete']);
       note(`${topic}: ${policy}`);
       await configureTopic(site, topic, { 'cleanup.policy': policy });

@@ -1,6 +1,6 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { SimRandom } from '../../support/sim-random.ts';
 import { lastValues, readTopic, type WrittenRecord, writeTopic } from '../../support/kcat-records.ts';
+import { problemsOf } from '../../support/ledger/problems.ts';
 import { tracer } from '../../support/leftovers.ts';
 
 /** Enough keys that each write reaches every partition, whose segments then roll. */
@@ -13,7 +13,8 @@ export class KeyedTopic {
   readonly tracer: string;
   /** The tracers of the keys whose tombstones were acknowledged. */
   readonly deletedKeys: string[] = [];
-  private readonly values = new Map<string, string>();
+  /** The acknowledged records that DeleteRecords has not removed. */
+  private written: WrittenRecord[] = [];
   private readonly bootstrap: () => string;
   private last: Promise<unknown> = Promise.resolve();
   private recordCount = 0;
@@ -40,7 +41,9 @@ export class KeyedTopic {
   /** Writes tombstones for about half of the keys that are never written again. Returns those keys. */
   deleteKeys(random: SimRandom): Promise<string[]> {
     return this.inTurn(async () => {
-      const keys = [...this.values.keys()].filter(key => !key.startsWith('busy') && random.chance(0.5));
+      const keys = [...lastValues(this.written).keys()].filter(
+        key => !key.startsWith('busy') && random.chance(0.5),
+      );
       await this.send(keys.map(key => ({ key, value: null })));
       this.deletedKeys.push(...keys);
       return keys;
@@ -51,18 +54,15 @@ export class KeyedTopic {
   deleteRecords(deleteBelow: (offset: number) => Promise<void>): Promise<void> {
     return this.inTurn(async () => {
       await deleteBelow(this.recordCount);
-      this.values.clear();
+      this.written = [];
     });
   }
 
-  /** Reads the topic, and describes the keys with a wrong value. */
+  /** Reads the topic, which must have the last value of each key. */
   async problems(): Promise<string[]> {
-    const read = lastValues(await readTopic(this.bootstrap(), this.name));
-    if (isDeepStrictEqual(read, this.values)) return [];
-    const wrong = [...new Set([...read.keys(), ...this.values.keys()])]
-      .filter(key => read.get(key) !== this.values.get(key))
-      .map(key => `${key} is ${read.get(key)}, not ${this.values.get(key)}`);
-    return [`${wrong.length} keys of ${this.name} are wrong: ${wrong.slice(0, 5).join('; ')}`];
+    const read = await readTopic(this.bootstrap(), this.name);
+    const problems = problemsOf(this.written, read, { isCompacted: true, mayRepeat: true });
+    return problems.map(problem => `${this.name}: ${problem}`);
   }
 
   /** Runs `work` while no other operation does. */
@@ -75,9 +75,6 @@ export class KeyedTopic {
   private async send(records: readonly WrittenRecord[]): Promise<void> {
     await writeTopic(this.bootstrap(), this.name, records);
     this.recordCount += records.length;
-    for (const { key, value } of records) {
-      if (value === null) this.values.delete(key);
-      else this.values.set(key, value);
-    }
+    this.written.push(...records);
   }
 }

@@ -37,7 +37,7 @@ let release: BrokerLaunch;
 beforeAll(async () => {
   release = await releasedOdradek(RELEASE);
   await fetchPrometheus();
-  await Promise.all([fetchKcat(), buildFranzGo('traffic'), buildFranzGo('ledger')]);
+  await Promise.all([fetchKcat(), buildFranzGo('traffic'), buildFranzGo('numbered')]);
 });
 
 test.concurrent.for(seeds)(

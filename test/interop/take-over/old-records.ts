@@ -10,6 +10,8 @@ import { produceFrame } from '../../support/load/prebuilt-requests.ts';
 import type { Replica } from '../../support/replicas.ts';
 import { fetchKcat } from '../../support/client-tools.ts';
 import type { ClusterNode, ClusterProcess } from '../../support/cluster-process.ts';
+import type { Entry } from '../../support/ledger/entries.ts';
+import { problemsOf } from '../../support/ledger/problems.ts';
 import { segmentFiles } from '../../support/log-directory-files.ts';
 import { produceEach } from '../../support/load/produce-each.ts';
 
@@ -18,12 +20,14 @@ const RECORDS_PER_BATCH = 4;
 const VALUE_BYTES = 4000;
 const REQUESTS_IN_FLIGHT = 16;
 const READ_MS = 900_000;
+/** A reader judges this many records at a time, and then forgets them. */
+const RECORDS_PER_COMPARISON = 1_000;
 
 export const OLD_AGE_MS = 3 * 86_400_000;
 
 /**
- * The ledger of the records that Apache Kafka stores before the take-over. It needs no memory: each key names the place
- * of its record, and the producer's checksum ties the random value to the key.
+ * The records that Apache Kafka stores before the take-over. They need no memory: each key names the place of its
+ * record, and the producer's checksum ties the random value to the key.
  */
 export class OldRecords {
   /** Of each partition. */
@@ -60,13 +64,22 @@ export class OldRecords {
     const kcat = spawn(await fetchKcat(), [...args, '-f', '%o %T %S %k\n'], { timeout: READ_MS });
     let [start, count] = [Number.NaN, 0];
     let wrong: string | undefined;
+    let read: Entry[] = [];
+    const compare = (): void => {
+      const written = read.map((_, index) => this.entryAt(topic, partition, start + count + index));
+      const problems = problemsOf(written, read);
+      if (problems.length > 0) wrong ??= problems.join('\n');
+      count += read.length;
+      read = [];
+    };
     createInterface({ input: kcat.stdout }).on('line', line => {
-      if (count === 0) start = Number.parseInt(line, 10);
-      const offset = start + count++;
-      const due = `${offset} ${this.firstTimestamp + offset} ${VALUE_BYTES} ${keyOf(topic, partition, offset)}`;
-      if (line !== due) wrong ??= `read "${line}" where "${due}" was due`;
+      const [offset, timestamp, size, ...key] = line.split(' ');
+      if (count + read.length === 0) start = Number(offset);
+      read.push({ offset: Number(offset), key: key.join(' '), value: `${timestamp} ${size}` });
+      if (read.length === RECORDS_PER_COMPARISON) compare();
     });
     const [errors, [code]] = await Promise.all([text(kcat.stderr), once(kcat, 'close')]);
+    compare();
     if (code !== 0) wrong ??= `kcat ended with ${code}`;
     if (start + count !== this.endOffset) wrong ??= `read up to ${start + count}, not ${this.endOffset}`;
     if (wrong !== undefined) throw new Error(`${topic}-${partition}: ${wrong}\n${errors}`);
@@ -89,6 +102,15 @@ export class OldRecords {
       return buffer(createReadStream(path, { start: oldBatches * this.batchBytes }));
     });
     return { node: node.id, startOffset: this.endOffset, bytes: Buffer.concat(await Promise.all(parts)) };
+  }
+
+  /** The old record at an offset, with its timestamp and its size in place of the value. */
+  private entryAt(topic: string, partition: number, offset: number): Entry {
+    return {
+      offset,
+      key: keyOf(topic, partition, offset),
+      value: `${this.firstTimestamp + offset} ${VALUE_BYTES}`,
+    };
   }
 
   private batchAt(topic: string, partition: number, baseOffset: number): Buffer {

@@ -6,7 +6,7 @@ import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-c
 import { waitForLeaders } from '../../support/wire/serving-topics.ts';
 import { contentsOf, difference } from '../../support/replicas.ts';
 import { Traffic } from '../../support/traffic/traffic.ts';
-import { problemsIn } from '../../support/traffic/verdict.ts';
+import { problemsIn } from '../../support/traffic/traffic-problems.ts';
 import { setConfig } from '../../support/set-config.ts';
 import type { ClusterNode, ClusterProcess } from '../../support/cluster-process.ts';
 import {

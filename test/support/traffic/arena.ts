@@ -12,7 +12,7 @@ import {
 } from '../replicas.ts';
 import { CLIENTS, type ClientName } from './client-history.ts';
 import { Traffic } from './traffic.ts';
-import { problemsIn } from './verdict.ts';
+import { problemsIn } from './traffic-problems.ts';
 
 export const PARTITIONS = 3;
 const RECORDS_PER_SECOND = 200;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { ClientHistory, type ClientName } from '../../../support/traffic/client-history.ts';
 import type { LogContents } from '../../../support/replicas.ts';
-import { problemsIn } from '../../../support/traffic/verdict.ts';
+import { problemsIn } from '../../../support/traffic/traffic-problems.ts';
 
 /** A history of one partition from the lines of a program, one ms apart. */
 function historyOf(client: ClientName, ...lines: string[]): ClientHistory {
@@ -17,44 +17,63 @@ function logOf(...values: string[]): LogContents[] {
 const ACKED = ['acked 0 0 0', 'acked 0 1 1', 'acked 0 2 2', 'sent 3'];
 const READ = ['read 0 0 0', 'read 0 1 1', 'read 0 2 2'];
 
-describe('the verdict on a log', () => {
-  test('is empty when everything is there once, in order and as read', () => {
+describe("the problems of a client's logs", () => {
+  test('are none when everything is there once, in order and as read', () => {
     expect(problemsIn(historyOf('java', ...ACKED, ...READ), logOf('0', '1', '2'))).toEqual([]);
   });
 
   test.each([
-    ['a record that was acknowledged and is gone', ACKED, ['0', '1'], /2 at 0\/2, there is undefined/],
-    ['another record at the offset', ACKED, ['0', '2', '1'], /1 at 0\/1, there is 2/],
-    ['a record that is there twice', ACKED, ['0', '1', '2', '2'], /2 at 3 and 2/],
-    ['records out of order', ['acked 0 -1 0', 'acked 0 -1 1', 'sent 2'], ['1', '0'], /0 at 1 behind 1/],
+    [
+      'a record that was acknowledged and is gone',
+      ACKED,
+      ['0', '1'],
+      /in the logs, lost records: 1 \(2 at 0\/2/,
+    ],
+    ['another record at the offset', ACKED, ['0', '2', '1'], /2 at 0\/1 \[batch 1\] instead of 1 at 0\/1/],
+    [
+      'a record that is there twice',
+      ACKED,
+      ['0', '1', '2', '2'],
+      /2 at 0\/3 \[batch 3\] repeats 2 at 0\/2 \[batch 2\]/,
+    ],
+    [
+      'records out of order',
+      ['acked 0 -1 0', 'acked 0 -1 1', 'sent 2'],
+      ['1', '0'],
+      /0 at 0\/1 \[batch 1\] after 1 at 0\/0/,
+    ],
     ['a record that nobody sent', ACKED, ['0', '1', '2', '3'], /the logs hold 4 records, 3 were sent/],
     ['a record without an answer', ['acked 0 0 0', 'sent 2'], ['0', '1'], /1 of 2 sends were acknowledged/],
     [
       'an acknowledgement without an offset and without a record',
       ['acked 0 -1 7', 'sent 1'],
       ['0'],
-      /7 at 0\/-1/,
+      /lost records: 1 \(7 in 0\)/,
     ],
-  ])('names %s', (_, lines, values, problem) => {
+  ])('name %s', (_, lines, values, problem) => {
     expect(problemsIn(historyOf('java', ...lines), logOf(...values)).join('\n')).toMatch(problem);
   });
 
-  test('names a record that the consumer read otherwise', () => {
+  test('name a record that the consumer read otherwise', () => {
     const history = historyOf('java', ...ACKED, 'read 0 0 0', 'read 0 1 9');
-    expect(problemsIn(history, logOf('0', '1', '2')).join('\n')).toMatch(/offset 1: read 9, in the log 1/);
-  });
-
-  test('names a record that was read behind the end of the log', () => {
-    const history = historyOf('java', ...ACKED, ...READ, 'read 0 3 7');
     expect(problemsIn(history, logOf('0', '1', '2')).join('\n')).toMatch(
-      /offset 3: read 7, in the log undefined/,
+      /the consumer differs .*9 at 0\/1 instead of 1 at 0\/1/,
     );
   });
 
-  test('lets a producer without idempotence write twice, and still names what it lost', () => {
+  test('name a record that was read behind the end of the log', () => {
+    const history = historyOf('java', ...ACKED, ...READ, 'read 0 3 7');
+    expect(problemsIn(history, logOf('0', '1', '2')).join('\n')).toMatch(
+      /the consumer differs .*never written: 1 \(7 at 0\/3\)/,
+    );
+  });
+
+  test('let a producer without idempotence write twice, and still name what it lost', () => {
     const lines = ['acked 0 1 0', 'acked 0 2 1', 'sent 2', 'read 0 0 0', 'read 0 1 0', 'read 0 2 1'];
     expect(problemsIn(historyOf('kafkajs', ...lines), logOf('0', '0', '1'))).toEqual([]);
-    expect(problemsIn(historyOf('kafkajs', ...lines), logOf('0', '0')).join('\n')).toMatch(/1 at 0\/2/);
+    expect(problemsIn(historyOf('kafkajs', ...lines), logOf('0', '0')).join('\n')).toMatch(
+      /in the logs, lost records: 1 \(1 at 0\/2/,
+    );
   });
 });
 

@@ -3,11 +3,15 @@ import { buildFranzGo } from '../client-tools.ts';
 import type { ClusterProcess } from '../cluster-process.ts';
 import { createTopic } from '../cluster-process-admin.ts';
 import { FAULT_PATIENCE } from '../fault-patience.ts';
+import type { Write } from '../ledger/entries.ts';
+import { problemsOf } from '../ledger/problems.ts';
 import { type RunningCommand, startCommand } from '../run-command.ts';
 import { until } from '../until.ts';
-import { ledgerProblems, type TransactionOutcome } from './ledger-verdict.ts';
 
-export const LEDGER_TOPIC = 'ledger';
+export const NUMBERED_TOPIC = 'numbered';
+
+/** `unknown`: the commit was requested and not confirmed, so either result is right. */
+export type TransactionOutcome = 'committed' | 'aborted' | 'unknown';
 
 type Isolation = 'read_committed' | 'read_uncommitted';
 
@@ -31,7 +35,7 @@ export class TopicReader {
 }
 
 /** A transactional producer that commits and aborts in turn, and a reader of committed records beside it. */
-export class Ledger {
+export class NumberedTransactions {
   readonly outcomes = new Map<number, TransactionOutcome>();
   /** The number of the last committed transaction; -1 before the first. */
   lastCommitted = -1;
@@ -45,13 +49,17 @@ export class Ledger {
   private constructor(program: string, bootstrap: string, pauseMs: number) {
     this.program = program;
     this.bootstrap = bootstrap;
-    this.writer = start(program, ['write', bootstrap, LEDGER_TOPIC, `${PARTITIONS}`, `${pauseMs}`], words => {
-      const [outcome, number, failure] = words;
-      this.outcomes.set(Number(number), outcome as TransactionOutcome);
-      if (outcome === 'committed') this.lastCommitted = Number(number);
-      if (failure !== undefined) this.failures.push(`${number} at ${new Date().toISOString()}: ${failure}`);
-    });
-    this.reader = this.read(LEDGER_TOPIC);
+    this.writer = start(
+      program,
+      ['write', bootstrap, NUMBERED_TOPIC, `${PARTITIONS}`, `${pauseMs}`],
+      words => {
+        const [outcome, number, failure] = words;
+        this.outcomes.set(Number(number), outcome as TransactionOutcome);
+        if (outcome === 'committed') this.lastCommitted = Number(number);
+        if (failure !== undefined) this.failures.push(`${number} at ${new Date().toISOString()}: ${failure}`);
+      },
+    );
+    this.reader = this.read(NUMBERED_TOPIC);
   }
 
   /** Returns when a few transactions have ended, an aborted one among them. `pauseMs` lies between two of them. */
@@ -59,11 +67,11 @@ export class Ledger {
     cluster: ClusterProcess,
     assignments: readonly (readonly number[])[],
     pauseMs = 100,
-  ): Promise<Ledger> {
-    await createTopic(cluster, { name: LEDGER_TOPIC, partitions: PARTITIONS, assignments });
-    const ledger = new Ledger(await buildFranzGo('ledger'), cluster.bootstrap, pauseMs);
-    await until('the first transactions', () => ledger.hasShown(3), FAULT_PATIENCE);
-    return ledger;
+  ): Promise<NumberedTransactions> {
+    await createTopic(cluster, { name: NUMBERED_TOPIC, partitions: PARTITIONS, assignments });
+    const transactions = new NumberedTransactions(await buildFranzGo('numbered'), cluster.bootstrap, pauseMs);
+    await until('the first transactions', () => transactions.hasShown(3), FAULT_PATIENCE);
+    return transactions;
   }
 
   /** Starts another reader of any topic. */
@@ -98,7 +106,7 @@ export class Ledger {
 
   /** After {@link drain}: checks the reader that ran during the faults, and a new one. */
   async verify(): Promise<string[]> {
-    return [...(await this.problemsOf(this.reader)), ...(await this.problemsOf(this.read(LEDGER_TOPIC)))];
+    return [...(await this.problemsOf(this.reader)), ...(await this.problemsOf(this.read(NUMBERED_TOPIC)))];
   }
 
   /** Lets `reader` read up to the last transaction, stops it, and compares its records with the outcomes. */
@@ -109,8 +117,32 @@ export class Ledger {
       FAULT_PATIENCE,
     );
     reader.stop();
-    return ledgerProblems(this.outcomes, reader.numbers);
+    return transactionProblems(this.outcomes, reader.numbers);
   }
+}
+
+/**
+ * Compares the outcomes of the transactions with the numbers that a reader got from each partition. Each transaction has
+ * written its number once to every partition.
+ */
+export function transactionProblems(
+  outcomes: ReadonlyMap<number, TransactionOutcome>,
+  partitions: readonly (readonly number[])[],
+): string[] {
+  const written = [...outcomes].flatMap(([transaction, end]) =>
+    partitions.map(
+      (_, partition): Write => ({
+        partition,
+        value: `${transaction}`,
+        transaction,
+        outcome: end === 'committed' ? 'acknowledged' : end,
+      }),
+    ),
+  );
+  const read = partitions.flatMap((numbers, partition) =>
+    numbers.map(number => ({ partition, value: `${number}` })),
+  );
+  return problemsOf(written, read);
 }
 
 function start(program: string, args: string[], onWords: (words: string[]) => void): RunningCommand {
