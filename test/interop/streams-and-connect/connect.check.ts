@@ -194,7 +194,7 @@ describe.each(BROKERS)(`Kafka Connect with exactly-once sources on ${targetName(
         async () => (await scene.records(index)).length >= file.length,
       );
       const records = await scene.records(index);
-      expect.soft(file.differenceTo(records.map(({ value }) => value ?? '')), topic).toBeUndefined();
+      expect.soft(file.problemsOf(records), topic).toEqual([]);
       // Markers have offsets too: the lines came in transactions.
       expect.soft(records.at(-1)?.offset, `offset of the last line in ${topic}`).toBeGreaterThan(file.length);
       const size = file.bytes().length;

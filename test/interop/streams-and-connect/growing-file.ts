@@ -1,5 +1,5 @@
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
-import { differenceOf } from './difference.ts';
+import { problemsOf } from '../../support/ledger/problems.ts';
 
 const LINE_EVERY_MS = 4;
 
@@ -39,9 +39,12 @@ export class GrowingFile {
     return readFileSync(this.path);
   }
 
-  /** How records differ from the lines; `undefined` if they are the same in the same order. */
-  differenceTo(values: readonly string[]): string | undefined {
-    return differenceOf(values, this.lines);
+  /** Returns no problems if the records have the lines as their values, each once and in order. */
+  problemsOf(records: readonly { readonly value: string | null }[]): string[] {
+    return problemsOf(
+      this.lines.map(value => ({ value })),
+      records.map(({ value }) => ({ value })),
+    );
   }
 
   private append(): void {

@@ -6,8 +6,8 @@ import { compileJava, JAVA_FLAGS } from '../../support/client-tools.ts';
 import type { ClusterProcess } from '../../support/cluster-process.ts';
 import { committedOffsets, createTopic } from '../../support/cluster-process-admin.ts';
 import { readTopic } from '../../support/kcat-records.ts';
+import { problemsOf } from '../../support/ledger/problems.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
-import { differenceOf } from './difference.ts';
 import { MessageCopier } from './message-copier.ts';
 import { startTransactionalCluster } from '../../support/transactional-cluster.ts';
 
@@ -149,10 +149,9 @@ describe.each(BROKERS)(`two message copiers on ${targetName()}, brokers: %i`, br
     // The markers of the last transactions may come a moment after the answer to the commit.
     await expect.poll(total, { timeout: 90_000 }).toBeGreaterThanOrEqual(sent);
     const output = await readTopic(bootstrap, OUTPUT);
-    for (const partition of partitions) {
-      const read = output.filter(record => record.partition === partition).map(({ value }) => value ?? '');
-      expect.soft(differenceOf(read, expected[partition]!), `partition ${partition}`).toBeUndefined();
-    }
+    const written = expected.flatMap((values, partition) => values.map(value => ({ partition, value })));
+    const read = output.map(({ partition, value }) => ({ partition, value }));
+    expect.soft(problemsOf(written, read)).toEqual([]);
     const ends = expected.map(({ length }) => length);
     expect.soft(await committedOffsets(cluster, GROUP, INPUT, PARTITIONS)).toEqual(ends);
     expect(sent).toBeGreaterThan(SECONDS * RECORDS_PER_TRANSACTION);

@@ -6,7 +6,7 @@ import { temporaryFolder } from '../../support/broker-target.ts';
 import { compileConformanceProgram, fetchKafkaStreams, JAVA_FLAGS } from '../../support/client-tools.ts';
 import type { ClusterProcess } from '../../support/cluster-process.ts';
 import { type RunningCommand, startCommand } from '../../support/run-command.ts';
-import { type ShopRecord, shopRecord } from './shop-ledger.ts';
+import { type ShopRecord, shopRecord } from './shop-results.ts';
 
 /* The programs of `java/streams`: the shop, what feeds it, and what reads its results. */
 

@@ -6,7 +6,7 @@ import { createTopic } from '../../support/cluster-process-admin.ts';
 import { startTransactionalCluster } from '../../support/transactional-cluster.ts';
 import { untilPasses } from '../../support/until.ts';
 import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
-import { INPUTS, RESULTS, ShopLedger, shopRecord } from './shop-ledger.ts';
+import { INPUTS, RESULTS, ShopResults, shopRecord } from './shop-results.ts';
 import {
   Instance,
   killPrograms,
@@ -83,14 +83,14 @@ test(`an application of the streams protocol on ${targetName()} has every result
   for (const name of topics)
     await createTopic(cluster, { name, partitions: PARTITIONS, replicationFactor: 1 });
   await cluster.waitUntilHealthy(topics);
-  const ledger = new ShopLedger();
+  const shop = new ShopResults();
   let customersAreThere = () => {};
   const customers = new Promise<void>(resolve => {
     customersAreThere = resolve;
   });
   const feed = await program(['feed', cluster.bootstrap, `${ORDERS_PER_SECOND}`], ([kind, ...words]) => {
     if (kind === 'customers') customersAreThere();
-    if (kind === 'sent') ledger.takeSent(shopRecord(words));
+    if (kind === 'sent') shop.takeSent(shopRecord(words));
   });
   await Promise.race([customers, feed.result]);
   const a = new Instance('a', cluster, folder, 'streams');
@@ -111,9 +111,9 @@ test(`an application of the streams protocol on ${targetName()} has every result
   await waitForCount('results', total, total() + RESULTS_BETWEEN, details);
   feed.child.stdin?.end();
   await feed.result;
-  const stalls = await waitForResults(ledger.expected(), seen, details);
+  const stalls = await waitForResults(shop.expected(), seen, details);
   await b.stop();
   const committed = await read(cluster, 'read_committed', RESULTS);
-  expect([...stalls, ...ledger.resultProblems(committed.records)]).toEqual([]);
+  expect([...stalls, ...shop.resultProblems(committed.records)]).toEqual([]);
   expect(b.restored).toBeGreaterThan(0);
 }, 600_000);

@@ -4,7 +4,7 @@ import { targetName } from '../../support/broker-target.ts';
 import type { ClusterProcess } from '../../support/cluster-process.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
 import { startTransactionalCluster } from '../../support/transactional-cluster.ts';
-import { INPUTS, RESULTS, ShopLedger, shopRecord } from './shop-ledger.ts';
+import { INPUTS, RESULTS, ShopResults, shopRecord } from './shop-results.ts';
 import {
   Instance,
   killPrograms,
@@ -77,14 +77,14 @@ describe.each(SIZES)(`Kafka Streams on ${targetName()}, brokers: %i`, size => {
     for (const name of topics)
       await createTopic(cluster, { name, partitions: PARTITIONS, replicationFactor: size });
     await cluster.waitUntilHealthy(topics);
-    const ledger = new ShopLedger();
+    const shop = new ShopResults();
     let customersAreThere = () => {};
     const customers = new Promise<void>(resolve => {
       customersAreThere = resolve;
     });
     const feed = await program(['feed', cluster.bootstrap, `${ORDERS_PER_SECOND}`], ([kind, ...words]) => {
       if (kind === 'customers') customersAreThere();
-      if (kind === 'sent') ledger.takeSent(shopRecord(words));
+      if (kind === 'sent') shop.takeSent(shopRecord(words));
     });
     await Promise.race([customers, feed.result]);
     const a = new Instance('a', cluster, folder);
@@ -110,7 +110,7 @@ describe.each(SIZES)(`Kafka Streams on ${targetName()}, brokers: %i`, size => {
     feed.child.stdin?.end();
     await feed.result;
 
-    const expected = ledger.expected();
+    const expected = shop.expected();
     const stalls = await waitForResults(expected, seen, details);
     await Promise.all([a.stop(), b.stop()]);
     const input = await read(cluster, 'read_committed', INPUTS);
@@ -123,8 +123,8 @@ describe.each(SIZES)(`Kafka Streams on ${targetName()}, brokers: %i`, size => {
       `streams on ${size}: ${counts}; ${aborted} aborted, ${b.restored} restored; ${done} deeds in ${faultsMs} ms\n` +
         [...a.notes, ...b.notes].join('\n'),
     );
-    expect(ledger.inputProblems(input.records)).toEqual([]);
-    expect([...stalls, ...ledger.resultProblems(committed.records)]).toEqual([]);
+    expect(shop.inputProblems(input.records)).toEqual([]);
+    expect([...stalls, ...shop.resultProblems(committed.records)]).toEqual([]);
     // Nothing is left open, and what was killed had results of which nobody knows.
     expect(committed.ends).toEqual(everything.ends);
     expect(committed.ends.length).toBe(RESULTS.length * PARTITIONS);

@@ -7,7 +7,7 @@ import { createTopic } from '../cluster-process-admin.ts';
 import type { LateBytesProxy } from '../late-bytes-proxy.ts';
 import { type RunningCommand, startCommand } from '../run-command.ts';
 import { createTransactionalCluster } from '../transactional-cluster.ts';
-import { BankLedger, type PartitionEnds } from './bank-ledger.ts';
+import { BankBalances, type PartitionEnds } from './bank-balances.ts';
 
 const TOPICS = 6;
 const TOTAL = 1_000 * TOPICS;
@@ -42,11 +42,11 @@ export const bankTimeoutMs = (seconds: number): number => (seconds + 240) * 1_00
 /**
  * A bank: transactional workers move amounts between the partitions of six topics and are stopped in the middle of a
  * transaction for longer than its timeout. Two of them share a transactional id and fence each other all the time.
- * `test/support/transactions/bank-ledger.ts` says what must hold.
+ * `test/support/transactions/bank-balances.ts` says what must hold.
  */
 export class Bank {
   readonly cluster: ClusterProcess;
-  readonly ledger = new BankLedger(TOTAL, TRANSACTION_TIMEOUT_MS + END_MS);
+  readonly balances = new BankBalances(TOTAL, TRANSACTION_TIMEOUT_MS + END_MS);
   private readonly options: BankOptions;
   private readonly removeFolder: () => void;
   private readonly running: RunningCommand[] = [];
@@ -96,12 +96,12 @@ export class Bank {
 
   /**
    * Has the workers work while `disturb` does what it does until `end`, in ms since the epoch. Returns when everything
-   * that was written has been read twice and is in the ledger.
+   * that was written has been read twice and judged.
    */
   async run(disturb: (end: number) => Promise<void>): Promise<void> {
-    const { ledger } = this;
+    const { balances } = this;
     await (await this.program(['deposit'], words => this.takeEnd(words))).result;
-    const observer = await this.program(['observer'], words => readSnapshots(ledger, words));
+    const observer = await this.program(['observer'], words => readSnapshots(balances, words));
     this.stopNext = Date.now() + STOP_EVERY_MS / 2;
     const workers: RunningCommand[] = [];
     for (const [name, transactionalId] of WORKERS) {
@@ -122,13 +122,13 @@ export class Bank {
     for (const { result } of workers) await result;
     observer.child.stdin?.end();
     await observer.result;
-    ledger.finish();
+    balances.finish();
 
-    const later = new BankLedger(TOTAL, TRANSACTION_TIMEOUT_MS + END_MS);
+    const later = new BankBalances(TOTAL, TRANSACTION_TIMEOUT_MS + END_MS);
     const second = await this.program(['observer'], words => readSnapshots(later, words));
     second.child.stdin?.end();
     await second.result;
-    ledger.compareWith(later);
+    balances.compareWith(later);
   }
 
   /** Kills the next broker in turn with -9, and starts it again at once. */
@@ -138,7 +138,7 @@ export class Bank {
     const from = Date.now();
     await process.kill();
     await process.start();
-    this.ledger.takeOutage({ from, to: Date.now() + RECONNECT_MS });
+    this.balances.takeOutage({ from, to: Date.now() + RECONNECT_MS });
   }
 
   /** Kills one broker after the other. */
@@ -151,18 +151,18 @@ export class Bank {
 
   /** What must hold after {@link run}. Says what the bank did. */
   expectSound(): void {
-    const { ledger, options, stops, kills } = this;
+    const { balances, options, stops, kills } = this;
     const words = ['committed', 'aborted', 'unknown'] as const;
-    const counts = words.map(word => `${ledger.saidCount(word)} ${word}`);
+    const counts = words.map(word => `${balances.saidCount(word)} ${word}`);
     console.log(
-      `bank of ${options.brokers}, ${options.seconds} s: ${counts.join(', ')}, ${ledger.snapshots} snapshots, ` +
-        `${kills} kills, ${stops} stops, longest open ${ledger.longestOpenMs} ms`,
+      `bank of ${options.brokers}, ${options.seconds} s: ${counts.join(', ')}, ${balances.snapshots} snapshots, ` +
+        `${kills} kills, ${stops} stops, longest open ${balances.longestOpenMs} ms`,
     );
-    expect(ledger.problems).toEqual([]);
+    expect(balances.problems).toEqual([]);
     expect(kills).toBeGreaterThan(0);
     expect(stops).toBeGreaterThan(0);
-    expect(ledger.saidCount('committed')).toBeGreaterThan(options.seconds);
-    expect(ledger.saidCount('aborted')).toBeGreaterThan(0);
+    expect(balances.saidCount('committed')).toBeGreaterThan(options.seconds);
+    expect(balances.saidCount('aborted')).toBeGreaterThan(0);
   }
 
   /** Ends everything. Never fails. */
@@ -183,7 +183,7 @@ export class Bank {
   }
 
   private takeEnd([word = '', id = '']: string[]): void {
-    if (['committed', 'aborted', 'unknown'].includes(word)) this.ledger.takeEnd(id, word);
+    if (word === 'committed' || word === 'aborted' || word === 'unknown') this.balances.takeEnd(id, word);
   }
 
   /** Starts one of the bank's programs; every line of it goes to `say`, split at its tabs. */
@@ -204,8 +204,8 @@ export class Bank {
   }
 }
 
-function readSnapshots(ledger: BankLedger, [kind, first = '', second = '', third = '']: string[]): void {
-  if (kind === 'record') ledger.takeRecord(first, Number(second), third);
+function readSnapshots(balances: BankBalances, [kind, first = '', second = '', third = '']: string[]): void {
+  if (kind === 'record') balances.takeRecord(first, Number(second), third);
   if (kind !== 'snapshot') return;
   const ends = new Map<string, PartitionEnds>();
   for (const word of second.split(' ')) {
@@ -213,7 +213,7 @@ function readSnapshots(ledger: BankLedger, [kind, first = '', second = '', third
     const [lastStableOffset = 0, highWatermark = 0] = offsets.split('/').map(Number);
     ends.set(partition, { lastStableOffset, highWatermark });
   }
-  ledger.takeSnapshot(Number(first), ends);
+  balances.takeSnapshot(Number(first), ends);
 }
 
 /**

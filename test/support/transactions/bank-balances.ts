@@ -1,3 +1,9 @@
+import type { Entry, Write } from '../ledger/entries.ts';
+import { problemsOf } from '../ledger/problems.ts';
+
+/** A worker's report of the end of a transaction. */
+export type TransactionEnd = 'committed' | 'aborted' | 'unknown';
+
 /** A stretch of time without a broker, in ms since the epoch. */
 export interface Outage {
   readonly from: number;
@@ -33,14 +39,14 @@ interface OpenSince {
 const MARKERS_MS = 10_000;
 
 /**
- * What the observer of a bank saw, held against what the workers know. Each transaction adds amounts to several
- * accounts, and the amounts of all committed ones are `total` together.
+ * The balances that the observer of a bank has seen, and the time for which transactions stay open. Each transaction adds
+ * amounts to several accounts, and the amounts of all committed ones are `total` together.
  *
  * A snapshot is every record below the last stable offsets that one ListOffsets call gave. The markers of a transaction
  * come one by one, so a snapshot may have a part of one; its other records are then at or above the snapshot's offsets
  * and become readable within 10 s. With them, the amounts of a snapshot are `total` together.
  */
-export class BankLedger {
+export class BankBalances {
   readonly problems: string[] = [];
   /** The longest time, without outages, that a transaction was seen open, in ms. */
   longestOpenMs = 0;
@@ -49,10 +55,10 @@ export class BankLedger {
   private readonly longestMs: number;
   private readonly outages: Outage[] = [];
   private readonly offsets = new Map<string, number>();
-  private readonly values = new Map<string, string>();
+  private readonly records: Entry[] = [];
   private readonly transfers = new Map<string, Transfer>();
   private readonly partly = new Set<string>();
-  private readonly said = new Map<string, string>();
+  private readonly said = new Map<string, TransactionEnd>();
   private readonly open = new Map<string, OpenSince>();
   private sum = 0;
   private pending: Snapshot[] = [];
@@ -69,7 +75,7 @@ export class BankLedger {
   }
 
   /** How many transactions the workers ended with the word. */
-  saidCount(word: 'committed' | 'aborted' | 'unknown'): number {
+  saidCount(word: TransactionEnd): number {
     return [...this.said.values()].filter(said => said === word).length;
   }
 
@@ -78,21 +84,17 @@ export class BankLedger {
   }
 
   /** What the worker of a transaction says of its end. */
-  takeEnd(id: string, word: string): void {
+  takeEnd(id: string, word: TransactionEnd): void {
     this.said.set(id, word);
   }
 
   takeRecord(partition: string, offset: number, value: string): void {
-    const last = this.offsets.get(partition) ?? -1;
-    if (offset <= last) this.problems.push(`${partition}: offset ${offset} was read after ${last}`);
     this.offsets.set(partition, offset);
-    this.values.set(`${partition}@${offset}`, value);
+    this.records.push({ partition, offset, value });
     const [id = '', amount, index, count] = value.split(' ');
     const transfer = this.transfers.get(id) ?? { count: Number(count), amounts: new Map() };
-    if (transfer.amounts.has(Number(index))) {
-      this.problems.push(`${id}: record ${index} is there twice`);
-      return;
-    }
+    // `finish` reports a repeated record.
+    if (transfer.amounts.has(Number(index))) return;
     transfer.amounts.set(Number(index), Number(amount));
     this.transfers.set(id, transfer);
     if (transfer.amounts.size < transfer.count) {
@@ -124,24 +126,33 @@ export class BankLedger {
     for (const { number, partly } of this.pending) {
       this.problems.push(`snapshot ${number}: ${partly} never came whole`);
     }
-    for (const id of this.partly) this.problems.push(`${id}: a part of it was committed`);
-    for (const [id, word] of this.said) {
-      const visible = this.transfers.has(id);
-      if (word === 'committed' && !visible) this.problems.push(`${id}: committed, and not there`);
-      if (word === 'aborted' && visible) this.problems.push(`${id}: never committed, and there`);
-    }
+    const read = this.records.map(record => {
+      const [id, , index] = record.value!.split(' ');
+      return { ...record, value: `${id} #${index}` };
+    });
+    this.problems.push(...problemsOf(this.writes(), read, { mayReorder: true }));
     if (this.sum !== this.total) this.problems.push(`${this.sum} at the end instead of ${this.total}`);
   }
 
   /** Another reader, from the beginning, must have found the same records at the same offsets. */
-  compareWith(other: BankLedger): void {
-    for (const [at, value] of this.values) {
-      const found = other.values.get(at);
-      if (found !== value) this.problems.push(`${at}: ${value} at first, later ${found ?? 'nothing'}`);
-    }
-    for (const [at, value] of other.values) {
-      if (!this.values.has(at)) this.problems.push(`${at}: ${value} was found by the later reader only`);
-    }
+  compareWith(other: BankBalances): void {
+    this.problems.push(
+      ...problemsOf(this.records, other.records).map(problem => `the later reader: ${problem}`),
+    );
+  }
+
+  /** A worker reports only the end of a transaction. Each record says how many there are, and there is at least one. */
+  private writes(): Write[] {
+    return [...this.said].flatMap(([transaction, end]) =>
+      Array.from(
+        { length: this.transfers.get(transaction)?.count ?? 1 },
+        (_, index): Write => ({
+          value: `${transaction} #${index}`,
+          transaction,
+          outcome: end === 'committed' ? 'acknowledged' : end,
+        }),
+      ),
+    );
   }
 
   private settled(snapshot: Snapshot, ms: number): boolean {

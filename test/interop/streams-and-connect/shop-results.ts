@@ -1,3 +1,5 @@
+import { problemsOf } from '../../support/ledger/problems.ts';
+
 /** A record as the shop's programs print it. */
 export interface ShopRecord {
   readonly topic: string;
@@ -14,8 +16,6 @@ export const JOIN_MS = 4_000;
 export const WINDOW_MS = 500;
 /** The key of the clicks that close all windows but their own. */
 const END = 'end';
-/** How many lines of one kind a problem quotes. */
-const QUOTED = 3;
 
 export const INPUTS = ['customers', 'orders', 'payments', 'clicks'] as const;
 export const RESULTS = ['paid', 'enriched', 'region-counts', 'page-windows'] as const;
@@ -45,7 +45,7 @@ export function shopRecord([
  * not depend on the order in which partitions are read: customers are there before orders, the join takes what is late,
  * and the clicks of a partition come in the order of their times.
  */
-export class ShopLedger {
+export class ShopResults {
   private readonly sent: ShopRecord[] = [];
 
   takeSent(record: ShopRecord): void {
@@ -54,9 +54,14 @@ export class ShopLedger {
 
   /** What was sent must be what is in the topics, at the same offsets. */
   inputProblems(read: readonly ShopRecord[]): string[] {
-    const line = ({ topic, partition, offset, timestampMs, key, value }: ShopRecord) =>
-      `${topic}-${partition} ${offset} ${timestampMs} ${key} ${value}`;
-    return differences('input', this.sent.map(line), read.map(line));
+    const entryOf = ({ topic, partition, offset, timestampMs, key, value }: ShopRecord) => ({
+      partition: `${topic}-${partition}`,
+      offset,
+      key,
+      value: `${value} of time ${timestampMs}`,
+    });
+    const problems = problemsOf(this.sent.map(entryOf), read.map(entryOf), { mayReorder: true });
+    return problems.map(problem => `input: ${problem}`);
   }
 
   /** What must be in each of the results: "key value". */
@@ -73,14 +78,11 @@ export class ShopLedger {
   resultProblems(read: readonly ShopRecord[]): string[] {
     const problems: string[] = [];
     for (const [topic, expected] of this.expected()) {
-      const found = read.filter(record => record.topic === topic);
-      problems.push(
-        ...differences(
-          topic,
-          expected,
-          found.map(({ key, value }) => `${key} ${value}`),
-        ),
-      );
+      const due = expected.map(value => ({ value }));
+      const found = read
+        .filter(record => record.topic === topic)
+        .map(({ key, value }) => ({ value: `${key} ${value}` }));
+      problems.push(...problemsOf(due, found, { mayReorder: true }).map(problem => `${topic}: ${problem}`));
     }
     const counts = new Map<string, number>();
     for (const { topic, key, value } of read) {
@@ -134,25 +136,4 @@ export class ShopLedger {
     }
     return [...windows].map(([name, { count, sum }]) => `${name} ${count} ${sum}`);
   }
-}
-
-/** How two multisets of lines differ. */
-function differences(what: string, expected: readonly string[], found: readonly string[]): string[] {
-  const left = new Map<string, number>();
-  for (const line of expected) left.set(line, (left.get(line) ?? 0) + 1);
-  for (const line of found) left.set(line, (left.get(line) ?? 0) - 1);
-  const missing: string[] = [];
-  const surplus: string[] = [];
-  for (const [line, count] of left) {
-    if (count > 0) missing.push(line);
-    if (count < 0) surplus.push(line);
-  }
-  return [
-    ...[...missing.slice(0, QUOTED), ...more(missing)].map(line => `${what}: lacks ${line}`),
-    ...[...surplus.slice(0, QUOTED), ...more(surplus)].map(line => `${what}: has too often ${line}`),
-  ];
-}
-
-function more(lines: readonly string[]): string[] {
-  return lines.length > QUOTED ? [`${lines.length - QUOTED} more`] : [];
 }

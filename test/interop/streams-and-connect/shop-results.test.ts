@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { JOIN_MS, ShopLedger, type ShopRecord, WINDOW_MS } from './shop-ledger.ts';
+import { JOIN_MS, ShopResults, type ShopRecord, WINDOW_MS } from './shop-results.ts';
 
 function record(topic: string, offset: number, timestampMs: number, key: string, value: string): ShopRecord {
   return { topic, partition: 0, offset, timestampMs, key, value };
@@ -27,51 +27,51 @@ const RESULT = [
   record('page-windows', 1, 0, 'home@1500', '1 5'),
 ];
 
-function ledger(): ShopLedger {
-  const shop = new ShopLedger();
+function results(): ShopResults {
+  const shop = new ShopResults();
   for (const each of INPUT) shop.takeSent(each);
   return shop;
 }
 
-describe('the ledger of the shop', () => {
+describe('the judge of the shop', () => {
   test('is content with what was sent, and with every result once', () => {
-    expect(ledger().inputProblems(INPUT)).toEqual([]);
-    expect(ledger().resultProblems(RESULT)).toEqual([]);
+    expect(results().inputProblems(INPUT)).toEqual([]);
+    expect(results().resultProblems(RESULT)).toEqual([]);
   });
 
   test('finds input that is lost, there twice, or at another offset', () => {
-    const [customer, order, ...others] = INPUT;
+    const [customer, order, , ...others] = INPUT;
     const moved = { ...order!, offset: 7 };
-    expect(ledger().inputProblems([customer!, customer!, moved, ...others])).toEqual([
-      'input: lacks orders-0 0 1000 o1 anna',
-      'input: has too often customers-0 0 0 anna north',
-      'input: has too often orders-0 7 1000 o1 anna',
+    expect(results().inputProblems([customer!, customer!, moved, ...others])).toEqual([
+      'input: lost records: 1 (o2=nobody of time 1010 at orders-0/1)',
+      'input: moved records: 1 (o1=anna of time 1000 at orders-0/7 was written as o1=anna of time 1000 at orders-0/0)',
+      expect.stringMatching(/^input: repeated records: 1 \(anna=north of time 0 at customers-0\/0 repeats/),
+      expect.stringMatching(/^input: offsets that do not rise: 2 /),
     ]);
   });
 
   test.each(RESULT)('finds that $topic lacks $key, or has it twice', lost => {
     const line = `${lost.key} ${lost.value}`;
-    const problems = ledger().resultProblems(RESULT.filter(each => each !== lost));
-    expect(problems).toContain(`${lost.topic}: lacks ${line}`);
-    expect(ledger().resultProblems([...RESULT, lost])).toContain(`${lost.topic}: has too often ${line}`);
+    const problems = results().resultProblems(RESULT.filter(each => each !== lost));
+    expect(problems).toContain(`${lost.topic}: lost records: 1 (${line})`);
+    expect(results().resultProblems([...RESULT, lost])).toContain(
+      `${lost.topic}: repeated records: 1 (${line} repeats ${line})`,
+    );
   });
 
   test('finds counts out of order', () => {
     const counts = RESULT.filter(({ topic }) => topic === 'region-counts').reverse();
     const others = RESULT.filter(({ topic }) => topic !== 'region-counts');
-    expect(ledger().resultProblems([...others, ...counts])).toEqual([
+    expect(results().resultProblems([...others, ...counts])).toEqual([
       'region-counts: 2 of north comes after 0',
       'region-counts: 1 of north comes after 2',
     ]);
   });
 
-  test('quotes three of many', () => {
-    const surplus = Array.from({ length: 5 }, (_, at) => record('paid', 1 + at, 0, `x${at}`, 'y'));
-    expect(ledger().resultProblems([...RESULT, ...surplus])).toEqual([
-      'paid: has too often x0 y',
-      'paid: has too often x1 y',
-      'paid: has too often x2 y',
-      'paid: has too often 2 more',
+  test('finds results that no input explains, and quotes five of them', () => {
+    const surplus = Array.from({ length: 7 }, (_, at) => record('paid', 1 + at, 0, `x${at}`, 'y'));
+    expect(results().resultProblems([...RESULT, ...surplus])).toEqual([
+      'paid: records that were never written: 7 (x0 y; x1 y; x2 y; x3 y; x4 y)',
     ]);
   });
 });
