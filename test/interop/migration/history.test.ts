@@ -36,18 +36,19 @@ test('a correct run has no problems', () => {
 });
 
 test.each([
-  ['acknowledged records are lost', 'stored events 0 1 k 3', []],
-  ['doubled, missing or out of order', '', ['stored events 0 2 k 3']],
-  ['records of the audit before have changed', 'stored counts 0 2 k 2', ['stored counts 0 3 k 2']],
-  ['0 committed, in partitions [0,1]', 'stored ledger 2 0 - 0', []],
-  ['1 aborted, in partitions [0]', '', ['stored ledger 0 2 - 1']],
+  ['the acknowledged events: lost records', 'stored events 0 1 k 3', []],
+  ['the sequence of the events: repeated records', '', ['stored events 0 2 k 3']],
+  ['the audit before: moved records', 'stored counts 0 2 k 2', ['stored counts 0 3 k 2']],
+  ['the transactions: lost records: 1 (0 in 2)', 'stored ledger 2 0 - 0', []],
+  ['the transactions: aborted records that are visible: 1 (1 at 0/2)', '', ['stored ledger 0 2 - 1']],
   ['has not counted exactly once', '', ['stored counts 0 4 k 2']],
   ['counts are missing', 'stored counts 0 2 k 2', []],
-  ['other values than the log has', '', ['read classic 0 0 6']],
+  ['the group classic: offsets with two different records', '', ['read classic 0 0 6']],
   ['again after their commit', '', ['read classic 0 1 3']],
   ['offsets have gone back', 'offset classic 0 2', ['offset classic 0 1']],
   ['offsets have gone back', 'offset classic 0 2', []],
-  ['never read', '', ['stored events 0 2 k 6']],
+  ['the group classic: lost records', '', ['stored events 0 2 k 6']],
+  ['the acknowledged events: records that were never written', '', ['stored events 0 2 k 6']],
   ['PRODUCE UNKNOWN_SERVER_ERROR', '', ['answer PRODUCE UNKNOWN_SERVER_ERROR']],
   ['producer TimeoutException', '', ['exception producer TimeoutException late']],
 ])('finds: %s', (problem, from, to) => {

@@ -1,13 +1,21 @@
-/** A committed record, as an audit has read it. */
-interface StoredRecord {
+import type { Entry, Policy, Write } from '../../support/ledger/entries.ts';
+import { problemsOf } from '../../support/ledger/problems.ts';
+
+interface PlacedValue {
   readonly partition: number;
   readonly offset: number;
-  readonly key: string;
   readonly value: string;
+}
+
+/** A committed record, as an audit has read it. */
+interface StoredRecord extends PlacedValue {
+  readonly key: string;
 }
 
 const PARTITIONS = 3;
 const EXAMPLES_MAX = 5;
+/** The producers go on during an audit. */
+const GROWING: Policy = { mayHaveOthers: true };
 
 /**
  * Collects the lines of the Java program, and judges them. A line has tabs between its words:
@@ -26,11 +34,10 @@ export class History {
   /** Each as `API ERROR`. */
   readonly errorAnswers = new Set<string>();
   readonly exceptions: { readonly client: string; readonly name: string; readonly message: string }[] = [];
-  /** Values by `partition/offset`. */
-  private readonly acked = new Map<string, string>();
+  private readonly acked: PlacedValue[] = [];
   private readonly outcomes = new Map<string, string>();
-  /** For each group, values by `partition/offset`. */
-  private readonly read = new Map<string, Map<string, string>>();
+  /** For each group, its records by `partition/offset`. */
+  private readonly read = new Map<string, Map<string, PlacedValue>>();
   /** Each as `group/partition/offset`. */
   private readonly committed = new Set<string>();
   /** The least offset that a group must have, by `group/partition`. */
@@ -43,13 +50,14 @@ export class History {
 
   add(line: string): void {
     const [kind, a = '', b = '', c = '', d = '', e = ''] = line.split('\t');
-    if (kind === 'acked') this.acked.set(`${a}/${b}`, c);
+    if (kind === 'acked') this.acked.push({ partition: Number(a), offset: Number(b), value: c });
     else if (kind === 'transaction') this.outcomes.set(a, b);
     else if (kind === 'offset') this.offsets.set(`${a}/${b}`, Number(c));
     else if (kind === 'answer') this.errorAnswers.add(`${a} ${b}`);
     else if (kind === 'exception') this.exceptions.push({ client: a, name: b, message: c });
     else if (kind === 'read') {
-      this.read.set(a, (this.read.get(a) ?? new Map()).set(`${b}/${c}`, d));
+      const record = { partition: Number(b), offset: Number(c), value: d };
+      this.read.set(a, (this.read.get(a) ?? new Map()).set(`${b}/${c}`, record));
       if (this.committed.has(`${a}/${b}/${c}`)) this.repeated.push(`${a}/${b}/${c}`);
     } else if (kind === 'committed') {
       this.committed.add(`${a}/${b}/${c}`);
@@ -64,7 +72,7 @@ export class History {
   /** The amount of work that each producer and each of `groups` has done. */
   progress(groups: readonly string[]): Map<string, number> {
     const read = groups.map(group => [group, this.read.get(group)?.size ?? 0] as const);
-    return new Map([['producer', this.acked.size], ['transactions', this.outcomes.size], ...read]);
+    return new Map([['producer', this.acked.length], ['transactions', this.outcomes.size], ...read]);
   }
 
   /** The number of records that Kafka Streams had counted at the last audit. */
@@ -81,43 +89,33 @@ export class History {
 
   /** Lists loss, doubling and disorder up to the last audit. */
   problems(): string[] {
-    const { acked, positions, records } = this.due;
-    const events = new Map(this.records('events').map(each => [placeOf(each), each.value]));
-    const now = new Set(this.storedLines());
-    const misread = [...this.read].flatMap(([group, values]) =>
-      [...values]
-        .filter(([at, value]) => (events.get(at) ?? value) !== value)
-        .map(([at]) => `${group}/${at}`),
-    );
+    const { acked, outcomes, positions, records } = this.due;
+    const events = this.valuesOf('events');
     const behind = positions.filter(([at, least]) => !((this.offsets.get(at) ?? -1) >= least));
-    return summary({
-      'acknowledged records are lost': acked
-        .filter(([at, value]) => events.get(at) !== value)
-        .map(([at]) => at),
-      'records are doubled, missing or out of order': this.records('events')
-        .filter(({ partition, offset, value }) => Number(value) !== offset * PARTITIONS + partition)
-        .map(placeOf),
-      'records of the audit before have changed': records.filter(line => !now.has(line)),
-      'transactions are not atomic': this.brokenTransactions(),
-      'Kafka Streams has not counted exactly once': this.miscounts(),
-      'groups have read other values than the log has': misread,
-      'groups have read records again after their commit': this.repeated,
-      'committed offsets have gone back': behind.map(([at]) => at),
-    });
+    return [
+      ...about('the acknowledged events', problemsOf(acked, events, GROWING)),
+      ...about('the sequence of the events', problemsOf(sequenceAt(events), events)),
+      ...about('the audit before', problemsOf(records, this.storedEntries(), GROWING)),
+      ...about('the transactions', problemsOf(writesOf(outcomes), this.valuesOf('ledger'), GROWING)),
+      ...[...this.read.keys()].flatMap(group => this.groupProblems(group, { mayMiss: true })),
+      ...summary({
+        'Kafka Streams has not counted exactly once': this.miscounts(),
+        'groups have read records again after their commit': this.repeated,
+        'committed offsets have gone back': behind.map(([at]) => at),
+      }),
+    ];
   }
 
   /** Lists the work that is left after the producers have ended: empty once all consumers have caught up. */
   unfinished(groups: readonly string[]): string[] {
-    const events = this.records('events');
-    const unread = (group: string): string[] =>
-      events
-        .filter(each => this.read.get(group)?.has(placeOf(each)) !== true)
-        .map(each => `${group}/${placeOf(each)}`);
-    return summary({
-      'records were never read': groups.flatMap(unread),
-      'records were never acknowledged': events.map(placeOf).filter(at => !this.acked.has(at)),
-      'counts are missing': this.counted === events.length ? [] : [`${this.counted} of ${events.length}`],
-    });
+    const events = this.valuesOf('events');
+    return [
+      ...groups.flatMap(group => this.groupProblems(group, {})),
+      ...about('the acknowledged events', problemsOf(this.acked, events)),
+      ...summary({
+        'counts are missing': this.counted === events.length ? [] : [`${this.counted} of ${events.length}`],
+      }),
+    ];
   }
 
   private promises() {
@@ -126,7 +124,7 @@ export class History {
       acked: [...acked],
       outcomes: [...outcomes],
       positions: [...positions],
-      records: this.storedLines(),
+      records: this.storedEntries(),
     };
   }
 
@@ -134,24 +132,21 @@ export class History {
     return this.stored.get(topic) ?? [];
   }
 
-  private storedLines(): string[] {
+  /** The records without their keys, which the producers and the groups do not print. */
+  private valuesOf(topic: string): PlacedValue[] {
+    return this.records(topic).map(({ partition, offset, value }) => ({ partition, offset, value }));
+  }
+
+  private storedEntries(): Entry[] {
     return [...this.stored].flatMap(([topic, all]) =>
-      all.map(each => `${topic}/${placeOf(each)}=${each.value}`),
+      all.map(each => ({ ...each, partition: `${topic}-${each.partition}` })),
     );
   }
 
-  /** A committed transaction has one record in each partition, and an aborted one has none. */
-  private brokenTransactions(): string[] {
-    const partitionsOf = new Map<string, number[]>();
-    for (const { value, partition } of this.records('ledger')) {
-      partitionsOf.set(value, [...(partitionsOf.get(value) ?? []), partition]);
-    }
-    return this.due.outcomes.flatMap(([number, outcome]) => {
-      const found = (partitionsOf.get(number) ?? []).sort().join();
-      return found === (outcome === 'committed' ? '0,1,2' : '')
-        ? []
-        : [`${number} ${outcome}, in partitions [${found}]`];
-    });
+  /** Compares a group's records with the audit's. A share group gets its records in any order. */
+  private groupProblems(group: string, policy: Policy): string[] {
+    const read = [...(this.read.get(group)?.values() ?? [])].sort((a, b) => a.offset - b.offset);
+    return about(`the group ${group}`, problemsOf(this.valuesOf('events'), read, { ...GROWING, ...policy }));
   }
 
   /** The counts of each key are 1, 2, 3 and so on. */
@@ -165,8 +160,31 @@ export class History {
   }
 }
 
-function placeOf({ partition, offset }: StoredRecord): string {
-  return `${partition}/${offset}`;
+/** The records that the producer's numbering puts at the offsets of `events`. */
+function sequenceAt(events: readonly PlacedValue[]): Write[] {
+  return events.map(({ partition, offset }) => ({
+    partition,
+    offset,
+    value: `${offset * PARTITIONS + partition}`,
+  }));
+}
+
+/** Each transaction writes its number to every partition. */
+function writesOf(outcomes: readonly (readonly [string, string])[]): Write[] {
+  return outcomes.flatMap(([value, end]) =>
+    Array.from(
+      { length: PARTITIONS },
+      (_, partition): Write => ({
+        partition,
+        value,
+        outcome: end === 'committed' ? 'acknowledged' : 'aborted',
+      }),
+    ),
+  );
+}
+
+function about(subject: string, problems: readonly string[]): string[] {
+  return problems.map(problem => `${subject}: ${problem}`);
 }
 
 function summary(found: Readonly<Record<string, readonly string[]>>): string[] {

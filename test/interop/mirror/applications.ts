@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
+import { Ledger } from '../../support/ledger/ledger.ts';
 import { expect, onTestFinished } from 'vitest';
 import type { Address } from './shop.ts';
 import { PATIENCE } from './site.ts';
@@ -37,9 +38,7 @@ export async function producerOf(kafka: Kafka, transactionalId?: string): Promis
  * transactional id have the application's name. With transactions, each one also commits an offset of the group `NAME-input`.
  */
 export class Application {
-  /** The acknowledged and the consumed records, as `offset value`. */
-  readonly written: string[] = [];
-  readonly read: string[] = [];
+  readonly ledger = new Ledger();
   readonly name: string;
   readonly topic: string;
   private readonly hasTransactions: boolean;
@@ -60,7 +59,8 @@ export class Application {
     onTestFinished(() => consumer.disconnect());
     await consumer.subscribe({ topic: this.topic, fromBeginning: true });
     await consumer.run({
-      eachMessage: async ({ message }) => void this.read.push(`${message.offset} ${message.value}`),
+      eachMessage: async ({ message }) =>
+        this.ledger.takeRead({ offset: Number(message.offset), value: String(message.value) }),
     });
     let isRunning = true;
     onTestFinished(() => {
@@ -87,39 +87,44 @@ export class Application {
 
   /** Waits until the application has written and read further records. */
   async goesOn(): Promise<void> {
-    const count = this.written.length + 5;
-    await expect.poll(() => this.failure ?? this.read.length >= count, PATIENCE).not.toBe(false);
+    const count = this.ledger.written.length + 5;
+    await expect.poll(() => this.failure ?? this.ledger.read.length >= count, PATIENCE).not.toBe(false);
     expect(this.failure).toBeUndefined();
   }
 
   /** The group stops first, so that it must continue in the middle of the log. */
   async pause(): Promise<void> {
     await this.stops[1]!();
-    const count = this.written.length + 5;
-    await expect.poll(() => this.failure ?? this.written.length >= count, PATIENCE).not.toBe(false);
+    const count = this.ledger.written.length + 5;
+    await expect.poll(() => this.failure ?? this.ledger.written.length >= count, PATIENCE).not.toBe(false);
     await this.stops[0]!();
     expect(this.failure).toBeUndefined();
     // A group reads records again when its coordinator moves. Only a repetition after the pause is a fault.
-    this.read.splice(0, this.read.length, ...new Set(this.read));
+    const { read } = this.ledger;
+    read.splice(
+      0,
+      read.length,
+      ...new Map(read.map(each => [`${each.offset} ${each.value}`, each])).values(),
+    );
   }
 
   /** Stops when the group has read all, and expects that it has read each acknowledged record once. */
   async finish(): Promise<void> {
     await this.stops[0]!();
     expect(this.failure).toBeUndefined();
-    await expect.poll(() => this.read.at(-1), PATIENCE).toBe(this.written.at(-1));
+    await expect.poll(() => this.ledger.read.at(-1), PATIENCE).toEqual(this.ledger.written.at(-1));
     await this.stops[1]!();
-    expect(this.read).toEqual(this.written);
+    expect(this.ledger.problems()).toEqual([]);
   }
 
   private async write(producer: Producer): Promise<void> {
-    const { topic, name, written } = this;
-    const value = `${name}-${written.length}`;
+    const { topic, name, ledger } = this;
+    const value = `${name}-${ledger.written.length}`;
     const transaction = this.hasTransactions ? await producer.transaction() : undefined;
     const [sent] = await (transaction ?? producer).send({ topic, messages: [{ value }] });
     const topics = [{ topic, partitions: [{ partition: 0, offset: sent!.baseOffset! }] }];
     await transaction?.sendOffsets({ consumerGroupId: `${name}-input`, topics });
     await transaction?.commit();
-    written.push(`${sent!.baseOffset} ${value}`);
+    ledger.takeWrite({ offset: Number(sent!.baseOffset), value });
   }
 }

@@ -81,9 +81,9 @@ async function move(shop: Shop, from: Side<Site>, to: Side<KraftSite>, copy: str
   await readers.stop();
 
   const orders = await to.site.read('orders');
-  expect(orders.map(lineOf).sort()).toEqual(committed);
-  expect(shop.billed.sort()).toEqual(committed);
-  expect(shop.shipped.sort()).toEqual(committed);
+  expect(shop.problemsOf(orders.map(lineOf))).toEqual([]);
+  expect(shop.problemsOf(shop.billed)).toEqual([]);
+  expect(shop.problemsOf(shop.shipped)).toEqual([]);
   const totals = groupBy(await to.site.read('totals'), ({ key }) => key);
   for (const [key, own] of groupBy(orders, order => order.key)) {
     const counts = own.map((_, index) => `${index + 1}`);

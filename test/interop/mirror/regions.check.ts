@@ -4,8 +4,10 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { difference, readReplica } from '../../support/replicas.ts';
 import { busiestLeader, committedOffsets } from '../../support/cluster-process-admin.ts';
+import { findingsOf } from '../../support/ledger/findings.ts';
+import { describeFindings, problemsOf } from '../../support/ledger/problems.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
-import { lineOf, Shop } from './shop.ts';
+import { entryOf, lineOf, Shop } from './shop.ts';
 import { KraftSite, PATIENCE, testFolder } from './site.ts';
 import { SlowLink } from './slow-link.ts';
 
@@ -114,9 +116,10 @@ test('a copy goes on through failures, fails over with only the printed losses, 
   const losses = lossesIn(await west.follow(STEPS.failOver, variables));
   expect(losses).toHaveLength(PARTITIONS.length);
   expect(losses[0]!.abortedOffset).toBe(slow.offset);
-  const kept = new Set((await west.read('orders')).map(lineOf));
+  const kept = (await west.read('orders')).map(lineOf);
   expect(kept).not.toContain(`0 ${slow.offset} slow`);
-  const lost = shop.orders.filter(order => order.isCommitted && !kept.has(lineOf(order)));
+  const findings = findingsOf(shop.orders, kept.map(entryOf));
+  const lost = findings.flatMap(({ kind, write }) => (kind === 'lost' ? write! : []));
   expect(lost.length).toBeGreaterThan(0);
   for (const { partition, offset, timeMs } of lost) {
     const { abortedOffset, completeMs, groupsMs } = losses[partition]!;
@@ -124,7 +127,7 @@ test('a copy goes on through failures, fails over with only the printed losses, 
     expect(timeMs).toBeGreaterThan(groupsMs);
     if (offset >= losses[partition]!.endOffset) expect(timeMs).toBeGreaterThan(completeMs);
   }
-  expect(shop.orders.filter(order => !order.isCommitted && kept.has(lineOf(order)))).toEqual([]);
+  expect(describeFindings(findings.filter(({ kind }) => kind !== 'lost'))).toEqual([]);
   const offsets = await offsetsOfBilling(west);
   for (const partition of PARTITIONS)
     expect(offsets[partition]).toBeGreaterThanOrEqual(offsetsBefore[partition]!);
@@ -144,10 +147,7 @@ test('a copy goes on through failures, fails over with only the printed losses, 
   await west.follow(STEPS.save, { ...variables, OFFSET: `${losses[0]!.abortedOffset}` }, folder);
   const saved = readFileSync(join(folder, 'orders-0.json'), 'utf8').trim().split('\n');
   expect(saved.map(line => JSON.parse(line).value)).toEqual(
-    expect.arrayContaining([
-      'slow',
-      ...lost.filter(each => each.partition === 0).map(each => `${each.number}`),
-    ]),
+    expect.arrayContaining(['slow', ...lost.filter(each => each.partition === 0).map(each => each.value)]),
   );
 
   await expect.poll(() => east.must('group list'), PATIENCE).toMatch(/billing.*empty/i);
@@ -163,11 +163,11 @@ test('a copy goes on through failures, fails over with only the printed losses, 
   await shop.sold(4);
   await till.stop();
 
-  const later = shop.orders.slice(soldInEast).filter(({ isCommitted }) => isCommitted);
-  const all = [...kept, ...later.map(lineOf)].sort();
+  const later = shop.orders.slice(soldInEast).filter(({ outcome }) => outcome === 'acknowledged');
+  const all = [...kept, ...later.map(lineOf)];
   await shop.until('the group has read all', () => all.every(line => shop.billed.includes(line)));
   await billing.stop();
-  expect((await east.read('orders')).map(lineOf).sort()).toEqual(all);
+  expect(problemsOf(all.map(entryOf), (await east.read('orders')).map(lineOf).map(entryOf))).toEqual([]);
   const readBefore = new Set(shop.billed.slice(0, billedInWest));
   expect(shop.billed.slice(billedInWest).filter(line => readBefore.has(line))).toEqual([]);
   await expect.poll(() => [east, west].flatMap(differencesOfReplicas), PATIENCE).toEqual([]);

@@ -2,6 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { onTestFinished } from 'vitest';
+import type { Entry, Write } from '../../support/ledger/entries.ts';
+import { problemsOf } from '../../support/ledger/problems.ts';
 import { compileAgainst, fetchKafkaStreams, fetchPython, JAVA_FLAGS } from '../../support/client-tools.ts';
 import type { ReadRecord } from '../../support/kcat-records.ts';
 import { projectRoot } from '../../support/project.ts';
@@ -22,11 +24,12 @@ export interface Address {
 }
 
 /** A record of "orders" as the till was told of it. */
-export interface Order {
+export interface Order extends Write {
   readonly partition: number;
   readonly offset: number;
-  readonly number: number;
-  readonly isCommitted: boolean;
+  /** The number of its transaction. */
+  readonly value: string;
+  readonly outcome: 'acknowledged' | 'aborted';
   /** When its transaction had ended. */
   readonly timeMs: number;
 }
@@ -36,12 +39,18 @@ export interface Application {
   kill(): Promise<void>;
 }
 
-/** Partition, offset and value: the form in which orders are compared. */
-export function lineOf(order: Order | ReadRecord): string {
-  return `${order.partition} ${order.offset} ${'number' in order ? order.number : order.value}`;
+/** Partition, offset and value: the form in which the groups report an order. */
+export function lineOf({ partition, offset, value }: Order | ReadRecord): string {
+  return `${partition} ${offset} ${value}`;
 }
 
-/** Applications of three kinds of client, and the ledger of what they wrote and read in any cluster. */
+/** Parses a result of {@link lineOf}. */
+export function entryOf(line: string): Entry {
+  const [partition, offset, value = ''] = line.split(' ');
+  return { partition: Number(partition), offset: Number(offset), value };
+}
+
+/** Applications of three kinds of client, and the records that they wrote and read in any cluster. */
 export class Shop {
   readonly orders: Order[] = [];
   /** What the groups of librdkafka and of kafkajs have read, as {@link lineOf} writes it. */
@@ -58,14 +67,20 @@ export class Shop {
   }
 
   get committed(): string[] {
-    return this.orders.filter(({ isCommitted }) => isCommitted).map(lineOf);
+    return this.orders.filter(({ outcome }) => outcome === 'acknowledged').map(lineOf);
+  }
+
+  /** Compares records in the form of {@link lineOf} with the orders. */
+  problemsOf(lines: readonly string[]): string[] {
+    return problemsOf(this.orders, lines.map(entryOf));
   }
 
   /** Starts the transactional producer. Its numbers follow those of all earlier ones. */
   till(address: Address): Promise<Application> {
     return this.java(address, 'sell', [`${100_000 * this.tills++}`], {}, line => {
-      const [number, outcome, timeMs, ...offsets] = line.split(' ');
-      const common = { number: Number(number), isCommitted: outcome === 'committed', timeMs: Number(timeMs) };
+      const [value = '', end, timeMs, ...offsets] = line.split(' ');
+      const outcome = end === 'committed' ? 'acknowledged' : 'aborted';
+      const common = { value, outcome, timeMs: Number(timeMs) } as const;
       this.orders.push(
         ...offsets.map((offset, partition) => ({ ...common, partition, offset: Number(offset) })),
       );

@@ -169,7 +169,7 @@ test('an untidy Apache Kafka 3.9 moves, one application at a time', { timeout: 9
   await target.expectCopyOf(source, ['counts']);
   // That group has the offset of the last record.
   expect(await target.must('consume counts -g counter-input --committed -n 1')).toBe(
-    `${counter.written.at(-1)!.split(' ')[1]}\n`,
+    `${counter.ledger.written.at(-1)!.value}\n`,
   );
   await counter.start(to.address);
   await Promise.all([shop.goesOn(), counter.goesOn()]);
@@ -196,8 +196,7 @@ test('an untidy Apache Kafka 3.9 moves, one application at a time', { timeout: 9
   for (const each of [shop, counter]) {
     await each.goesOn();
     await each.finish();
-    expect((await target.read(each.topic)).map(({ offset, value }) => `${offset} ${value}`)).toEqual(
-      each.written,
-    );
+    const stored = (await target.read(each.topic)).map(({ offset, value }) => ({ offset, value }));
+    expect(each.ledger.problems(stored)).toEqual([]);
   }
 });
