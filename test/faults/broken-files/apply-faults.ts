@@ -6,7 +6,7 @@ import type { RecordBatch } from '../../../src/common/record/record-batch.ts';
 import type { SimRandom } from '../../support/sim-random.ts';
 import { validBatches } from '../../support/valid-batches.ts';
 import { FILE_FAULTS, type FileFault, type Scene } from './file-faults.ts';
-import type { Ledger } from './ledger.ts';
+import type { DrawnPartition } from './drawn-partition.ts';
 import {
   changedNames,
   type Files,
@@ -25,7 +25,7 @@ const GAPS = 'gaps of compaction';
 
 /** A partition after its faults. */
 export interface Case {
-  readonly ledger: Ledger;
+  readonly partition: DrawnPartition;
   readonly faults: readonly FileFault[];
   /** The names of its faults, and of the states above. */
   readonly circumstances: readonly string[];
@@ -40,7 +40,7 @@ export interface Case {
 /** Changes the files of a stopped node. A fault counts only if it has changed a file. */
 export function applyFaults(
   node: NodeFolder,
-  ledgers: readonly Ledger[],
+  partitions: readonly DrawnPartition[],
   { early, late }: Snapshots,
   wasKilled: boolean,
   random: SimRandom,
@@ -51,9 +51,9 @@ export function applyFaults(
   replaceCheckpoints(lost, new Map(kept));
   replaceCheckpoints(old, random.pick([early, late]).get(old)!);
 
-  return ledgers.map((ledger, index) => {
-    const { name, random } = ledger;
-    const other = early.get(ledgers.at(index - 1)!.name)!;
+  return partitions.map((partition, index) => {
+    const { name, random } = partition;
+    const other = early.get(partitions.at(index - 1)!.name)!;
     const folder = node.folderOf(name);
     const before = readFiles(folder);
     const files = new Map(before);
@@ -83,7 +83,7 @@ export function applyFaults(
     };
     const states = Object.entries(holds).flatMap(([state, isSo]) => (isSo ? [state] : []));
     return {
-      ledger,
+      partition,
       faults,
       circumstances: [...faults.map(fault => fault.name), ...states],
       written,

@@ -10,7 +10,7 @@ import { DELETE_RECORDS } from '../../../src/common/protocol/messages/21-delete-
 import { WRITE_TXN_MARKERS } from '../../../src/common/protocol/messages/27-write-txn-markers.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
-import type { Ledger } from './ledger.ts';
+import type { DrawnPartition } from './drawn-partition.ts';
 import { Reading } from './reading.ts';
 
 const timeoutMs = 90_000;
@@ -62,10 +62,10 @@ export class BulkClient {
   }
 
   /** Writes one batch to each partition. Returns the base offsets of the acknowledged batches. */
-  async produce(ledgers: readonly Ledger[], producerId?: number): Promise<ByPartition<number>> {
-    const drafts = new Map(ledgers.map(ledger => [ledger.name, ledger.draft(producerId)]));
+  async produce(partitions: readonly DrawnPartition[], producerId?: number): Promise<ByPartition<number>> {
+    const drafts = new Map(partitions.map(partition => [partition.name, partition.draft(producerId)]));
     const offsets: ByPartition<number> = new Map();
-    await untilDone(ledgers, async (left, done) => {
+    await untilDone(partitions, async (left, done) => {
       const { responses } = await this.wire.send(PRODUCE, 9, {
         transactionalId: producerId === undefined ? null : String(producerId),
         acks: -1,
@@ -86,8 +86,12 @@ export class BulkClient {
   }
 
   /** Writes markers as a coordinator does, so that each partition has transactions of its own. */
-  async endTransactions(ledgers: readonly Ledger[], producerId: number, isCommit: boolean): Promise<void> {
-    const ending = ledgers.filter(ledger => ledger.endTransaction(producerId, isCommit));
+  async endTransactions(
+    partitions: readonly DrawnPartition[],
+    producerId: number,
+    isCommit: boolean,
+  ): Promise<void> {
+    const ending = partitions.filter(partition => partition.endTransaction(producerId, isCommit));
     if (ending.length === 0) return;
     const topics = byTopic(ending, ({ index }) => index).map(({ name, partitions }) => ({
       name,
@@ -99,8 +103,8 @@ export class BulkClient {
     expectNoErrors(markers[0]!.topics);
   }
 
-  async deleteRecords(ledgers: readonly Ledger[]): Promise<void> {
-    const topics = byTopic(ledgers, ({ index, deletedBelow }) => ({
+  async deleteRecords(partitions: readonly DrawnPartition[]): Promise<void> {
+    const topics = byTopic(partitions, ({ index, deletedBelow }) => ({
       partitionIndex: index,
       offset: deletedBelow,
     }));
@@ -108,16 +112,16 @@ export class BulkClient {
   }
 
   /** Waits until the partitions have a leader. A partition that gets none is left out. */
-  async startOffsets(ledgers: readonly Ledger[]): Promise<ByPartition<number>> {
+  async startOffsets(partitions: readonly DrawnPartition[]): Promise<ByPartition<number>> {
     const offsets: ByPartition<number> = new Map();
-    await untilDone(ledgers, async (left, done) => {
+    await untilDone(partitions, async (left, done) => {
       const { topics } = await this.wire.send(LIST_OFFSETS, 3, {
         replicaId: -1,
         isolationLevel: 0,
         topics: byTopic(left, ({ index }) => ({ partitionIndex: index, timestamp: EARLIEST })),
       });
-      for (const { name, partitions } of topics) {
-        for (const { partitionIndex, errorCode, offset } of partitions) {
+      for (const { name, partitions: answers } of topics) {
+        for (const { partitionIndex, errorCode, offset } of answers) {
           if (!RETRIED.includes(errorCode)) done.add(`${name}-${partitionIndex}`);
           if (errorCode === 0) offsets.set(`${name}-${partitionIndex}`, Number(offset));
         }
@@ -127,21 +131,21 @@ export class BulkClient {
   }
 
   /** Reads the partitions at both isolation levels. */
-  async readFromStart(ledgers: readonly Ledger[]): Promise<ByPartition<Reading>[]> {
-    const starts = await this.startOffsets(ledgers);
-    return [await this.read(ledgers, starts, false), await this.read(ledgers, starts, true)];
+  async readFromStart(partitions: readonly DrawnPartition[]): Promise<ByPartition<Reading>[]> {
+    const starts = await this.startOffsets(partitions);
+    return [await this.read(partitions, starts, false), await this.read(partitions, starts, true)];
   }
 
   /** Reads each partition until its consumer gets no further. */
   async read(
-    ledgers: readonly Ledger[],
+    partitions: readonly DrawnPartition[],
     from: ByPartition<number>,
     isCommitted: boolean,
   ): Promise<ByPartition<Reading>> {
     const readings = new Map(
-      ledgers.map(({ name }) => [name, new Reading(from.get(name) ?? 0, isCommitted)]),
+      partitions.map(({ name }) => [name, new Reading(from.get(name) ?? 0, isCommitted)]),
     );
-    await untilDone(ledgers, async (left, done) => {
+    await untilDone(partitions, async (left, done) => {
       const { responses } = await this.wire.send(FETCH, 11, {
         maxWaitMs: 0,
         minBytes: 0,
@@ -157,8 +161,8 @@ export class BulkClient {
         forgottenTopicsData: [],
         rackId: '',
       });
-      for (const { topic, partitions } of responses) {
-        for (const fetched of partitions) {
+      for (const { topic, partitions: answers } of responses) {
+        for (const fetched of answers) {
           const name = `${topic}-${fetched.partitionIndex}`;
           if (!readings.get(name)!.take(fetched) && !RETRIED.includes(fetched.errorCode)) done.add(name);
         }
@@ -170,14 +174,14 @@ export class BulkClient {
 
 /** Repeats `ask` for the partitions whose names it has not added to `done`. */
 async function untilDone(
-  ledgers: readonly Ledger[],
-  ask: (left: readonly Ledger[], done: Set<string>) => Promise<void>,
+  partitions: readonly DrawnPartition[],
+  ask: (left: readonly DrawnPartition[], done: Set<string>) => Promise<void>,
 ): Promise<void> {
   const done = new Set<string>();
-  for (let progressMs = performance.now(); done.size < ledgers.length; ) {
+  for (let progressMs = performance.now(); done.size < partitions.length; ) {
     const before = done.size;
     await ask(
-      ledgers.filter(({ name }) => !done.has(name)),
+      partitions.filter(({ name }) => !done.has(name)),
       done,
     );
     if (done.size > before) progressMs = performance.now();
@@ -187,12 +191,12 @@ async function untilDone(
 }
 
 function byTopic<Part>(
-  ledgers: readonly Ledger[],
-  partOf: (ledger: Ledger) => Part,
+  partitions: readonly DrawnPartition[],
+  partOf: (partition: DrawnPartition) => Part,
 ): { name: string; partitions: Part[] }[] {
-  return Array.from(new Set(ledgers.map(({ topic }) => topic)), name => ({
+  return Array.from(new Set(partitions.map(({ topic }) => topic)), name => ({
     name,
-    partitions: ledgers.filter(({ topic }) => topic === name).map(partOf),
+    partitions: partitions.filter(({ topic }) => topic === name).map(partOf),
   }));
 }
 

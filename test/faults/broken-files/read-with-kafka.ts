@@ -2,7 +2,7 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { ByPartition } from './bulk-client.ts';
-import type { Ledger } from './ledger.ts';
+import type { DrawnPartition } from './drawn-partition.ts';
 import type { NodeFolder } from './node-folder.ts';
 import type { Reading } from './reading.ts';
 
@@ -19,15 +19,15 @@ const STARTS_MAX = 5;
 export async function readWithKafka(
   original: NodeFolder,
   copy: NodeFolder,
-  ledgers: readonly Ledger[],
+  partitions: readonly DrawnPartition[],
 ): Promise<ByPartition<Reading>[]> {
   const refused = new Set<string>();
   for (let starts = 0; starts < STARTS_MAX; starts++) {
     rmSync(copy.path, { recursive: true, force: true });
     cpSync(original.path, copy.path, { recursive: true });
     for (const name of refused) rmSync(copy.folderOf(name), { recursive: true });
-    raiseHighWatermarks(copy, ledgers);
-    const reading = copy.start(KAFKA, NO_INDEX_ENTRIES).then(client => client.readFromStart(ledgers));
+    raiseHighWatermarks(copy, partitions);
+    const reading = copy.start(KAFKA, NO_INDEX_ENTRIES).then(client => client.readFromStart(partitions));
     await Promise.allSettled([reading]);
     await copy.end('kill');
     const output = readFileSync(copy.broker!.logFile, 'utf8');
@@ -44,8 +44,8 @@ export async function readWithKafka(
 }
 
 /** The only replica serves its whole log anyway. Apache Kafka refuses a log if it looks up a lower one in corrupt bytes. */
-function raiseHighWatermarks({ logDirectories }: NodeFolder, ledgers: readonly Ledger[]): void {
-  const entries = ledgers.map(({ topic, index }) => `${topic} ${index} 1000000\n`);
+function raiseHighWatermarks({ logDirectories }: NodeFolder, partitions: readonly DrawnPartition[]): void {
+  const entries = partitions.map(({ topic, index }) => `${topic} ${index} 1000000\n`);
   for (const path of logDirectories)
     writeFileSync(join(path, 'replication-offset-checkpoint'), `0\n${entries.length}\n${entries.join('')}`);
 }

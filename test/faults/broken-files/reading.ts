@@ -4,7 +4,7 @@ import { errorName } from '../../../src/common/protocol/errors.ts';
 import type { FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { batchesOf, type RecordBatch } from '../../../src/common/record/record-batch.ts';
 import { committedFilter } from '../../support/committed-filter.ts';
-import { contentOf } from './ledger.ts';
+import { contentOf } from './drawn-partition.ts';
 
 export const CORRUPT_BYTES = 'corrupt bytes in a response';
 export const EMPTY_RESPONSES = 'empty responses';

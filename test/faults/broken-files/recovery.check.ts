@@ -8,10 +8,10 @@ import { SimRandom } from '../../support/sim-random.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { applyFaults, missedFaults } from './apply-faults.ts';
 import type { BulkClient, ByPartition } from './bulk-client.ts';
-import { Ledger } from './ledger.ts';
+import { DrawnPartition } from './drawn-partition.ts';
 import { CHECKPOINT_MS, NodeFolder, readFiles } from './node-folder.ts';
 import { KAFKA, readWithKafka } from './read-with-kafka.ts';
-import { Verdict } from './verdict.ts';
+import { RecoveryVerdict } from './recovery-verdict.ts';
 import { type Plan, TOPICS, writeHistory } from './write-history.ts';
 
 /*
@@ -76,23 +76,27 @@ test.each(Object.entries(PLANS))(
       folder.remove();
     });
     const random = new SimRandom(SEED, title);
-    const ledgers = Array.from(
+    const partitions = Array.from(
       { length: Math.max(TOPICS.length, Math.ceil(PARTITIONS / Object.keys(PLANS).length)) },
       (_, count) =>
-        new Ledger(TOPICS[count % TOPICS.length]!, Math.floor(count / TOPICS.length), random.fork('ledger')),
+        new DrawnPartition(
+          TOPICS[count % TOPICS.length]!,
+          Math.floor(count / TOPICS.length),
+          random.fork('ledger'),
+        ),
     );
-    const snapshots = await writeHistory(ours, ledgers, plan);
-    const cases = applyFaults(ours, ledgers, snapshots, plan.ending === 'kill', random);
+    const snapshots = await writeHistory(ours, partitions, plan);
+    const cases = applyFaults(ours, partitions, snapshots, plan.ending === 'kill', random);
     if (PARTITIONS >= PARTITIONS_FOR_ALL_FAULTS)
       expect(missedFaults(cases, plan), 'faults without effect').toEqual([]);
     const epochs = cases.flatMap(({ written }) => written.map(batch => batch.partitionLeaderEpoch));
     expect(new Set(epochs).size, 'leader epochs').toBeGreaterThanOrEqual(plan.writers.length);
     if (process.env['KEEP'] === '1') cpSync(ours.path, join(folder.path, 'before'), { recursive: true });
 
-    const verdicts = cases.map(each => new Verdict(each));
-    for (const readings of await readWithKafka(ours, theirs, ledgers))
+    const verdicts = cases.map(each => new RecoveryVerdict(each));
+    for (const readings of await readWithKafka(ours, theirs, partitions))
       for (const verdict of verdicts) verdict.takeStandard(readings.get(verdict.name)!);
-    await examine(ours, ledgers, verdicts);
+    await examine(ours, partitions, verdicts);
 
     const lines = verdicts.flatMap(verdict => verdict.lines).sort();
     expect(lines.length, `findings in ${folder.path}, which KEEP=1 keeps:\n${lines.join('\n')}\n`).toBe(0);
@@ -102,16 +106,16 @@ test.each(Object.entries(PLANS))(
 /** Takes Odradek through a startup, a pass of the scrubber, two kills and a clean stop. */
 async function examine(
   node: NodeFolder,
-  ledgers: readonly Ledger[],
-  verdicts: readonly Verdict[],
+  partitions: readonly DrawnPartition[],
+  verdicts: readonly RecoveryVerdict[],
 ): Promise<void> {
   let client = await node.start(OURS);
   const writes: ByPartition<number>[] = [];
   const check = async (stage: string): Promise<void> => {
-    for (const readings of await client.readFromStart(ledgers))
+    for (const readings of await client.readFromStart(partitions))
       for (const verdict of verdicts) verdict.checkServed(stage, readings.get(verdict.name)!);
     for (const offsets of writes) {
-      const readings = await client.read(ledgers, offsets, false);
+      const readings = await client.read(partitions, offsets, false);
       for (const verdict of verdicts)
         verdict.checkWritten(stage, offsets.get(verdict.name), readings.get(verdict.name)!);
     }
@@ -122,7 +126,7 @@ async function examine(
   };
 
   await check('after the first startup');
-  writes.push(await client.produce(ledgers));
+  writes.push(await client.produce(partitions));
   await scrub(node, client);
   await check('after the scrubber');
   await end('kill', 'in the first process');
@@ -132,7 +136,7 @@ async function examine(
   await sleep(2 * CHECKPOINT_MS);
   await node.end('kill');
   client = await node.start(OURS);
-  writes.push(await client.produce(ledgers));
+  writes.push(await client.produce(partitions));
   await check('after two kills');
   await node.end('stop');
 

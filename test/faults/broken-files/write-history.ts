@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import type { TargetName } from '../../support/broker-target.ts';
 import { activeSegmentStart, cleanedUpTo } from '../../support/log-directory-files.ts';
 import type { BulkClient } from './bulk-client.ts';
-import { type Ledger, PRODUCER_IDS } from './ledger.ts';
+import { type DrawnPartition, PRODUCER_IDS } from './drawn-partition.ts';
 import { CHECKPOINT_MS, type Files, type NodeFolder, readFiles } from './node-folder.ts';
 
 /** The cleanup policy of each topic, at first and in the end. */
@@ -44,46 +44,46 @@ export const isCheckpoint = (name: string): boolean => name.endsWith('-checkpoin
 /** Fills the partitions in three leader epochs. The second writer compacts twice, which merges segments. */
 export async function writeHistory(
   node: NodeFolder,
-  ledgers: readonly Ledger[],
+  partitions: readonly DrawnPartition[],
   { writers, ending }: Plan,
 ): Promise<Snapshots> {
   const snapshot = (): Snapshot =>
     new Map([
-      ...ledgers.map(({ name }) => [name, readFiles(node.folderOf(name))] as const),
+      ...partitions.map(({ name }) => [name, readFiles(node.folderOf(name))] as const),
       ...node.logDirectories.map(path => [path, readFiles(path, isCheckpoint)] as const),
     ]);
   let client = await node.start(writers[0]);
   for (const topic of TOPICS) {
-    await client.createTopic(topic, ledgers.filter(each => each.topic === topic).length, {
+    await client.createTopic(topic, partitions.filter(each => each.topic === topic).length, {
       'cleanup.policy': POLICIES[topic]![0],
       'internal.segment.bytes': String(SEGMENT_BYTES),
       ...CLEANER_OFF,
     });
   }
-  await write(client, ledgers, 14);
+  await write(client, partitions, 14);
   await node.end(ending);
   const early = snapshot();
 
   client = await node.start(writers[1]);
-  const compacted = ledgers.filter(({ topic }) => POLICIES[topic]![0] === 'compact');
+  const compacted = partitions.filter(({ topic }) => POLICIES[topic]![0] === 'compact');
   for (const steps of [3, 8]) {
-    await write(client, ledgers, steps);
+    await write(client, partitions, steps);
     await compact(node, client, compacted);
   }
-  const trimmed = ledgers.filter(({ topic }) => topic === 'trimmed');
-  for (const ledger of trimmed) ledger.deletedBelow = ledger.random.below(ledger.records.size);
+  const trimmed = partitions.filter(({ topic }) => topic === 'trimmed');
+  for (const partition of trimmed) partition.deletedBelow = partition.random.below(partition.records.size);
   await client.deleteRecords(trimmed);
   for (const topic of TOPICS) await client.configure(topic, { 'cleanup.policy': POLICIES[topic]![1] });
   await node.end('stop');
   const late = snapshot();
 
   client = await node.start(writers[2]);
-  await write(client, ledgers, 7);
+  await write(client, partitions, 7);
   await sleep(2 * CHECKPOINT_MS);
   // Half of the logs end above their checkpointed high watermark.
   await write(
     client,
-    ledgers.filter(({ random }) => random.chance(0.5)),
+    partitions.filter(({ random }) => random.chance(0.5)),
     2,
   );
   await node.end(ending);
@@ -91,20 +91,24 @@ export async function writeHistory(
 }
 
 /** Writes `steps` batches to each partition, and markers between them. */
-async function write(client: BulkClient, ledgers: readonly Ledger[], steps: number): Promise<void> {
-  await client.startOffsets(ledgers);
+async function write(
+  client: BulkClient,
+  partitions: readonly DrawnPartition[],
+  steps: number,
+): Promise<void> {
+  await client.startOffsets(partitions);
   const producerIds = [undefined, ...PRODUCER_IDS];
   for (let step = 0; step < steps; step++) {
-    const drawn = ledgers.map(({ topic, random }) =>
+    const drawn = partitions.map(({ topic, random }) =>
       topic.endsWith('transactional') ? random.pick(producerIds) : undefined,
     );
     for (const producerId of producerIds) {
-      const some = ledgers.filter((_, index) => drawn[index] === producerId);
+      const some = partitions.filter((_, index) => drawn[index] === producerId);
       expect((await client.produce(some, producerId)).size, 'acknowledged batches').toBe(some.length);
       if (producerId === undefined) continue;
       for (const isCommit of [false, true])
         await client.endTransactions(
-          ledgers.filter(({ random }) => random.chance(0.2)),
+          partitions.filter(({ random }) => random.chance(0.2)),
           producerId,
           isCommit,
         );
@@ -112,15 +116,21 @@ async function write(client: BulkClient, ledgers: readonly Ledger[], steps: numb
   }
 }
 
-async function compact(node: NodeFolder, client: BulkClient, ledgers: readonly Ledger[]): Promise<void> {
+async function compact(
+  node: NodeFolder,
+  client: BulkClient,
+  partitions: readonly DrawnPartition[],
+): Promise<void> {
   // An open transaction would hold up the cleaner.
-  for (const producerId of PRODUCER_IDS) await client.endTransactions(ledgers, producerId, true);
-  const topics = new Set(ledgers.map(({ topic }) => topic));
+  for (const producerId of PRODUCER_IDS) await client.endTransactions(partitions, producerId, true);
+  const topics = new Set(partitions.map(({ topic }) => topic));
   for (const topic of topics) await client.configure(topic, CLEANER_ON);
-  const isDirty = ({ name, topic, index }: Ledger): boolean => {
+  const isDirty = ({ name, topic, index }: DrawnPartition): boolean => {
     const directory = node.logDirectoryOf(name);
     return Math.max(0, cleanedUpTo(directory, topic, index)) < activeSegmentStart(directory, topic, index);
   };
-  await expect.poll(() => ledgers.find(isDirty)?.name, { interval: 200, timeout: 180_000 }).toBeUndefined();
+  await expect
+    .poll(() => partitions.find(isDirty)?.name, { interval: 200, timeout: 180_000 })
+    .toBeUndefined();
   for (const topic of topics) await client.configure(topic, CLEANER_OFF);
 }

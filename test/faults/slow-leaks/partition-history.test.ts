@@ -53,19 +53,19 @@ describe('the history of a partition', () => {
       what: 'a lost record',
       end: { 1: 'b=2', 3: 'c=4' },
       start: 1,
-      problem: /1 acknowledged are lost: offset 2/,
+      problem: /lost records: 1 \(a=3 at 2\)/,
     },
     {
       what: 'another record',
       end: { 1: 'b=2', 2: 'a=9', 3: 'c=4' },
       start: 1,
-      problem: /offset 2 was .* a=9/,
+      problem: /a=9 at 2 instead of a=3/,
     },
     {
       what: 'a deleted one',
       end: { 0: 'a=1', 1: 'b=2', 2: 'a=3', 3: 'c=4' },
       start: 1,
-      problem: /offset 0 is read/,
+      problem: /deleted records that are visible: 1 \(a=1 at 0\)/,
     },
     {
       what: 'one kept for ever',
@@ -78,10 +78,14 @@ describe('the history of a partition', () => {
   });
 
   test.each([
-    { what: 'a lost key', end: { 5: 'a=5' }, problem: /1 acknowledged are lost: b at 1/ },
-    { what: 'an older value', end: { 1: 'b=2', 2: 'a=3' }, problem: /a at 5, there is offset 2/ },
-    { what: 'a key that a tombstone had deleted', end: { 1: 'b=2', 3: 'c=4', 5: 'a=5' }, problem: /c at 4/ },
-    { what: 'a record at another offset', end: { 0: 'b=2', 5: 'a=5' }, problem: /offset 0 was acknowledged/ },
+    { what: 'a lost key', end: { 5: 'a=5' }, problem: /lost records: 1 \(b=2 at 1\)/ },
+    { what: 'an older value', end: { 1: 'b=2', 2: 'a=3' }, problem: /lost records: 1 \(a=5 at 5\)/ },
+    {
+      what: 'a key that a tombstone had deleted',
+      end: { 1: 'b=2', 3: 'c=4', 5: 'a=5' },
+      problem: /lost records: 1 \(c=null at 4\)/,
+    },
+    { what: 'a record at another offset', end: { 0: 'b=2', 5: 'a=5' }, problem: /b=2 at 0 instead of a=1/ },
     {
       what: 'what was not compacted',
       end: { 0: 'a=1', 1: 'b=2', 2: 'a=3', 3: 'c=4', 4: 'c', 5: 'a=5' },
@@ -99,13 +103,20 @@ describe('the history of a partition', () => {
     history.takeAcknowledgement(3, records('c=6'));
     history.takeOffsets(2, 4);
     history.takeOffsets(1, 3);
-    expect(history.problems).toEqual([
-      'regular-0: read offset 1 after 2',
-      'regular-0: offset 3 was acknowledged as c=4 and read as c=5',
-      'regular-0: offset 3 was acknowledged for c=4 and for c=6',
-      'regular-0: offset 3 was acknowledged as c=6 and read as c=5',
-      'regular-0: starts at 1, after 2',
-      'regular-0: has the high watermark 3, after 4',
+    const problems = history.verdict(2, at({ 2: 'a=3', 3: 'c=4' })).join('\n');
+    expect(problems).toMatch(/while it ran, offsets that do not rise: 1 \(b=2 at 1 after a=3 at 2\)/);
+    expect(problems).toMatch(
+      /while it ran, offsets with two .*c=6 at 3 instead of c=4 at 3; c=5 at 3 instead of c=4 at 3/,
+    );
+    expect(problems).toContain('regular-0: starts at 1, after 2');
+    expect(problems).toContain('regular-0: has the high watermark 3, after 4');
+  });
+
+  test('finds a change at an offset that was read and never acknowledged', () => {
+    const history = regular();
+    history.takeRead(4, records('a=3')[0]!);
+    expect(history.verdict(2, at({ 2: 'a=3', 3: 'c=4', 4: 'c=4' }))).toEqual([
+      'regular-0: between the two readers, offsets with two different records: 1 (c=4 at 4 instead of a=3 at 4)',
     ]);
   });
 });

@@ -1,3 +1,7 @@
+import type { Entry } from '../../support/ledger/entries.ts';
+import { Ledger } from '../../support/ledger/ledger.ts';
+import { problemsOf } from '../../support/ledger/problems.ts';
+
 /** A record as clients know it. `number` stands at the start of its value; `undefined` for a tombstone. */
 export interface SoakRecord {
   readonly key: string;
@@ -13,8 +17,8 @@ export function numberIn(value: string | null): number | undefined {
   return value === null ? undefined : Number.parseInt(value, 10);
 }
 
-function show({ key, number }: SoakRecord): string {
-  return `${key}=${number ?? 'nothing'}`;
+function entryOf({ key, number }: SoakRecord, offset?: number): Entry {
+  return { offset, key, value: number === undefined ? null : `${number}` };
 }
 
 /** How records of a topic may leave it. */
@@ -23,15 +27,13 @@ export interface TopicPolicy {
   readonly isDeletedFrom: boolean;
 }
 
-/** What clients were told of one partition, and what contradicts itself in it. */
+/** The records and the two ends of one partition as clients have seen them, and the work of retention and the cleaner. */
 export class PartitionHistory {
   readonly name: string;
   readonly policy: TopicPolicy;
-  readonly problems: string[] = [];
-  /** By offset. */
-  readonly acked: Map<number, SoakRecord> = new Map();
-  private readonly read = new Map<number, SoakRecord>();
-  private lastRead = -1;
+  /** kafkajs sends a batch again after a lost answer. */
+  readonly ledger = new Ledger({ mayRepeat: true });
+  private readonly problems: string[] = [];
   private startOffset = -1;
   private highWatermark = -1;
 
@@ -46,28 +48,15 @@ export class PartitionHistory {
   }
 
   takeAcknowledgement(baseOffset: number, records: readonly SoakRecord[]): void {
-    for (const [index, record] of records.entries()) {
-      const offset = baseOffset + index;
-      const before = this.acked.get(offset);
-      if (before !== undefined)
-        this.report(`offset ${offset} was acknowledged for ${show(before)} and for ${show(record)}`);
-      this.acked.set(offset, record);
-      this.compare(offset, this.read.get(offset), record);
-    }
+    this.ledger.takeBatch(
+      baseOffset,
+      records.map(record => entryOf(record)),
+    );
   }
 
-  /** What a consumer reads that goes on from where it was. */
+  /** Takes a record from the consumer that runs all the time. Retention and the cleaner may overtake that consumer. */
   takeRead(offset: number, record: SoakRecord): void {
-    if (offset <= this.lastRead) this.report(`read offset ${offset} after ${this.lastRead}`);
-    this.lastRead = Math.max(this.lastRead, offset);
-    this.read.set(offset, record);
-    this.compare(offset, record, this.acked.get(offset));
-  }
-
-  private compare(offset: number, read: SoakRecord | undefined, acked: SoakRecord | undefined): void {
-    if (read === undefined || acked === undefined) return;
-    if (read.key !== acked.key || read.number !== acked.number)
-      this.report(`offset ${offset} was acknowledged as ${show(acked)} and read as ${show(read)}`);
+    this.ledger.takeRead(entryOf(record, offset));
   }
 
   /** What a leader says of the two ends: neither goes back (S6, R3). */
@@ -91,46 +80,19 @@ export class PartitionHistory {
   /** The problems so far, and those of what is there at the end: all records from `startOffset` on, in order. */
   verdict(startOffset: number, end: ReadonlyMap<number, SoakRecord>): string[] {
     this.takeOffsets(startOffset, this.highWatermark);
-    for (const [offset, record] of end)
-      this.compare(offset, record, this.acked.get(offset) ?? this.read.get(offset));
-    const early = [...end.keys()].find(offset => offset < startOffset);
-    if (early !== undefined) this.report(`offset ${early} is read, and the log starts at ${startOffset}`);
-    const lost = this.policy.isCompacted
-      ? this.lostKeys(startOffset, end)
-      : this.lostRecords(startOffset, end);
-    if (lost.length > 0) this.report(`${lost.length} acknowledged are lost: ${lost.slice(0, 5).join('; ')}`);
-    if (this.policy.isDeletedFrom && startOffset === 0) this.report('nothing was ever deleted');
-    if (this.policy.isCompacted && end.size * 1.5 > this.acked.size)
-      this.report(`${end.size} records of ${this.acked.size} are left: it was not compacted`);
+    const { ledger } = this;
+    const { isCompacted, isDeletedFrom } = this.policy;
+    const left = Array.from(end, ([offset, record]) => entryOf(record, offset));
+    // Only this comparison covers the offsets of the copies, which were never acknowledged.
+    const changes = problemsOf(ledger.read, left, { mayMiss: true, mayHaveOthers: true, mayRepeat: true });
+    for (const problem of ledger.problems(left, { isCompacted, startOffset }))
+      this.report(`at the end, ${problem}`);
+    for (const problem of ledger.problems(ledger.read, { mayMiss: true }))
+      this.report(`while it ran, ${problem}`);
+    for (const problem of changes) this.report(`between the two readers, ${problem}`);
+    if (isDeletedFrom && startOffset === 0) this.report('nothing was ever deleted');
+    if (isCompacted && end.size * 1.5 > ledger.written.length)
+      this.report(`${end.size} records of ${ledger.written.length} are left: it was not compacted`);
     return this.problems;
   }
-
-  private lostRecords(startOffset: number, end: ReadonlyMap<number, SoakRecord>): string[] {
-    return [...this.acked.keys()]
-      .filter(offset => offset >= startOffset && !end.has(offset))
-      .map(offset => `offset ${offset}`);
-  }
-
-  /** Keys whose last acknowledged record is not there, nor one that came later: another try of the same client. */
-  private lostKeys(startOffset: number, end: ReadonlyMap<number, SoakRecord>): string[] {
-    const lastAcked = lastOffsets(this.acked);
-    const lastThere = lastOffsets(end);
-    const lost: string[] = [];
-    for (const [key, offset] of lastAcked) {
-      if (offset < startOffset) continue;
-      const record = this.acked.get(offset);
-      const there = lastThere.get(key);
-      // A tombstone may be gone itself, and must have taken all before it along.
-      const isFine = there === undefined ? record?.number === undefined : there >= offset;
-      if (!isFine)
-        lost.push(`${key} at ${offset}, there is ${there === undefined ? 'nothing' : `offset ${there}`}`);
-    }
-    return lost;
-  }
-}
-
-function lastOffsets(records: ReadonlyMap<number, SoakRecord>): Map<string, number> {
-  const last = new Map<string, number>();
-  for (const [offset, { key }] of records) last.set(key, Math.max(offset, last.get(key) ?? -1));
-  return last;
 }

@@ -342,7 +342,9 @@ async function contentProblems(cluster: ClusterProcess, traffics: readonly SoakT
       for (const { offset, key, value, partition: of } of records)
         if (of === partition && offset >= first) end.set(offset, { key, number: numberIn(value) });
       problems.push(...history.verdict(first, end));
-      say(`${history.name}: ${history.acked.size} acknowledged, starts at ${first}, ${end.size} left`);
+      say(
+        `${history.name}: ${history.ledger.written.length} acknowledged, starts at ${first}, ${end.size} left`,
+      );
     }
   }
   return problems;

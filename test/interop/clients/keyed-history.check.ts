@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
@@ -10,7 +9,8 @@ import { readReplica } from '../../support/replicas.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess, type ClusterNode, combinedNodes } from '../../support/cluster-process.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
-import { lastValues, readTopic, type WrittenRecord, writeTopic } from '../../support/kcat-records.ts';
+import { readTopic, type WrittenRecord, writeTopic } from '../../support/kcat-records.ts';
+import { problemsOf } from '../../support/ledger/problems.ts';
 import { odradek } from '../../support/odradek-process.ts';
 
 const TOPIC = 'history';
@@ -25,6 +25,7 @@ const TOMBSTONES = 0.15;
 const CLEANER_BYTES_PER_SECOND = 2_000_000;
 const KILL_WITHIN_MS = 40_000;
 const PATIENCE_MS = 90_000;
+const COMPACTED = { isCompacted: true };
 
 /** The same history for the same seed; `SEED=n` repeats one. */
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
@@ -82,21 +83,6 @@ async function killWhileCleaning(nodes: readonly ClusterNode[], random: () => nu
     await victim.process.start();
     return wasCleaning;
   }
-}
-
-/** Each record that is there is one that was written, and those of a partition are in the order of the history. */
-function strangers(
-  records: readonly (WrittenRecord & { partition: number })[],
-  history: readonly WrittenRecord[],
-) {
-  const last = new Map<number, number>();
-  return records.filter(({ partition, key, value }) => {
-    if (value === null) return false;
-    const place = Number.parseInt(value, 10);
-    const inOrder = place > (last.get(partition) ?? -1);
-    last.set(partition, place);
-    return !inOrder || history[place]?.key !== key || history[place]?.value !== value;
-  });
 }
 
 /** The records of a replica as they stand on disk; the checksums of its batches and the order of its offsets hold. */
@@ -161,15 +147,14 @@ describe.each([
         await written;
         history.push(...part);
         // A new leader knows its high watermark, where a reader stops, only when its followers have fetched.
-        const wanted = lastValues(history);
         const deadline = performance.now() + PATIENCE_MS;
         let found = await readTopic(cluster.bootstrap, TOPIC);
-        while (!isDeepStrictEqual(lastValues(found), wanted) && performance.now() < deadline) {
+        while (problemsOf(history, found, COMPACTED).length > 0 && performance.now() < deadline) {
+          expect(problemsOf(history, found, { mayMiss: true }), `in round ${round}`).toEqual([]);
           await sleep(500);
           found = await readTopic(cluster.bootstrap, TOPIC);
         }
-        expect(lastValues(found), `after round ${round}`).toEqual(wanted);
-        expect(strangers(found, history)).toEqual([]);
+        expect(problemsOf(history, found, COMPACTED), `after round ${round}`).toEqual([]);
       }
       expect(killedInCleaning).toBeGreaterThan(0);
 
@@ -186,8 +171,7 @@ describe.each([
         const records = Array.from({ length: PARTITIONS }, (_, partition) =>
           recordsOnDisk(node, partition),
         ).flat();
-        expect(lastValues(records), `on node ${node.id}`).toEqual(lastValues(history));
-        expect(strangers(records, history)).toEqual([]);
+        expect(problemsOf(history, records, COMPACTED), `on node ${node.id}`).toEqual([]);
       }
     } finally {
       await cluster.dispose();

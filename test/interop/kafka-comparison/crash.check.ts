@@ -3,6 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createTopic } from '../../support/client-records.ts';
 import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
 import { compileJava, JAVA_FLAGS } from '../../support/client-tools.ts';
+import type { Entry, Write } from '../../support/ledger/entries.ts';
+import { Ledger } from '../../support/ledger/ledger.ts';
+import { problemsOf } from '../../support/ledger/problems.ts';
 import { startCommand } from '../../support/run-command.ts';
 import { clientOf } from '../../support/stored-data/fill-broker.ts';
 
@@ -17,12 +20,6 @@ function* pauses(): Generator<number, never> {
     state = (state * 1103515245 + 12345) % 2147483648;
     yield 150 + (state % 700);
   }
-}
-
-interface Acknowledgement {
-  readonly partition: number;
-  readonly offset: number;
-  readonly number: number;
 }
 
 const started: StartedTarget[] = [];
@@ -45,8 +42,8 @@ async function killRepeatedly(target: StartedTarget, progress: () => number): Pr
   }
 }
 
-/** The numbers of each partition in offset order, read from the start. */
-async function readNumbers(target: StartedTarget, topic: string): Promise<number[][]> {
+/** Reads all records from the start. Rejects at a gap in the offsets. */
+async function readAll(target: StartedTarget, topic: string): Promise<Entry[]> {
   const kafka = clientOf(target.broker);
   const admin = kafka.admin();
   await admin.connect();
@@ -54,26 +51,24 @@ async function readNumbers(target: StartedTarget, topic: string): Promise<number
   for (const { partition, high } of await admin.fetchTopicOffsets(topic)) ends.set(partition, Number(high));
   await admin.disconnect();
   const total = [...ends.values()].reduce((sum, end) => sum + end, 0);
-  const numbers: number[][] = Array.from({ length: PARTITIONS }, () => []);
+  const records: Entry[] = [];
+  const nextOffsets = Array.from({ length: PARTITIONS }, () => 0);
   const consumer = kafka.consumer({ groupId: `reader-of-${topic}`, maxWaitTimeInMs: 200 });
   await consumer.connect();
   await consumer.subscribe({ topics: [topic], fromBeginning: true });
-  let read = 0;
   await new Promise<void>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`read ${read} of ${total} records`)), 180_000);
+    const timer = setTimeout(() => reject(new Error(`read ${records.length} of ${total} records`)), 180_000);
     consumer
       .run({
         eachBatch: async ({ batch, resolveOffset }) => {
           for (const message of batch.messages) {
-            const list = numbers[batch.partition] ?? [];
-            if (Number(message.offset) !== list.length) {
-              reject(new Error(`offset ${message.offset} where ${list.length} was due`));
-            }
-            list.push(Number(message.value?.toString()));
-            read++;
+            const offset = nextOffsets[batch.partition]!++;
+            if (Number(message.offset) !== offset)
+              reject(new Error(`offset ${message.offset} where ${offset} was due`));
+            records.push({ partition: batch.partition, offset, value: String(message.value) });
           }
           resolveOffset(batch.lastOffset());
-          if (read < total) return;
+          if (records.length < total) return;
           clearTimeout(timer);
           resolve();
         },
@@ -81,21 +76,7 @@ async function readNumbers(target: StartedTarget, topic: string): Promise<number
       .catch(reject);
   });
   await consumer.disconnect();
-  return numbers;
-}
-
-function expectNothingMissing(numbers: readonly number[][], acked: readonly Acknowledgement[]): void {
-  const wrong = acked.filter(({ partition, offset, number }) => numbers[partition]?.[offset] !== number);
-  expect(wrong.slice(0, 10), `acknowledged records not at their offset (${wrong.length})`).toEqual([]);
-}
-
-function duplicatesIn(numbers: readonly number[]): number[] {
-  const seen = new Set<number>();
-  return numbers.filter(number => seen.size === seen.add(number).size);
-}
-
-function outOfOrder(numbers: readonly number[]): number[] {
-  return numbers.filter((number, index) => index > 0 && number < (numbers[index - 1] ?? 0));
+  return records;
 }
 
 describe(`kill -9 in the middle of a producer, ${KILLS} times`, () => {
@@ -106,7 +87,7 @@ describe(`kill -9 in the middle of a producer, ${KILLS} times`, () => {
     started.push(target);
     await createTopic(target.broker.bootstrap, 'crash', PARTITIONS);
     const classPath = await compileJava('acked-producer', '4.4.0');
-    const acked: Acknowledgement[] = [];
+    const acked: Write[] = [];
     let sent = 0;
     const args = [
       ...JAVA_FLAGS,
@@ -122,9 +103,8 @@ describe(`kill -9 in the middle of a producer, ${KILLS} times`, () => {
       timeoutMs: 380_000,
       keepInputOpen: true,
       onLine: line => {
-        const [kind, first, second, third] = line.split('\t');
-        if (kind === 'acked')
-          acked.push({ partition: Number(first), offset: Number(second), number: Number(third) });
+        const [kind, first, second, value = ''] = line.split('\t');
+        if (kind === 'acked') acked.push({ partition: Number(first), offset: Number(second), value });
         if (kind === 'sent') sent = Number(first);
       },
     });
@@ -132,13 +112,10 @@ describe(`kill -9 in the middle of a producer, ${KILLS} times`, () => {
     producer.child.stdin?.end();
     await producer.result;
     expect(acked).toHaveLength(sent);
-    const numbers = await readNumbers(target, 'crash');
-    expectNothingMissing(numbers, acked);
-    for (const list of numbers) {
-      expect(duplicatesIn(list)).toEqual([]);
-      expect(outOfOrder(list)).toEqual([]);
-    }
-    expect(numbers.reduce((sum, list) => sum + list.length, 0)).toBe(sent);
+    const written = acked.toSorted((a, b) => Number(a.value) - Number(b.value));
+    const read = await readAll(target, 'crash');
+    expect(problemsOf(written, read)).toEqual([]);
+    expect(read.length).toBe(sent);
   });
 
   test.concurrent('a kafkajs producer loses nothing that was acknowledged', {
@@ -149,7 +126,8 @@ describe(`kill -9 in the middle of a producer, ${KILLS} times`, () => {
     await createTopic(target.broker.bootstrap, 'crash', PARTITIONS);
     const producer = clientOf(target.broker).producer({ maxInFlightRequests: 1 });
     await producer.connect();
-    const acked: Acknowledgement[] = [];
+    // kafkajs sends a batch again, and a send that has failed may be in the log.
+    const ledger = new Ledger({ mayRepeat: true, mayHaveOthers: true });
     let stopped = false;
     const load = (async () => {
       for (let number = 0; !stopped; number += 10) {
@@ -158,21 +136,17 @@ describe(`kill -9 in the middle of a producer, ${KILLS} times`, () => {
         const messages = batch.map(value => ({ value: `${value}`, partition }));
         try {
           const [answer] = await producer.send({ topic: 'crash', messages, acks: -1 });
-          const base = Number(answer?.baseOffset);
-          for (const [index, value] of batch.entries()) {
-            acked.push({ partition, offset: base + index, number: value });
-          }
+          ledger.takeBatch(Number(answer?.baseOffset), messages);
         } catch {
           // Not acknowledged within kafkajs's own retries: it may be there or not, and nobody was told.
           await sleep(20);
         }
       }
     })();
-    await killRepeatedly(target, () => acked.length);
+    await killRepeatedly(target, () => ledger.written.length);
     stopped = true;
     await load;
     await producer.disconnect();
-    const numbers = await readNumbers(target, 'crash');
-    expectNothingMissing(numbers, acked);
+    expect(ledger.problems(await readAll(target, 'crash'))).toEqual([]);
   });
 });

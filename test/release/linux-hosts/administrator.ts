@@ -4,7 +4,7 @@ import type { CommandResult } from '../../support/run-command.ts';
 import { untilPasses } from '../../support/until.ts';
 import { OPERATOR } from './base-system.ts';
 import { builtPackage } from './built-packages.ts';
-import { LEDGER_PARTITIONS, LEDGER_TOPIC, Ledger } from './ledger.ts';
+import { STEADY_PARTITIONS, STEADY_TOPIC, SteadyProducer } from './steady-producer.ts';
 import type { Machine, MachineCommandOptions } from './machine.ts';
 import { Machines } from './machines.ts';
 
@@ -89,17 +89,17 @@ export class Administrator {
     };
   }
 
-  async startLedger(): Promise<Ledger> {
+  async startProducer(): Promise<SteadyProducer> {
     await this.workstation.run('apt-get install -y kcat python3-confluent-kafka');
-    await this.run(`odradek topic create ${LEDGER_TOPIC} -p ${LEDGER_PARTITIONS} ${ADMIN}`);
-    return new Ledger(this.workstation, await this.clientSettings());
+    await this.run(`odradek topic create ${STEADY_TOPIC} -p ${STEADY_PARTITIONS} ${ADMIN}`);
+    return new SteadyProducer(this.workstation, await this.clientSettings());
   }
 
   /** Waits until the cluster has no problem and takes writes, and then reads every acknowledged record. */
-  async expectServing(ledger: Ledger): Promise<void> {
+  async expectServing(producer: SteadyProducer): Promise<void> {
     await untilPasses(() => this.run(CHECK), PATIENCE);
-    await ledger.advances();
-    expect(await ledger.problems()).toEqual([]);
+    await producer.advances();
+    expect(await producer.problems()).toEqual([]);
   }
 
   async restorePoints(): Promise<{ until: string; pin: { label: string } | null }[]> {

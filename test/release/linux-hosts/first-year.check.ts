@@ -3,7 +3,7 @@ import { snippetsOf } from '../../support/document-snippets.ts';
 import { ADMIN, Administrator, blocksOf, CHECK, FIRST, PATIENCE, START } from './administrator.ts';
 import { OPERATOR } from './base-system.ts';
 import { builtPackage, releasedPackage } from './built-packages.ts';
-import { Ledger } from './ledger.ts';
+import { SteadyProducer } from './steady-producer.ts';
 import type { Machine } from './machine.ts';
 
 /*
@@ -18,7 +18,7 @@ const FILES = `find /etc/odradek /etc/systemd/system /run/odradek-install* ! -ty
 
 let administrator: Administrator;
 let third: Machine;
-let ledger: Ledger;
+let producer: SteadyProducer;
 
 const operate = (script: string) => administrator.output(script);
 const starts = () => administrator.onNodes(START);
@@ -69,11 +69,11 @@ beforeAll(async () => {
   await administrator.takePackage(released);
   await administrator.follow('Make the cluster');
   await administrator.onNodes('until curl -fs localhost:9404/readyz; do sleep 1; done');
-  ledger = await administrator.startLedger();
+  producer = await administrator.startProducer();
 }, 900_000);
 
 beforeEach(({ onTestFailed }) => onTestFailed(() => administrator.printJournals()));
-afterEach(() => administrator.expectServing(ledger), 300_000);
+afterEach(() => administrator.expectServing(producer), 300_000);
 afterAll(() => administrator?.machines.close());
 
 test('the bundles and the folder of the release work with this version, and its machines take new bundles', async () => {
@@ -127,13 +127,13 @@ test("applications move to a second listener with the company's certificates", a
     'cannot read /etc/ssl/kafka.pem',
   );
   await rollOut();
-  await ledger.drain();
+  await producer.drain();
   const settings = {
     ...(await administrator.clientSettings()),
     'bootstrap.servers': FIRST.map(name => `${name}:9192`).join(),
     'ssl.ca.location': `/home/${OPERATOR}/root.pem`,
   };
-  ledger = new Ledger(administrator.workstation, settings, ledger);
+  producer = new SteadyProducer(administrator.workstation, settings, producer);
 });
 
 test('both kinds of certificates are renewed without a restart, each by its issuer', async () => {
@@ -290,7 +290,7 @@ test('full disks take writes again soon after the advised cut in retention', asy
   expect(await verdict()).toContain('retention');
   await operate(`odradek config set topic flood retention.ms=1000 ${ADMIN}`);
   await expect.poll(disks, { ...PATIENCE, timeout: 45_000 }).not.toMatch(/\bfull\b/);
-  await ledger.advances();
+  await producer.advances();
   const [first] = filled;
   await first!.run(
     'cd /var/lib/odradek; fallocate -l $(($(df --output=avail -B1 . | tail -1) - 2 ** 22)) rest',
@@ -325,13 +325,13 @@ test('a bundle brings a second broker and a PKCS12 store with its password, also
     printf 'listener.name.company.ssl.keystore.%s\\n' type=PKCS12 'password=\${file:secure/store.password}' >>node-300.properties`);
   const expectSecondBroker = async () => {
     await expect.poll(() => operate(`odradek log-dir list ${ADMIN}`), PATIENCE).toContain('/data2/kafka-301');
-    await administrator.expectServing(ledger);
+    await administrator.expectServing(producer);
   };
   await rollOut(['kafka-3']);
   await expectSecondBroker();
   await operate(`odradek cluster rebalance --execute ${ADMIN}`);
   await third.wipe();
-  await ledger.advances();
+  await producer.advances();
   await third.powerOn();
   await third.run('mkdir /data2; mount -t tmpfs -o mode=755,size=8g tmpfs /data2');
   await administrator.follow('Replace a machine');
@@ -374,9 +374,9 @@ test("the nodes change to the company's certificates among themselves", async ()
 test('the backup can be restored, no record is there twice, and every block of the page has run', async () => {
   await administrator.awaitNewBackup();
   await administrator.follow('Rehearse a restore');
-  await ledger.drain();
-  expect(await ledger.read()).toHaveLength(ledger.acknowledged.length);
-  console.log(`${ledger.acknowledged.length} records were acknowledged`);
-  ledger = new Ledger(administrator.workstation, await administrator.clientSettings(), ledger);
+  await producer.drain();
+  expect(await producer.read()).toHaveLength(producer.acknowledged.length);
+  console.log(`${producer.acknowledged.length} records were acknowledged`);
+  producer = new SteadyProducer(administrator.workstation, await administrator.clientSettings(), producer);
   expect([...blocksOf(CHANGES).keys()].filter(title => !administrator.followed.has(title))).toEqual([]);
 });

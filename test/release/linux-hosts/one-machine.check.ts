@@ -2,14 +2,14 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { snippetsOf, snippetWith } from '../../support/document-snippets.ts';
 import { ADMIN, Administrator, blocksOf, PATIENCE } from './administrator.ts';
 import { OPERATOR } from './base-system.ts';
-import { Ledger } from './ledger.ts';
+import { SteadyProducer } from './steady-producer.ts';
 import type { Machine } from './machine.ts';
 
 /* The life of a cluster that begins on one machine, under a producer with acks=all. The tests run in order. */
 
 let administrator: Administrator;
 let first: Machine;
-let ledger: Ledger;
+let producer: SteadyProducer;
 
 beforeAll(async () => {
   administrator = await Administrator.arrive(blocksOf(snippetsOf('docs/operators/PRODUCTION.md', 'sh')));
@@ -17,7 +17,7 @@ beforeAll(async () => {
   await administrator.follow('Make a cluster of one machine');
   await administrator.follow('Use it');
   await administrator.run(`odradek consume orders -g billing -n 1 ${ADMIN}`);
-  ledger = await administrator.startLedger();
+  producer = await administrator.startProducer();
 }, 900_000);
 
 beforeEach(({ onTestFailed }) => onTestFailed(() => administrator.printJournals()));
@@ -25,9 +25,9 @@ beforeEach(({ onTestFailed }) => onTestFailed(() => administrator.printJournals(
 afterAll(() => administrator?.machines.close());
 
 test('a restart pauses the clients, and loses nothing', async () => {
-  await administrator.expectServing(ledger);
+  await administrator.expectServing(producer);
   expect(await first.output('odradek node restart')).toContain('restarted, and in sync');
-  await administrator.expectServing(ledger);
+  await administrator.expectServing(producer);
 });
 
 test('power cuts lose what was not synced, and no acknowledged record', async () => {
@@ -36,7 +36,7 @@ test('power cuts lose what was not synced, and no acknowledged record', async ()
     await first.cutPower();
     await first.powerOn();
     expect(await first.output(`cat /var/lib/odradek/control-${cut} || true`)).not.toBe('cached');
-    await administrator.expectServing(ledger);
+    await administrator.expectServing(producer);
   }
 });
 
@@ -51,11 +51,11 @@ test('a directory that was put first by hand does not begin an empty cluster', a
   );
   await edit('s|/srv/kafka,||; /^metadata.log.dir/d');
   await first.run('test ! -e /srv/kafka; odradek node install');
-  await administrator.expectServing(ledger);
+  await administrator.expectServing(producer);
 });
 
 test('the backup brings the cluster back on a new disk', async () => {
-  await ledger.drain();
+  await producer.drain();
   await administrator.awaitNewBackup();
   await administrator.awaitNewBackup();
   await administrator.follow('Rehearse a restore');
@@ -66,36 +66,36 @@ test('the backup brings the cluster back on a new disk', async () => {
   await first.run(`${snippetWith('# Restore a machine\n')}sudo odradek node install; rm -r secure`, {
     user: OPERATOR,
   });
-  expect(await ledger.problems()).toEqual([]);
+  expect(await producer.problems()).toEqual([]);
   await administrator.output(`sudo odradek cluster take-over secure/node-100.properties ${ADMIN}
     odradek cluster resume-retention ${ADMIN}`);
-  ledger = new Ledger(administrator.workstation, await administrator.clientSettings(), ledger);
-  await administrator.expectServing(ledger);
+  producer = new SteadyProducer(administrator.workstation, await administrator.clientSettings(), producer);
+  await administrator.expectServing(producer);
 });
 
 test('the cluster grows to three machines, and then survives the loss of the first', async () => {
   await Promise.all(['kafka-2', 'kafka-3'].map(name => administrator.machines.boot(name)));
   await administrator.follow('Grow to three machines');
-  await administrator.expectServing(ledger);
+  await administrator.expectServing(producer);
   await administrator.run(`odradek topic create later ${ADMIN}`);
   const topics = (await administrator.output(`kafka-topics.sh --describe ${ADMIN}`)).match(/^Topic: .*/gm)!;
   expect(topics.join()).toContain('__consumer_offsets');
   expect(topics.filter(line => !/ReplicationFactor: 3.*min.insync.replicas=2/.test(line))).toEqual([]);
 
   await first.replaceDisk();
-  await ledger.advances();
+  await producer.advances();
   await expect
     .poll(() => administrator.output(`odradek group describe billing ${ADMIN}`), PATIENCE)
     .toContain('orders');
   await first.powerOn();
   await first.run('odradek node install');
-  await administrator.expectServing(ledger);
+  await administrator.expectServing(producer);
   await administrator.awaitNewBackup();
   await administrator.follow('Rehearse a restore');
 }, 600_000);
 
 test('the topic has exactly the acknowledged records', async () => {
-  await ledger.drain();
-  expect(await ledger.problems()).toEqual([]);
-  expect(await ledger.read()).toHaveLength(ledger.acknowledged.length);
+  await producer.drain();
+  expect(await producer.problems()).toEqual([]);
+  expect(await producer.read()).toHaveLength(producer.acknowledged.length);
 });

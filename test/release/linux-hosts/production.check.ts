@@ -3,7 +3,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { RELEASE } from '../../../src/common/base/version.ts';
 import { propertiesOf, snippetsOf } from '../../support/document-snippets.ts';
 import { builtPackage, reportedVersion } from './built-packages.ts';
-import type { Ledger } from './ledger.ts';
+import type { SteadyProducer } from './steady-producer.ts';
 import type { Machine, MachineCommandOptions } from './machine.ts';
 import type { Machines } from './machines.ts';
 import { Prometheus } from './prometheus.ts';
@@ -24,13 +24,13 @@ let administrator: Administrator;
 let machines: Machines;
 let workstation: Machine;
 let prometheus: Prometheus;
-let ledger: Ledger;
+let producer: SteadyProducer;
 
 const nodes = () => administrator.nodes;
 const onNodes = (script: string) => administrator.onNodes(script);
 const operate = (script: string, options: MachineCommandOptions = {}) => administrator.run(script, options);
 const follow = (title: string, edit?: (text: string) => string) => administrator.follow(title, edit);
-const expectServing = () => administrator.expectServing(ledger);
+const expectServing = () => administrator.expectServing(producer);
 const json = async (script: string) => JSON.parse((await operate(script)).stdout);
 const check = () => operate(CHECK, { allowedExitCodes: [1, 2, 3] });
 const starts = () => onNodes(START);
@@ -73,7 +73,7 @@ beforeAll(async () => {
   await machines.get('kafka-2').run('useradd --system --uid 777 --user-group odradek');
   try {
     for (const title of ['Make the cluster', 'Monitor it', 'Use it']) await follow(title);
-    ledger = await administrator.startLedger();
+    producer = await administrator.startProducer();
   } catch (error) {
     await administrator.printJournals();
     throw error;
@@ -192,7 +192,7 @@ test('renewed certificates are served without a restart', async () => {
 test('a machine with a new disk copies its replicas and votes again', async () => {
   const machine = machines.get('kafka-3');
   await machine.replaceDisk();
-  await ledger.advances();
+  await producer.advances();
   await machine.powerOn();
   await follow('Replace a disk');
   await expectVoters();
@@ -202,13 +202,13 @@ test('a machine with a new disk copies its replicas and votes again', async () =
 test('a new machine with the bundle of a lost one takes its place, so that another machine may fail', async () => {
   const [lost, other] = [machines.get('kafka-3'), machines.get('kafka-1')];
   await lost.wipe();
-  await ledger.advances();
+  await producer.advances();
   await lost.powerOn();
   await follow('Replace a machine');
   await expectVoters();
   await other.powerOff();
-  await ledger.advances();
-  expect(await ledger.problems()).toEqual([]);
+  await producer.advances();
+  expect(await producer.problems()).toEqual([]);
   expect(await check()).toMatchObject({ stdout: expect.stringContaining('kafka-1') });
   await other.powerOn();
   await expectServing();
@@ -249,9 +249,9 @@ test('full disks page somebody and fail the check of the cluster, until there is
   await onNodes(`cd /var/lib/odradek
     fallocate --length $(($(df --output=avail --block-size=1 . | tail -1) - 30 * 2 ** 20)) filler`);
   await expect.poll(paging, { ...PATIENCE, timeout: 240_000 }).toContain('KafkaDiskRefusesWrites');
-  const acknowledged = ledger.acknowledged.length;
+  const acknowledged = producer.acknowledged.length;
   const [verdict] = await Promise.all([check(), sleep(2000)]);
-  expect(ledger.acknowledged).toHaveLength(acknowledged);
+  expect(producer.acknowledged).toHaveLength(acknowledged);
   expect(verdict.exitCode).toBe(2);
   expect(verdict.stdout).toMatch(/disk.* full|full.* disk/i);
 
@@ -275,7 +275,7 @@ END`);
   const before = await lastStart();
   await expect(install(NEXT_VERSION, FIRST)).rejects.toThrow('the node does not run');
   expect(await lastStart()).toBe(before);
-  await ledger.advances();
+  await producer.advances();
   await expect(install(RELEASE, FIRST)).rejects.toThrow('Mend node 200 first');
   await install(RELEASE, ['kafka-2', 'kafka-1']);
   await machines
@@ -293,13 +293,13 @@ test('the cluster takes writes again after a power cut of all machines', async (
   const all = nodes();
   await Promise.all(all.map(node => node.powerOff()));
   await Promise.all(all.map(node => node.powerOn()));
-  await ledger.advances();
+  await producer.advances();
 });
 
 test('the topic has exactly the acknowledged records', async () => {
-  await ledger.drain();
-  expect(await ledger.problems()).toEqual([]);
-  expect(await ledger.read()).toHaveLength(ledger.acknowledged.length);
+  await producer.drain();
+  expect(await producer.problems()).toEqual([]);
+  expect(await producer.read()).toHaveLength(producer.acknowledged.length);
 });
 
 test('every block of the page has run', () => {

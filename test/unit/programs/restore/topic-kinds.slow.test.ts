@@ -18,6 +18,8 @@ import {
 import { RecordProducer } from '../../../../src/common/client/producer/record-producer.ts';
 import { SCHEMAS_TOPIC, schemaRecord } from '../../../../src/common/schemas/topic/topic-records.ts';
 import { CLOCK_SKEW_MS } from '../../../../src/programs/restore/cut/transaction-cut.ts';
+import type { Policy } from '../../../support/ledger/entries.ts';
+import { problemsOf } from '../../../support/ledger/problems.ts';
 import { SimRandom } from '../../../support/sim-random.ts';
 import {
   awaitBackup,
@@ -30,7 +32,7 @@ import { framed, versionOf } from '../../../support/schema-records.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 
 /*
- * Every kind of topic goes through every operation. After each one, clients must find what the topic's ledger says,
+ * Every kind of topic goes through every operation. After each one, clients must find the topic's records and offsets,
  * and write more. The seed draws the records and the order of the operations, so each meets the results of the others.
  */
 
@@ -49,12 +51,13 @@ interface Entry {
   readonly timestamp: number;
 }
 
-/** A plain topic, with the ledger of what its clients have sent and were told. */
+/** A plain topic, with the records that its clients have sent. */
 class Topic {
   readonly name: string;
   readonly settings: Record<string, string>;
   /** The committed records that are due. */
   records: Entry[] = [];
+  readonly policy: Policy = {};
   startOffset = 0;
   endOffset = 0;
   private groupOffset = 0;
@@ -94,7 +97,9 @@ class Topic {
       value: String(value),
       timestamp,
     }));
-    expect(read).toEqual(this.expected(read.map(({ offset }) => offset)));
+    expect(problemsOf(this.records, read, this.policy)).toEqual([]);
+    const timestamps = new Map(this.records.map(({ offset, timestamp }) => [offset, timestamp]));
+    expect(read.map(({ timestamp }) => timestamp)).toEqual(read.map(({ offset }) => timestamps.get(offset)));
     expect((await committedOffsets(client, `readers-${name}`)).get(`${name}-0`)?.offset).toBe(
       this.groupOffset,
     );
@@ -102,11 +107,6 @@ class Topic {
       .get(name)!
       .filter(each => isOwn(ConfigType.topic, name, each));
     expect(Object.fromEntries(own.map(each => [each.name, each.value]))).toEqual(this.settings);
-  }
-
-  /** The records that a reader must have got, if it has got these offsets. */
-  expected(_offsets: readonly number[]): Entry[] {
-    return this.records;
   }
 
   /** The .log files of the topic in a directory. */
@@ -147,17 +147,14 @@ class Topic {
 }
 
 class Compacted extends Topic {
+  override readonly policy = { isCompacted: true };
+
   override async use(): Promise<void> {
     await super.use();
     await super.use();
     await expect
       .poll(async () => (await readCommitted(client, this.name)).length)
       .toBeLessThan(this.records.length);
-  }
-
-  override expected(offsets: readonly number[]): Entry[] {
-    const latest = new Map(this.records.map(({ key, offset }) => [key, offset]));
-    return this.records.filter(({ key, offset }) => latest.get(key) === offset || offsets.includes(offset));
   }
 }
 
@@ -341,11 +338,13 @@ const OPERATIONS: Record<string, Operation> = {
         `search ${topic.name} --key ${key} --committed --json`,
         topic === delayed ? 2 : 0,
       );
-      const offsets = output
+      const hitAt = (offset: number) => ({ offset, key, value: 'a hit' });
+      const hits = output
         .trim()
         .split('\n')
-        .map(line => Number(JSON.parse(line).offset));
-      expect(offsets).toEqual(topic.expected(offsets).flatMap(each => (each.key === key ? each.offset : [])));
+        .map(line => hitAt(Number(JSON.parse(line).offset)));
+      const due = topic.records.filter(each => each.key === key).map(({ offset }) => hitAt(offset));
+      expect(problemsOf(due, hits, topic.policy)).toEqual([]);
     },
   },
 };
@@ -415,7 +414,7 @@ for (const entry of Object.entries(OPERATIONS)) order.splice(random.below(order.
 describe.each(order)('%s', (_, { ofCluster, ofTopic }) => {
   if (ofCluster !== undefined) test('the step for the whole cluster succeeds', ofCluster);
 
-  test.each(TOPICS)('the $name topic agrees with its ledger', async topic => {
+  test.each(TOPICS)('the $name topic has its records, offsets and settings', async topic => {
     await ofTopic?.(topic);
     await topic.check();
     await topic.use();

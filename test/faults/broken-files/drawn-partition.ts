@@ -1,5 +1,6 @@
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
+import type { Write } from '../../support/ledger/entries.ts';
 import type { SimRandom } from '../../support/sim-random.ts';
 
 export const PRODUCER_IDS = [9001, 9002];
@@ -28,7 +29,7 @@ export function contentOf({ key, value }: { key: Buffer | null; value: Buffer | 
 }
 
 /** Draws the batches of one partition, and remembers the acknowledged records. */
-export class Ledger {
+export class DrawnPartition {
   readonly topic: string;
   readonly index: number;
   /** The name of the partition's folder. */
@@ -77,6 +78,15 @@ export class Ledger {
           this.records.set(this.endOffset++, { content: contentOf(record), transaction });
       },
     };
+  }
+
+  /** The acknowledged records. A transaction that is still open counts as aborted. */
+  get writes(): Write[] {
+    return Array.from(this.records, ([offset, { content, transaction }]) => ({
+      offset,
+      value: content,
+      outcome: (transaction?.outcome ?? 'committed') === 'committed' ? 'acknowledged' : 'aborted',
+    }));
   }
 
   /** Returns false if the producer has no open transaction here. */

@@ -1,7 +1,9 @@
 import type { RecordBatch } from '../../../src/common/record/record-batch.ts';
+import type { Entry } from '../../support/ledger/entries.ts';
+import { findingsOf } from '../../support/ledger/findings.ts';
 import { isTemporary, missingFrom } from '../../support/valid-batches.ts';
 import { type Case, OVERLAP } from './apply-faults.ts';
-import type { Ledger } from './ledger.ts';
+import type { DrawnPartition } from './drawn-partition.ts';
 import type { Files } from './node-folder.ts';
 import { CORRUPT_BYTES, EMPTY_RESPONSES, type Reading } from './reading.ts';
 
@@ -12,8 +14,8 @@ interface Standard {
   readonly required: Map<number, string>;
 }
 
-/** Judges Odradek's handling of one partition, by its ledger and by the records that Apache Kafka serves. */
-export class Verdict {
+/** Judges Odradek's handling of one partition, by its acknowledged records and by the records that Apache Kafka serves. */
+export class RecoveryVerdict {
   readonly name: string;
   private readonly case: Case;
   /** The offset of the first batch that corruption has destroyed or moved. */
@@ -26,7 +28,7 @@ export class Verdict {
 
   constructor(subject: Case) {
     this.case = subject;
-    this.name = subject.ledger.name;
+    this.name = subject.partition.name;
     const { faults, written, valid } = subject;
     const corrupt = written.find(
       ({ crc, baseOffset }, index) => valid[index]?.crc !== crc || valid[index].baseOffset !== baseOffset,
@@ -47,7 +49,7 @@ export class Verdict {
   }
 
   takeStandard(reading: Reading): void {
-    const { ledger, faults, circumstances, written, valid, lostEndOffset } = this.case;
+    const { partition, faults, circumstances, written, valid, lostEndOffset } = this.case;
     // Apache Kafka skips some corrupt batches and lost ends silently. It also forgets open transactions with its
     // producer snapshots, and takes the markers behind a corrupt base offset.
     const brokenOffset = Math.min(this.corruptOffset, lostEndOffset);
@@ -56,25 +58,23 @@ export class Verdict {
       : valid;
     const endOffset = Math.min(
       brokenOffset,
-      reading.isCommitted ? firstOpenOffset(ledger, trusted) : Infinity,
+      reading.isCommitted ? firstOpenOffset(partition, trusted) : Infinity,
       reading.isCommitted && faults[0]?.mayMislead ? this.undecidedOffset : Infinity,
     );
     // An old copy of a segment brings back records that the cleaner has removed.
     const current = new Set(offsetsIn(written));
     const isOutdated = (offset: number): boolean => circumstances.includes(OVERLAP) && !current.has(offset);
+    const wrong = this.wrongOffsets(reading);
     const required = new Map(
       [...reading.records].filter(
         ([offset]) =>
-          offset >= ledger.deletedBelow &&
-          offset < endOffset &&
-          !isOutdated(offset) &&
-          this.isRight(reading, offset),
+          offset >= partition.deletedBelow && offset < endOffset && !isOutdated(offset) && !wrong.has(offset),
       ),
     );
     this.standards.set(reading.isCommitted, { reading, required });
     if (reading.isCommitted || faults.some(({ kind }) => kind !== 'harmless')) return;
     // The comparison would prove nothing if Apache Kafka served nothing.
-    const lacking = [...current].filter(offset => offset >= ledger.deletedBelow && !required.has(offset));
+    const lacking = [...current].filter(offset => offset >= partition.deletedBelow && !required.has(offset));
     if (lacking.length > 0)
       this.report('Apache Kafka lacks records of a whole log', `${span(lacking)}; ${endOf(reading)}`);
   }
@@ -91,7 +91,10 @@ export class Verdict {
     const { reading: theirs, required } = this.standards.get(ours.isCommitted)!;
     const level = ours.isCommitted ? 'read_committed' : 'read_uncommitted';
     const context = `${stage}, ${level}: Odradek ${endOf(ours)}, Apache Kafka ${endOf(theirs)}`;
-    const missing = [...required.keys()].filter(offset => ours.records.get(offset) !== required.get(offset));
+    const missing = findingsOf(entriesOf(required), entriesOf(ours.records), {
+      mayHaveOthers: true,
+      mayRepeat: true,
+    }).flatMap(({ write }) => write?.offset ?? []);
     const mayStop = theirs.obstacle !== undefined || this.corruptOffset < Infinity || this.waitsInGap(ours);
     if (missing.length > 0) this.report('records not served', `${span(missing)} ${context}`);
     else if (ours.obstacle !== undefined && !mayStop) this.report('consumer stuck', context);
@@ -99,23 +102,21 @@ export class Verdict {
 
     const misleadsBoth = (offset: number): boolean =>
       faults.some(({ mayMislead }) => mayMislead) && theirs.records.get(offset) === ours.records.get(offset);
-    const wrong = [...ours.records.keys()].filter(
-      offset => !this.isRight(ours, offset) && !misleadsBoth(offset),
-    );
+    const wrong = [...this.wrongOffsets(ours)].filter(offset => !misleadsBoth(offset));
     if (wrong.length > 0) this.report('wrong records served', `${span(wrong)} ${context}`);
   }
 
   /** A record that was acknowledged after the faults can be read at its offset. */
   checkWritten(stage: string, offset: number | undefined, ours: Reading): void {
     if (offset === undefined) this.report('write refused', stage);
-    else if (!this.isRight(ours, offset))
+    else if (!ours.records.has(offset) || this.wrongOffsets(ours).has(offset))
       this.report('new record not served', `${offset} ${stage}: ${endOf(ours)}`);
   }
 
   /** Each batch with a valid checksum is still in the log, or is set aside. */
   checkKept(stage: string, files: Files): void {
-    const { ledger, valid } = this.case;
-    const undeleted = valid.filter(({ lastOffset }) => lastOffset >= ledger.deletedBelow);
+    const { partition, valid } = this.case;
+    const undeleted = valid.filter(({ lastOffset }) => lastOffset >= partition.deletedBelow);
     const lasting = [...files].flatMap(([name, bytes]) => (isTemporary(name) ? [] : [bytes]));
     const gone = missingFrom(lasting, undeleted).map(({ baseOffset }) => Number(baseOffset));
     if (gone.length > 0) this.report('valid batches destroyed', `${span(gone)} ${stage}`);
@@ -123,22 +124,23 @@ export class Verdict {
 
   /** Whether the consumer has every batch before a transaction that is still open and begins in a lost segment. */
   private waitsInGap({ isCommitted, obstacle, position, endOffset }: Reading): boolean {
-    const { ledger, valid } = this.case;
+    const { partition, valid } = this.case;
     if (!isCommitted || obstacle !== EMPTY_RESPONSES) return false;
-    const transaction = ledger.records.get(Number(endOffset))?.transaction;
+    const transaction = partition.records.get(Number(endOffset))?.transaction;
     if (transaction?.outcome !== 'open' || transaction.firstOffset !== endOffset) return false;
     return !valid.some(({ baseOffset, nextOffset }) => nextOffset > position && baseOffset <= endOffset);
   }
 
-  private isRight({ records, isCommitted }: Reading, offset: number): boolean {
-    const written = this.case.ledger.records.get(offset);
-    if (written === undefined || written.content !== records.get(offset)) return false;
-    return !isCommitted || (written.transaction?.outcome ?? 'committed') === 'committed';
+  /** The offsets at which a consumer has got a record that was not written there, or that its isolation level hides. */
+  private wrongOffsets({ records, isCommitted }: Reading): Set<number> {
+    const policy = { mayMiss: true, mayReorder: true, isUncommitted: !isCommitted };
+    const findings = findingsOf(this.case.partition.writes, entriesOf(records), policy);
+    return new Set(findings.flatMap(({ read }) => read?.offset ?? []).sort((a, b) => a - b));
   }
 }
 
 /** The first offset of the transactions that have no marker among `batches`. */
-function firstOpenOffset({ records }: Ledger, batches: readonly RecordBatch[]): number {
+function firstOpenOffset({ records }: DrawnPartition, batches: readonly RecordBatch[]): number {
   const open = batches.filter(
     ({ isTransactional, producerId, baseOffset }) =>
       isTransactional &&
@@ -151,14 +153,18 @@ function firstOpenOffset({ records }: Ledger, batches: readonly RecordBatch[]): 
 }
 
 /** The first offset of the transactions that are open at `offset`. Compaction may have left them no batch below it. */
-function firstOpenAt({ ledger, written }: Pick<Case, 'ledger' | 'written'>, offset: number): number {
+function firstOpenAt({ partition, written }: Pick<Case, 'partition' | 'written'>, offset: number): number {
   const markers = written.filter(({ isControlBatch, baseOffset }) => isControlBatch && baseOffset < offset);
-  const open = [...ledger.records].filter(
+  const open = [...partition.records].filter(
     ([at, { transaction }]) =>
       transaction !== undefined &&
       !markers.some(({ producerId, baseOffset }) => producerId === transaction.producerId && baseOffset > at),
   );
   return Math.min(offset, ...open.map(([at]) => at));
+}
+
+function entriesOf(records: ReadonlyMap<number, string>): Entry[] {
+  return Array.from(records, ([offset, value]) => ({ offset, value }));
 }
 
 function offsetsIn(batches: readonly RecordBatch[]): number[] {
