@@ -123,5 +123,6 @@ test('kafkajs logs in with oauthBearerProvider, and not with a token that is ref
     }
   };
   expect(await topicsFor({})).toContain(TOPIC);
-  await expect(topicsFor(REFUSED)).rejects.toThrow();
+  // kafkajs ignores the challenge that carries the refusal. The broker closes the connection at its next request.
+  await expect(topicsFor(REFUSED)).rejects.toThrow('Closed connection');
 });

@@ -217,6 +217,6 @@ test.each(QUORUMS)(
     await consumer.disconnect();
     expect([...got].toSorted()).toEqual(sent.toSorted());
     const old = new Kafka({ ...plaintext, logLevel: logLevel.NOTHING, retry: { retries: 0 } }).admin();
-    await expect(old.connect()).rejects.toThrow();
+    await expect(old.connect()).rejects.toThrow('Connection error');
   },
 );

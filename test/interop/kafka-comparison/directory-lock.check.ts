@@ -47,7 +47,7 @@ test('Apache Kafka and Odradek refuse the directory of each other, until the oth
   const theirs = await create(await apacheKafka(), 'theirs');
 
   await ours.start();
-  await expect(theirs.start()).rejects.toThrow();
+  await expect(theirs.start()).rejects.toThrow('did not start (1)');
   expect(readFileSync(join(folder, 'theirs', `${theirs.name}.log`), 'utf8')).toMatch(/acquire lock/);
   await expect(oursElsewhere.start()).rejects.toThrow('another container');
   await ours.kill();

@@ -98,7 +98,7 @@ describe.each(RELEASES.filter(({ format }) => format === 6))(
       await released.start();
       await write(released, 't', ...'abcdefghij');
       await expect.poll(() => valuesIn(released, 'state').catch(String)).toEqual(['first', 'second', 'last']);
-      await expect(valuesIn(released, 'spoilt')).rejects.toThrow();
+      await expect(valuesIn(released, 'spoilt')).rejects.toThrow('Broker: Invalid message');
       await expect.poll(() => textOf(/scrub-checkpoint$/)).toContain('suspect spoilt-0');
       await released.stop();
       const [setAside] = files(/damaged-0-\w+\.bytes$/);

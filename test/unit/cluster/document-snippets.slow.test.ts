@@ -126,13 +126,13 @@ describe('a snippet', { timeout: 200_000 }, () => {
     await admin.connect();
     const create = (topic: string): Promise<boolean> => admin.createTopics({ topics: [{ topic }] });
     await expect(create('team.orders')).resolves.toBe(true);
-    await expect(create('Orders')).rejects.toThrow();
+    await expect(create('Orders')).rejects.toMatchObject({ errors: [{ type: 'POLICY_VIOLATION' }] });
     const configEntries = [{ name: 'log.retention.ms', value: '9000' }];
     const alter = admin.alterConfigs({
       validateOnly: false,
       resources: [{ type: 4, name: '1', configEntries }],
     });
-    await expect(alter).rejects.toThrow();
+    await expect(alter).rejects.toMatchObject({ type: 'POLICY_VIOLATION' });
     await admin.disconnect();
   });
 

@@ -66,8 +66,8 @@ describe('a secured cluster in this process', () => {
     const { brokers, ssl } = cluster.clientSettings('shop').kafkajs;
     const wrong = { mechanism: 'scram-sha-512', username: 'shop', password: 'wrong' } as const;
     await expect(topicsSeenBy({ brokers, ssl: ssl!, sasl: wrong })).rejects.toThrow('invalid credentials');
-    await expect(topicsSeenBy({ brokers, ssl: ssl! })).rejects.toThrow();
-    await expect(topicsSeenBy({ brokers })).rejects.toThrow();
+    await expect(topicsSeenBy({ brokers, ssl: ssl! })).rejects.toThrow('Closed connection');
+    await expect(topicsSeenBy({ brokers })).rejects.toThrow('Closed connection');
     expect(() => cluster.clientSettings('nobody')).toThrow(
       "there is no user 'nobody'; there are admin, shop, billing, guest",
     );

@@ -79,16 +79,25 @@ describe('the quorum-state file', () => {
   });
 
   it.each([
-    ['', 'nothing'],
-    ['{"leaderId":1', 'half of it'],
-    ['[]', 'no object'],
-    ['{"leaderId":1,"leaderEpoch":2,"votedId":-1,"data_version":7}', 'an unknown version'],
-    ['{"leaderId":1,"leaderEpoch":-2,"votedId":-1,"data_version":0}', 'a negative epoch'],
+    ['', 'nothing', 'JSON'],
+    ['{"leaderId":1', 'half of it', 'JSON'],
+    ['[]', 'no object', 'data_version undefined is not known'],
+    [
+      '{"leaderId":1,"leaderEpoch":2,"votedId":-1,"data_version":7}',
+      'an unknown version',
+      'data_version 7 is not known',
+    ],
+    [
+      '{"leaderId":1,"leaderEpoch":-2,"votedId":-1,"data_version":0}',
+      'a negative epoch',
+      'leaderEpoch is -2',
+    ],
     [
       '{"leaderId":1,"leaderEpoch":2,"votedId":1,"votedDirectoryId":"x","data_version":1}',
       'a directory id that is none',
+      'votedDirectoryId is "x"',
     ],
-  ])('is refused where it holds %j: %s', text => {
-    expect(() => parseElectionState(text)).toThrow();
+  ])('is refused where it holds %j: %s', (text, _, error) => {
+    expect(() => parseElectionState(text)).toThrow(error);
   });
 });

@@ -162,6 +162,8 @@ describe.runIf(hasNativeBatchCheck)('the addon', () => {
   test('refuses a target that is too small, and other wrong arguments', async () => {
     await expect(check(folder, Buffer.alloc(batch.length - 1))).rejects.toThrow(/wrong search or target/);
     for (const numbers of [[], 'text', [0, -1, 0, 0, 0, 0, 0, 0], [0, 0, 0, 0, 0, 0, 0, 0, 'a', 0]])
-      expect(() => checkBatches!(numbers as number[], Buffer.alloc(0))).toThrow();
+      expect(() => checkBatches!(numbers as number[], Buffer.alloc(0))).toThrow(
+        /without a search|wrong search or target/,
+      );
   });
 });

@@ -40,7 +40,7 @@ describe('responses that share memory', () => {
       [1, 2, 3, 4, 5].map(fill => Buffer.alloc(size, fill)),
     );
     const encoded = all.map((records, id) => {
-      expect(() => encodeResponse(fetch, 11, id, answerWith(records, 'no number'))).toThrow();
+      expect(() => encodeResponse(fetch, 11, id, answerWith(records, 'no number'))).toThrow(TypeError);
       return encodeResponse(fetch, 11, id, answerWith(records));
     });
     for (const [id, chunks] of encoded.entries()) {

@@ -26,7 +26,7 @@ describe('a run within a time', () => {
     expect(runWithin(20, endless)).toBe(false);
   });
 
-  test('throws what is thrown, as it is', () => {
+  test('throws what is thrown, as it is', async () => {
     const error = new TypeError('x');
     const fail = (): void => {
       throw error;
@@ -35,6 +35,6 @@ describe('a run within a time', () => {
     const nothing = (): void => {
       throw null;
     };
-    expect(() => runWithin(10_000, nothing)).toThrow();
+    await expect(async () => runWithin(10_000, nothing)).rejects.toBeNull();
   });
 });

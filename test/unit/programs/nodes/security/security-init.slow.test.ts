@@ -143,8 +143,8 @@ describe('odradek security init', { timeout: 60_000 }, () => {
     expect(await topicsSeenBy({ brokers, ssl: ssl!, sasl: right })).toEqual(['events']);
     const wrong = loginBy(`${login.password}0`);
     await expect(topicsSeenBy({ brokers, ssl: ssl!, sasl: wrong })).rejects.toThrow('invalid credentials');
-    await expect(topicsSeenBy({ brokers, ssl: ssl! })).rejects.toThrow();
-    await expect(topicsSeenBy({ brokers })).rejects.toThrow();
+    await expect(topicsSeenBy({ brokers, ssl: ssl! })).rejects.toThrow('Closed connection');
+    await expect(topicsSeenBy({ brokers })).rejects.toThrow('Closed connection');
     // Without the authority the certificates are not trusted.
     await expect(topicsSeenBy({ brokers, ssl: true, sasl: right })).rejects.toThrow(/certificate/);
   });
