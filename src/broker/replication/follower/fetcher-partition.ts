@@ -45,7 +45,7 @@ export class FetcherPartition {
    * offset in a fetch, even after this process crashes.
    */
   savedStartOffset: Offset | undefined;
-  /** The log start offset in the latest request that has listed this partition. */
+  /** The log start offset in the latest request that has listed this partition, or a later one that is saved. */
   toldStartOffset: Offset = -1;
   /** How often the leader has reported divergence for records that it sent itself in this epoch. */
   contradictions = 0;

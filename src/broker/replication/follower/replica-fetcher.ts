@@ -1,5 +1,6 @@
 import { Backoff } from '../../../common/base/backoff.ts';
 import type { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
+import { groupBy } from '../../../common/base/collections/lists.ts';
 import { type BrokerEpoch, min64, type Offset } from '../../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
@@ -47,6 +48,8 @@ const BACKOFF_MIN_MS = 50;
 const LOG_PERIOD_MS = 10_000;
 /** A log directory that takes longer than this to write something holds up its own partitions only. */
 const SLOW_DISK_MS = 100;
+/** The wait of a fetch at the leader while new log start offsets are saved. */
+const SAVING_WAIT_MS = 10;
 /** How often a paused partition checks its log directory for free space. */
 const ROOM_PERIOD_MS = 1_000;
 
@@ -86,6 +89,11 @@ export class ReplicaFetcher {
   private readonly diskTimers = new Set<Timer>();
   /** Partitions with a new log start offset and no checkpoint write in progress for it. */
   private readonly unsavedStarts = new Set<FetcherPartition>();
+  /** Partitions without space that have moved their start. When it is saved, they are fetched once to report it. */
+  private readonly freedSpace = new Set<FetcherPartition>();
+  /** The number of checkpoint writes in progress, and the time at which the last one began. */
+  private saves = 0;
+  private savingSinceMs = 0;
   private backoffTimer: Timer | undefined;
   private failures = 0;
   /** The number of truncations in progress. */
@@ -207,20 +215,16 @@ export class ReplicaFetcher {
     if (this.isBusy || this.closed || this.backoffTimer !== undefined) return;
     if (this.space.isDue) {
       this.isBusy = true;
-      // The partition is fetched once, to report its new start to the leader.
       const onMoved = (state: FetcherPartition, before: Offset): void => {
         this.saveStartLater(state, before);
-        this.resume(state);
+        this.freedSpace.add(state);
       };
       void this.space.run(this.partitions.values(), onMoved).then(() => this.next());
       return;
     }
     this.leaveOutEmptied();
+    if (this.unsavedStarts.size > 0) this.saveStarts();
     if (this.fetching === 0) return;
-    if (this.unsavedStarts.size > 0) {
-      this.saveStarts();
-      return;
-    }
     const inVersion = this.nextRequest();
     this.fetchCount++;
     this.isBusy = true;
@@ -254,27 +258,34 @@ export class ReplicaFetcher {
     this.unsavedStarts.add(state);
   }
 
-  /** Checkpoints the log start offsets, then fetches. Partitions on other disks do not wait for a slow one. */
+  /**
+   * Checkpoints the log start offsets of each log directory. Fetches go on meanwhile, because producers wait for them.
+   * A DeleteRecords request may wait for the new offsets, so for a moment the leader is asked to answer soon.
+   */
   private saveStarts(): void {
-    const starts = new Map(Array.from(this.unsavedStarts, state => [state, state.log.logStartOffset]));
-    const logDirs = new Set(Array.from(this.unsavedStarts, state => state.log.logDirectory));
+    for (const [logDir, states] of groupBy(this.unsavedStarts, state => state.log.logDirectory)) {
+      const starts = states.map(state => [state, state.log.logStartOffset] as const);
+      this.saves++;
+      void this.options.persistLogStartOffsets(new Set([logDir])).then(() => {
+        this.saves--;
+        for (const [state, offset] of starts) {
+          state.savedStartOffset = state.log.logStartOffset === offset ? undefined : offset;
+          // The next request tells it. The answer to an earlier one must not cause another checkpoint.
+          state.toldStartOffset = offset;
+          if (this.freedSpace.delete(state)) this.resume(state);
+          if (state.status === 'fetching') this.changed.add(state);
+        }
+        this.schedule();
+      });
+    }
     this.unsavedStarts.clear();
-    this.isBusy = true;
-    const goOn = (): void => {
-      if (!this.diskTimers.delete(timer)) return;
-      timer.cancel();
-      this.next();
-    };
-    const timer = this.runtime.timers.after(SLOW_DISK_MS, goOn);
-    this.diskTimers.add(timer);
-    void this.options.persistLogStartOffsets(logDirs).then(() => {
-      for (const [state, offset] of starts) {
-        state.savedStartOffset = state.log.logStartOffset === offset ? undefined : offset;
-        if (state.status === 'fetching') this.changed.add(state);
-      }
-      goOn();
-      this.schedule();
-    });
+    this.savingSinceMs = this.runtime.clock.monotonicMs();
+  }
+
+  private get maxWaitMs(): number {
+    const waitMs = this.options.config().int('replica.fetch.wait.max.ms');
+    const isSaving = this.saves > 0 && this.runtime.clock.monotonicMs() - this.savingSinceMs < SLOW_DISK_MS;
+    return isSaving ? Math.min(waitMs, SAVING_WAIT_MS) : waitMs;
   }
 
   /** Builds a full request with all partitions, or an incremental one with the changed and forgotten partitions. */
@@ -315,6 +326,7 @@ export class ReplicaFetcher {
     this.changed.clear();
     this.forgotten.clear();
     const { id: sessionId, epoch: sessionEpoch } = session;
+    const { maxWaitMs } = this;
     return version => {
       if (version < FIRST_VERSION_OF_DIVERGENCE) {
         throw new KafkaError(Errors.UNSUPPORTED_VERSION, `broker ${this.endPoint.brokerId} is too old`);
@@ -324,7 +336,7 @@ export class ReplicaFetcher {
       return {
         replicaId: hasState ? undefined : brokerId,
         replicaState: hasState ? { replicaId: brokerId, replicaEpoch: brokerEpoch() } : undefined,
-        maxWaitMs: config.int('replica.fetch.wait.max.ms'),
+        maxWaitMs,
         minBytes: config.int('replica.fetch.min.bytes'),
         maxBytes: config.int('replica.fetch.response.max.bytes'),
         sessionId,
@@ -628,6 +640,7 @@ export class ReplicaFetcher {
     if (state.status !== 'waiting') return;
     this.timers.get(state)?.cancel();
     this.timers.delete(state);
+    this.freedSpace.delete(state);
     state.status = 'fetching';
     this.fetching++;
     this.forgotten.delete(keyOf(state));

@@ -7,6 +7,8 @@ import { sleep } from '../../../../../src/common/runtime/waits.ts';
 import { batch, type TestBroker, TestCluster, TOPIC } from '../replication-fixture.ts';
 
 const START_OFFSETS = '/data/log-start-offset-checkpoint';
+/** A follower that saves its new start sends a fetch that waits this long, and reports the start with the next. */
+const SAVING_WAIT_MS = 10;
 
 /** Sends it; `result` is there when it is answered. */
 function deleteRecords(
@@ -40,10 +42,34 @@ describe('DeleteRecords', () => {
     const outcome = deleteRecords(cluster.broker(1), 4);
     expect(outcome.result).toBeUndefined();
     expect(cluster.broker(1).log.logStartOffset).toBe(4);
-    await cluster.clock.settle();
+    await cluster.clock.pass(SAVING_WAIT_MS);
     expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 4 });
     for (const id of [2, 3]) expect(cluster.broker(id).log.logStartOffset).toBe(4);
   });
+
+  it.each([50, 2_000])(
+    "waits for a follower's checkpoint that takes %i ms, and producers do not",
+    async ms => {
+      const cluster = await clusterOf([1, 2], 10);
+      const { logManager } = cluster.broker(2);
+      const checkpoint = logManager.checkpointStartOffsets.bind(logManager);
+      logManager.checkpointStartOffsets = async logDirs => {
+        await sleep(cluster.clock.timers, ms);
+        await checkpoint(logDirs);
+      };
+      const outcome = deleteRecords(cluster.broker(1), 4);
+      await cluster.clock.settle();
+      const { fetches } = cluster;
+      const write = cluster.broker(1).append(batch(1));
+      await cluster.clock.settle();
+      expect(write.result?.errorCode).toBe(Errors.NONE);
+      for (let passed = 10; passed < ms; passed += 10) await cluster.clock.pass(10);
+      expect(outcome.result).toBeUndefined();
+      expect(cluster.fetches - fetches).toBeLessThan(20);
+      for (const step of [10, ms < 100 ? SAVING_WAIT_MS : 500]) await cluster.clock.pass(step);
+      expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 4 });
+    },
+  );
 
   it("is answered on an idle partition if a follower's own retention has passed the offset", async () => {
     const cluster = await clusterOf([1, 2], 10);
@@ -173,7 +199,7 @@ describe('DeleteRecords', () => {
   it('is not undone by kill -9 of all replicas once it is answered (S6)', async () => {
     const cluster = await clusterOf([1, 2], 6);
     const outcome = deleteRecords(cluster.broker(1), 5);
-    await cluster.clock.settle();
+    await cluster.clock.pass(SAVING_WAIT_MS);
     expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 5 });
     for (const id of [1, 2]) {
       expect(checkpointEntries(cluster.broker(id).disk.contentOf(START_OFFSETS))).toEqual([`${TOPIC} 0 5`]);
