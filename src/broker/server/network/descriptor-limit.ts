@@ -14,6 +14,8 @@ export function descriptorLimit(disk: Disk): number | undefined {
 
 /** The descriptors that a node holds in reserve, for files that must open when all others are taken. */
 export const SPARE_DESCRIPTORS = 16;
+/** The descriptors of removed files that wait for their close. A low or unknown limit spares none. */
+export const lateFreesMax = (limit = 0): number => (limit >= 8_192 ? 64 : 0);
 /** The standard streams, the event loop, name look-ups, and small files that are read in one call. */
 const PROCESS_DESCRIPTORS = 32;
 /** The 16 open files of the metadata log, and its snapshots. */
@@ -110,7 +112,13 @@ function fixedDescriptors({ disk, executor }: Runtime, config: KafkaConfig, limi
   const directories = config.logDirs.length + 1 + disk.parallelOperations;
   const metrics = config.metricsListener === undefined ? 0 : METRICS_DESCRIPTORS;
   const node =
-    PROCESS_DESCRIPTORS + SPARE_DESCRIPTORS + METADATA_DESCRIPTORS + listeners + directories + metrics;
+    PROCESS_DESCRIPTORS +
+    SPARE_DESCRIPTORS +
+    METADATA_DESCRIPTORS +
+    listeners +
+    directories +
+    metrics +
+    lateFreesMax(limit);
   if (!config.processRoles.has('broker')) return node;
   return (
     node + workers + config.int('log.cleaner.threads') * DESCRIPTORS_PER_CLEANER + tierDescriptors(config)

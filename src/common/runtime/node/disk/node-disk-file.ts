@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import type { DiskError, DiskFile } from '../../runtime.ts';
 import { readDirect } from './direct-read.ts';
+import { LOCAL_FILE_SYSTEMS } from './local-file-systems.ts';
 import { checkNatively, hasNativeBatchCheck } from './native-batch-check.ts';
 import { pageCache } from './page-cache.ts';
 import { spareDescriptors } from './spare-descriptors.ts';
@@ -9,8 +10,6 @@ import { setImmediate } from '../real-time.ts';
 
 /** Chunks in one system call; Linux takes 1024 at most. */
 const GATHER_MAX = 1024;
-/** The types of ext4 and XFS in `statfs`. On a network file system each direct write would wait for the server. */
-const LOCAL_FILE_SYSTEMS = [0xef53, 0x5846_5342];
 
 /**
  * A file descriptor. The system may read or write less than it was asked for; every method goes on until all is done,
@@ -125,6 +124,7 @@ export class NodeDiskFile implements DiskFile {
     // `path` may name another file by now.
     const link = `/proc/self/fd/${this.fd}`;
     try {
+      // On a network file system each direct write would wait for the server.
       if (!LOCAL_FILE_SYSTEMS.includes((await promisify(fs.statfs)(link)).type)) return null;
       const fd = await promisify(fs.open)(link, fs.constants.O_WRONLY | fs.constants.O_DIRECT);
       return new NodeDiskFile(this.path, fd);

@@ -14,6 +14,7 @@ import type {
 } from '../../runtime.ts';
 import { takeLock } from '../platform/directory-lock.ts';
 import { removeFileSync, removeTreeSync } from '../platform/remove-files.ts';
+import { lateFrees } from './late-frees.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
 import { pageCache } from './page-cache.ts';
 import { spareDescriptors } from './spare-descriptors.ts';
@@ -157,7 +158,7 @@ export class NodeDisk implements Disk {
   }
 
   renameSync(from: string, to: string): void {
-    this.renamer.renameSync(from, to);
+    lateFrees.during(to, () => this.renamer.renameSync(from, to));
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -175,7 +176,7 @@ export class NodeDisk implements Disk {
   }
 
   removeFileSync(path: string): void {
-    removeFileSync(path);
+    lateFrees.during(path, () => removeFileSync(path));
   }
 
   removeTreeSync(path: string): void {

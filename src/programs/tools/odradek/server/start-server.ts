@@ -8,10 +8,15 @@ import { readMetaProperties } from '../../../../broker/log/directories/meta-prop
 import { returnFreedMemory } from '../../../../common/runtime/node/freed-memory.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from '../../../../common/runtime/node/node-runtime.ts';
 import { createPinoLogger } from '../../../../common/runtime/node/pino-logger.ts';
+import { lateFrees } from '../../../../common/runtime/node/disk/late-frees.ts';
 import { spareDescriptors } from '../../../../common/runtime/node/disk/spare-descriptors.ts';
 import type { NodeStatus } from '../../../../broker/server/wiring/node-status.ts';
 import type { KafkaRaftServer } from '../../../../broker/server/wiring/kafka-raft-server.ts';
-import { SPARE_DESCRIPTORS } from '../../../../broker/server/network/descriptor-limit.ts';
+import {
+  descriptorLimit,
+  lateFreesMax,
+  SPARE_DESCRIPTORS,
+} from '../../../../broker/server/network/descriptor-limit.ts';
 import type { Exit } from '../../frame/command.ts';
 import { LOG_LEVELS } from './log-options.ts';
 import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from '../../../nodes/supervised-node.ts';
@@ -171,6 +176,7 @@ function serverRuntime(logger: Logger, tasks: NonNullable<NodeRuntimeOptions['ta
       limited.warn('accept', 'a connection could not be taken', { error: error.message }),
   });
   const limited = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), ACCEPT_LOG_PERIOD_MS);
+  lateFrees.filesMax = lateFreesMax(descriptorLimit(runtime.disk));
   return runtime;
 }
 
