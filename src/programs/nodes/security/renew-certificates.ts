@@ -167,6 +167,7 @@ export async function renewAuthority(context: NodeContext, directory: string): P
     throw new ToolError(
       [
         `${files.pathOf(outdated.name)} is of an older authority: finish the last change first.`,
+        ...(secured.hasBundles ? ["The bundles were made again, with today's files of the folder."] : []),
         ...afterNewAuthority(secured, directory).map(line => `  ${line}`),
       ].join('\n'),
     );
