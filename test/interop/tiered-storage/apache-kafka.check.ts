@@ -18,6 +18,8 @@ const TIERED = {
   'internal.segment.bytes': '1024',
   'local.retention.bytes': '1',
 };
+/** The key of the look-up of the greatest timestamp with read_committed. */
+const GREATEST_COMMITTED = '1 -3';
 /** The ids of the nodes of the mixed cluster. */
 const [APACHE, ODRADEK] = [1, 2];
 /** Values of a tiered topic at the borders of Apache Kafka's rules. */
@@ -72,6 +74,8 @@ async function setUp(label: string) {
 /** Writes batches, and remembers their timestamps. These lie after those of markers, and do not always rise. */
 class Writer {
   readonly timestamps: number[] = [];
+  /** The greatest timestamp of each batch. */
+  readonly greatest: number[] = [];
   private readonly firstMs = Date.now() + 1_800_000;
 
   /** Returns the values. `isNewest` gives the batch the highest timestamp: Apache Kafka finds that only on its disk. */
@@ -81,6 +85,7 @@ class Writer {
     const values = [0, 1, 2].map(index => `${label} ${count}.${index}`.padEnd(40, '.'));
     const records = values.map((value, index) => ({ value, timestampDelta: index }));
     await producer.produce(topic, 0, { baseTimestamp, records, gzip: count % 3 === 0 });
+    this.greatest.push(baseTimestamp + records.length - 1);
     this.timestamps.push(baseTimestamp + (count % 4));
     return values;
   }
@@ -155,6 +160,14 @@ test('Apache Kafka, Odradek and Apache Kafka again give the same records and off
     await broker.start();
     await waitUntilTiered(broker, 'orders');
     const after = await viewOf(broker, 'orders', writer.timestamps);
+    // The greatest timestamp is in the open transaction. Apache Kafka then names no committed record.
+    const [ofApache, ofOdradek] = next === ours ? [before, after] : [after, before];
+    expect(ofApache.offsets[GREATEST_COMMITTED]).toMatchObject({ errorCode: 0, offset: -1, timestamp: -1 });
+    expect(ofOdradek.offsets[GREATEST_COMMITTED]).toMatchObject({
+      errorCode: 0,
+      timestamp: Math.max(...writer.greatest.slice(0, -1)),
+    });
+    for (const view of [before, after]) delete view.offsets[GREATEST_COMMITTED];
     expect(after).toEqual(before);
     expect(tierFiles()).toEqual(files);
     for (const producer of producers) await producer.reconnect(port);
