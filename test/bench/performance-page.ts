@@ -31,7 +31,7 @@ const HEADLINES: readonly (readonly [
   ['capacity', 'capacity at a p99 below 100 ms', { capacity: ['readme'] }],
   ['latency-3', 'single records, three replicas', { median: ['readme'], 'p99.9': ['readme'] }],
   ['latency-1', 'single records, one replica', { median: ['readme'], 'p99.9': [] }],
-  ['production', 'production traffic', { 'broker CPU': [], 'end-to-end p99.9': [] }],
+  ['production', 'production traffic', { 'broker CPU': ['readme'], 'end-to-end p99.9': ['readme'] }],
   [
     'everyday',
     'everyday traffic',
