@@ -255,7 +255,7 @@ export class ClusterProcess {
   }
 
   /**
-   * Waits until every living broker sees every broker in the cluster, a leader of every partition of the topics, and
+   * Waits until every broker runs, and sees every broker in the cluster, a leader of every partition of the topics, and
    * every replica in sync.
    */
   async waitUntilHealthy(names: readonly string[], timeoutMs = 120_000, everyMs = 50): Promise<void> {

@@ -61,6 +61,8 @@ export abstract class ServerProcess {
 
   /** Starts the process. Returns the milliseconds until it is ready, as `isReady` means it. */
   async start(): Promise<number> {
+    if (this.running && this.exitCode === undefined)
+      throw new Error(`${this.name} is running already (${this.logFile}): stop or kill it first`);
     const { file, args, env } = this.command();
     const log = openSync(this.logFile, 'a');
     const startedAt = performance.now();
@@ -91,7 +93,9 @@ export abstract class ServerProcess {
     }
     const { exitCode } = this;
     if (exitCode === undefined) await this.kill();
-    throw new Error(`${this.name} did not start (${exitCode ?? 'no answer'}):\n${this.logTail()}`);
+    throw new Error(
+      `${this.name} did not start (${exitCode ?? 'no answer'}):\n${this.logFile} ends with:\n${this.logTail()}`,
+    );
   }
 
   /** A clean stop (SIGTERM). Returns the milliseconds it took; throws if the process crashed instead. */

@@ -1,4 +1,4 @@
-/** A record that was written or read. A test leaves out the fields that its client does not report. */
+/** A record that was written or read. An offset, and the partition of a write, may be left out if they are not known. */
 export interface Entry {
   /** A number, or a name such as `orders-0` if there are several topics. */
   readonly partition?: number | string | undefined;

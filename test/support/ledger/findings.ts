@@ -86,6 +86,10 @@ function* surplusReads<W extends Write>(comparison: Comparison<W>): Generator<Fi
       yield { kind: outcome, write, read };
       continue;
     }
+    if (write.partition !== undefined && write.partition !== read.partition) {
+      yield { kind: 'moved', write, read, other: write };
+      continue;
+    }
     const original = matching.originalOf[index]!;
     if (original === at || policy.mayRepeat) continue;
     const first = original === NONE ? matching.firstCopyOf[index]! : original;
@@ -164,6 +168,7 @@ function compactionRule(comparison: Comparison<Write>): (index: number) => boole
   const [lastAcknowledged, lastReads] = [lastAcknowledgedOf(comparison), lastReadsOf(comparison)];
   return index => {
     const write = written[index]!;
+    if (write.key === undefined) return false;
     const key = matching.keyOf(write);
     if (index < (lastAcknowledged.get(key) ?? NONE)) return true;
     const at = lastReads.get(key);

@@ -19,7 +19,7 @@ export async function readEntries(
     const starts = await positionsAt(client, leaders.partitions, EARLIEST);
     const reader = new RecordReader(client, starts, { onlyCommitted: isolation === 'read_committed' });
     const entries: Entry[] = [];
-    await until(`${topic} is read to its end`, async () => {
+    const unread = async () => {
       for (const { partition, offset, key, value } of await reader.poll(50))
         entries.push({
           partition,
@@ -27,7 +27,12 @@ export async function readEntries(
           key: key?.toString(),
           value: value?.toString() ?? null,
         });
-      return reader.next.every(({ partition, offset }) => offset >= ends[partition]!.offset);
+      return reader.next
+        .map(({ partition, offset }) => ({ partition, offset, end: ends[partition]!.offset }))
+        .filter(({ offset, end }) => offset < end);
+    };
+    await until(`${topic} is read to its end, which an open transaction prevents`, unread, {
+      holds: partitions => partitions.length === 0,
     });
     return entries;
   } finally {

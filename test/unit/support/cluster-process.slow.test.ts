@@ -26,3 +26,17 @@ test('switchTo changes the program of one node or of all, and a node keeps its l
   cluster.switchTo(printing('newest'));
   expect(await startEach()).toEqual(['old newest ', 'new newest ']);
 });
+
+test('a node that runs is not started a second time', async () => {
+  const folder = temporaryFolder('twice');
+  onTestFinished(folder.remove);
+  const args = ['--eval', 'setTimeout(() => {}, 60_000)'];
+  const launch = { ...printing('idle'), command: () => ({ file: process.execPath, args }) };
+  const nodes = combinedNodes(launch, [1]).map(node => ({ ...node, ready: async () => true }));
+  const cluster = await ClusterProcess.create({ workDirectory: folder.path, nodes });
+  onTestFinished(() => cluster.dispose());
+  await cluster.start();
+  const { pid } = cluster.node(1).process;
+  await expect(cluster.start()).rejects.toThrow('idle is running already');
+  expect(cluster.node(1).process.pid).toBe(pid);
+});

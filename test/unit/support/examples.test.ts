@@ -50,7 +50,7 @@ test('a restart keeps each acknowledged record once, at its offset', async () =>
   const producer = await WireProducer.open(broker.port, null);
   onTestFinished(() => producer.close());
   const ledger = new Ledger();
-  const records = [{ value: 'first' }, { value: 'second' }];
+  const records = ['first', 'second'].map(value => ({ partition: 0, value }));
   ledger.takeBatch(await producer.produce('orders', 0, { records }), records);
   await broker.restart();
   expect(ledger.problems(await readEntries(broker.bootstrap, 'orders'))).toEqual([]);

@@ -18,9 +18,10 @@ test('a partition gets another leader when its leader is killed', async () => {
 
 test('a broker is in sync again after kill -9 and a start', async () => {
   const folder = temporaryFolder('example');
+  onTestFinished(folder.remove);
   const nodes = combinedNodes(odradek(), [1, 2, 3]);
   const cluster = await ClusterProcess.create({ workDirectory: folder.path, nodes });
-  onTestFinished(() => cluster.dispose().then(folder.remove));
+  onTestFinished(() => cluster.dispose());
   await cluster.start();
   await createTopic(cluster, { name: 'orders', partitions: 1 });
   await cluster.node(2).process.kill();

@@ -55,6 +55,7 @@ describe('without a policy', () => {
   });
 
   test.each([
+    ['a record in another partition, beside a write without one', '0/a b?', '1/a', ['moved a']],
     ['a lost record at the end', 'a b c', 'a b', ['lost c']],
     ['a lost record in the middle', 'a@0 b@1 c@2', 'a@0 c@2', ['lost b']],
     ['the loss of one of two equal records', 'a a', 'a', ['lost a']],
@@ -168,4 +169,8 @@ describe('in a compacted topic', () => {
     expect(found('k=a k=b', 'k=a k=b k=a', policy)).toEqual(['lost b']);
     expect(found('k=a k=-', 'k=a k=- k=a', policy)).toEqual(['lost -']);
   });
+});
+
+test('compaction does not excuse the loss of records without a key', () => {
+  expect(found('a@0 b@1', 'b@1', { isCompacted: true })).toEqual(['lost a']);
 });
