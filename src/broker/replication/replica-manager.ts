@@ -288,7 +288,7 @@ export class ReplicaManager {
   onAdvice(advice: HealthAdvice | null): void {
     const isNews = this.advice !== null && JSON.stringify(advice) !== JSON.stringify(this.advice);
     this.advice = advice;
-    if (isNews && advice !== null) this.checkEach(partition => partition.maybeExpandIsrs());
+    if (isNews && advice !== null) this.checkEach(partition => partition.onBrokersChanged());
     this.checkSickFollowers();
   }
 

@@ -102,6 +102,11 @@ export class PartitionIsr {
     return replica.isCaughtUp(leaderEndOffset, nowMs, lagMaxMs) && this.isEligible(replica);
   }
 
+  /** Whether the replica is outside the ISR and unhealthy, so that it may not fetch for a long time. */
+  isSickOutside(brokerId: number): boolean {
+    return !this.state.maximalIsr.includes(brokerId) && this.isSick(brokerId);
+  }
+
   private isSick(brokerId: number): boolean {
     const advice = this.context.advice();
     if (advice === null || !advice.sickBrokers.includes(brokerId)) return false;
@@ -140,8 +145,9 @@ export class PartitionIsr {
     if (log === undefined || leaderEpochStartOffset === undefined) return;
     const end = replica.logEndOffset;
     if (end < log.highWatermark || end < leaderEpochStartOffset || !this.isEligible(replica)) return;
-    // Its records cannot be compared with ours. It must first show that it has given them up (R1).
-    if (end <= log.logStartOffset && replica.logStartOffset >= 0 && replica.logStartOffset < end) return;
+    // It must first show that it has given up the records below our start. They cannot be compared with ours (R1), and
+    // its election would bring deleted records back.
+    if (replica.logStartOffset >= 0 && replica.logStartOffset < log.logStartOffset) return;
     // An unhealthy follower that came back whenever it had caught up would hold up the producers again and again.
     const outMs = this.context.clock.monotonicMs() - replica.droppedEarlyMs;
     const staysOut = outMs < this.context.replicaLagTimeMaxMs() && this.isSick(replica.brokerId);

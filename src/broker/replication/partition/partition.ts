@@ -147,15 +147,14 @@ export class Partition implements LogOffsetsListener {
   }
 
   /**
-   * The smallest log start offset of the replicas on live brokers; -1 while one of them is not known. A returning
-   * replica advances its own before it rejoins the ISR. Throws what {@link leaderLog} throws.
+   * The smallest log start offset of the replicas on live brokers, without unhealthy ones outside the ISR; -1 while one
+   * is not known. A returning replica advances its own before it rejoins the ISR. Throws what {@link leaderLog} throws.
    */
   get lowWatermark(): Offset {
     let low = this.leaderLog().logStartOffset;
     for (const replica of this.replicas.values()) {
-      if (this.context.cluster().broker(replica.brokerId)?.fenced === false) {
-        low = min64(low, replica.logStartOffset);
-      }
+      const isLive = this.context.cluster().broker(replica.brokerId)?.fenced === false;
+      if (isLive && !this.isr.isSickOutside(replica.brokerId)) low = min64(low, replica.logStartOffset);
     }
     return low;
   }
@@ -640,6 +639,7 @@ export class Partition implements LogOffsetsListener {
 
   /** Called by {@link PartitionIsr} after an ISR change: the high watermark may advance, and more replicas may join. */
   onIsrCommitted(): void {
+    this.checkLowWatermark();
     this.maybeIncrementHighWatermark();
     this.maybeExpandIsrs();
   }

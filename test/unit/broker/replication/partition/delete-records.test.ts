@@ -4,8 +4,11 @@ import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import type { DeleteRecordsResult } from '../../../../../src/broker/replication/partition/delayed-delete-records.ts';
 import { sleep } from '../../../../../src/common/runtime/waits.ts';
+import { SEED } from '../../../../support/seed.ts';
+import { SimRandom } from '../../../../support/sim-random.ts';
 import { batch, type TestBroker, TestCluster, TOPIC } from '../replication-fixture.ts';
 
+const RACK_SELECTOR = 'replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector';
 const START_OFFSETS = '/data/log-start-offset-checkpoint';
 /** A follower that saves its new start sends a fetch that waits this long, and reports the start with the next. */
 const SAVING_WAIT_MS = 10;
@@ -36,6 +39,15 @@ async function clusterOf(
   return cluster;
 }
 
+function delayCheckpoints(cluster: TestCluster, brokerId: number, delayMs: () => number): void {
+  const { logManager } = cluster.broker(brokerId);
+  const checkpoint = logManager.checkpointStartOffsets.bind(logManager);
+  logManager.checkpointStartOffsets = async logDirs => {
+    await sleep(cluster.clock.timers, delayMs());
+    await checkpoint(logDirs);
+  };
+}
+
 describe('DeleteRecords', () => {
   it('is answered when every replica starts at the offset, and says so', async () => {
     const cluster = await clusterOf([1, 2, 3], 10);
@@ -51,12 +63,7 @@ describe('DeleteRecords', () => {
     "waits for a follower's checkpoint that takes %i ms, and producers do not",
     async ms => {
       const cluster = await clusterOf([1, 2], 10);
-      const { logManager } = cluster.broker(2);
-      const checkpoint = logManager.checkpointStartOffsets.bind(logManager);
-      logManager.checkpointStartOffsets = async logDirs => {
-        await sleep(cluster.clock.timers, ms);
-        await checkpoint(logDirs);
-      };
+      delayCheckpoints(cluster, 2, () => ms);
       const outcome = deleteRecords(cluster.broker(1), 4);
       await cluster.clock.settle();
       const { fetches } = cluster;
@@ -88,12 +95,7 @@ describe('DeleteRecords', () => {
         [[1, 2], { errorCode: Errors.REQUEST_TIMED_OUT, lowWatermark: 0 }],
       ] as const) {
         const cluster = await clusterOf([...replicas], 10);
-        const { logManager } = cluster.broker(1);
-        const checkpoint = logManager.checkpointStartOffsets.bind(logManager);
-        logManager.checkpointStartOffsets = async logDirs => {
-          await sleep(cluster.clock.timers, 20);
-          await checkpoint(logDirs);
-        };
+        delayCheckpoints(cluster, 1, () => 20);
         cluster.isLinked = () => false;
         const outcome = deleteRecords(cluster.broker(1), 4, { timeoutMs });
         await cluster.clock.pass(10);
@@ -223,6 +225,69 @@ describe('DeleteRecords', () => {
     expect(cluster.broker(2).ends).toEqual([30, 30]);
     expect(cluster.broker(2).disk.contentOf(START_OFFSETS).toString()).toContain(`${TOPIC} 0 15\n`);
   });
+
+  it('keeps a follower that was away out of the ISR until the new start is in its checkpoint', async () => {
+    const cluster = await clusterOf([1, 2], 6);
+    cluster.isLinked = () => false;
+    await cluster.elect(1, [1]);
+    deleteRecords(cluster.broker(1), 4);
+    delayCheckpoints(cluster, 2, () => 3_000);
+    cluster.isLinked = () => true;
+    await cluster.run(2_500);
+    expect([cluster.broker(2).log.logStartOffset, cluster.partitions[0]!.isr]).toEqual([4, [1]]);
+    await cluster.run(2_500);
+    expect(cluster.partitions[0]!.isr).toEqual([1, 2]);
+    expect(checkpointEntries(cluster.broker(2).disk.contentOf(START_OFFSETS))).toEqual([`${TOPIC} 0 4`]);
+  });
+
+  it('does not wait for an unhealthy follower, such as one without space, once that is out of the ISR', async () => {
+    const cluster = await clusterOf([1, 2], 6);
+    const advise = (...sickBrokers: number[]): void =>
+      cluster
+        .broker(1)
+        .replicaManager.onAdvice({ timeoutMs: 5_000, recoveryMs: 0, sickBrokers, soundDirectories: [] });
+    cluster.isLinked = () => false;
+    advise(2);
+    const first = deleteRecords(cluster.broker(1), 3);
+    await cluster.run(200);
+    expect(first.result).toBeUndefined();
+    await cluster.elect(1, [1]);
+    expect(first.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 3 });
+    advise();
+    const second = deleteRecords(cluster.broker(1), 5);
+    await cluster.run(200);
+    expect(second.result).toBeUndefined();
+    advise(2);
+    await cluster.clock.settle();
+    expect(second.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 5 });
+  });
+
+  it.each(['', RACK_SELECTOR])(
+    'leaves followers idle after many overlapping deletions, with "%s"',
+    async lines => {
+      const cluster = await clusterOf([1, 2, 3], 0, { lines });
+      const random = new SimRandom(SEED);
+      let checkpoints = 0;
+      for (const id of [2, 3])
+        delayCheckpoints(cluster, id, () => {
+          checkpoints++;
+          return random.below(30);
+        });
+      for (let round = 0; round < 60; round++) {
+        cluster.broker(1).append(batch(1));
+        const { log } = cluster.broker(1 + random.below(3));
+        log.maybeIncrementLogStartOffset(log.highWatermark, 'segment deletion');
+        await cluster.clock.pass(random.below(20));
+      }
+      const outcome = deleteRecords(cluster.broker(1), -1);
+      await cluster.run(1_500);
+      expect(outcome.result?.errorCode).toBe(Errors.NONE);
+      const before = { checkpoints, fetches: cluster.fetches };
+      await cluster.run(1_000);
+      expect(checkpoints).toBe(before.checkpoints);
+      expect(cluster.fetches - before.fetches).toBeLessThanOrEqual(6);
+    },
+  );
 
   it('lets a fetch that has begun see the records as they were, and the next one none of them (S9)', async () => {
     const cluster = await clusterOf([1], 6, { logConfig: { segmentBytes: 200 } });
