@@ -115,6 +115,16 @@ describe('replica logs', () => {
     expect(log(produced(0, 2, 0, 0), produced(2, 2, 0, 1))).toEqual(['T1']);
   });
 
+  it('T1: a producer may go on at a later sequence only if all its records are deleted, and never repeat one', () => {
+    const log = (deletedBelow: number, second: ReturnType<typeof produced>) => {
+      const state = end([replicaAtRest(1, [produced(0, 2, 0, 0), second])], { partitions: [] });
+      return found(state, STRICT, new HistoryBuilder().deleteRecords('admin', deletedBelow));
+    };
+    for (const second of [produced(2, 2, 0, 3), produced(2, 2, 1, 2)])
+      expect([log(1, second), log(2, second)]).toEqual([['T1'], []]);
+    expect(log(2, produced(2, 2, 0, 0))).toEqual(['T1']);
+  });
+
   it('T3: a record of an older producer epoch', () => {
     const batches = [produced(0, 1, 1, 0), produced(1, 1, 0, 0)];
     expect(found(end([replicaAtRest(1, batches)], { partitions: [] }))).toEqual(['T3']);

@@ -13,10 +13,17 @@ import type { History, PartitionKey } from './history.ts';
 export const checkReplicaLogs: Checker = (history, end, options) => {
   const findings = new Findings();
   const byPartition = new Map<PartitionKey, ReplicaAtRest[]>();
+  const deletedBelow = history.deletedBelow();
   for (const replica of end.replicas) {
     checkOneLog(replica, end.atMs, findings);
     if (isCompacted(replica)) continue;
-    checkSequences(replica, end.atMs, options.lossAllowed, findings);
+    checkSequences(
+      replica,
+      deletedBelow.get(replica.partition) ?? 0,
+      end.atMs,
+      options.lossAllowed,
+      findings,
+    );
     const replicas = byPartition.get(replica.partition);
     if (replicas === undefined) byPartition.set(replica.partition, [replica]);
     else replicas.push(replica);
@@ -56,16 +63,17 @@ function checkOneLog(replica: ReplicaAtRest, atMs: number, findings: Findings): 
 }
 
 /**
- * T1: of each producer and epoch the sequences in a log follow each other, each there once. Where records may be lost
- * (`mayLose`), so may the snapshot that alone knew a producer whose records had been deleted: then some may lack.
+ * T1: of each producer and epoch the sequences in a log follow each other, each there once. Some may lack where records
+ * may be lost (`mayLose`), and after deleted records: a start forgets a producer that has no others, as in Kafka.
  */
 function checkSequences(
   { node, name, batches }: ReplicaAtRest,
+  deletedBelow: Offset,
   atMs: number,
   mayLose: boolean,
   findings: Findings,
 ): void {
-  const producers = new Map<string, { epoch: number; next: number }>();
+  const producers = new Map<string, { epoch: number; next: number; isDeleted: boolean }>();
   for (const batch of batches) {
     if (batch.producerId < 0 || batch.isControl) continue;
     const key = String(batch.producerId);
@@ -75,9 +83,9 @@ function checkSequences(
       findings.add('T3', atMs, `${where}: producer epoch ${batch.producerEpoch} after ${known.epoch}`);
     } else if (known !== undefined && batch.producerEpoch === known.epoch) {
       const isGap = batch.baseSequence > known.next;
-      if (batch.baseSequence !== known.next && !(isGap && mayLose))
+      if (batch.baseSequence !== known.next && !(isGap && (mayLose || known.isDeleted)))
         findings.add('T1', atMs, `${where}: sequence ${batch.baseSequence} where ${known.next} follows`);
-    } else if (known !== undefined && batch.baseSequence !== 0) {
+    } else if (known !== undefined && batch.baseSequence !== 0 && !known.isDeleted) {
       findings.add(
         'T1',
         atMs,
@@ -85,7 +93,11 @@ function checkSequences(
       );
     }
     const count = Number(sub64(batch.lastOffset, batch.baseOffset)) + 1;
-    producers.set(key, { epoch: batch.producerEpoch, next: incrementSequence(batch.baseSequence, count) });
+    producers.set(key, {
+      epoch: batch.producerEpoch,
+      next: incrementSequence(batch.baseSequence, count),
+      isDeleted: batch.lastOffset < deletedBelow,
+    });
   }
 }
 
