@@ -1,6 +1,7 @@
 import type { Logger } from '../../common/base/logger.ts';
+import type { TopicsDelta } from '../metadata/image/topics-delta.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
-import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
+import type { Runtime } from '../../common/runtime/runtime.ts';
 import { within } from '../../common/runtime/waits.ts';
 import type { BackupContext, BackupWriterOptions } from './backup-context.ts';
 import { logIfBroken } from './log-if-broken.ts';
@@ -10,6 +11,7 @@ import { BackupRounds } from './rounds/backup-rounds.ts';
 import type { BackupStatus } from './backup-status.ts';
 import { RECENT_MS } from './upload/upload-plan.ts';
 import { Leaderships } from './rounds/leaderships.ts';
+import { RoundTimer } from './rounds/round-timer.ts';
 import { durationText } from '../../common/base/text/time-text.ts';
 import { isStoreReadOnly } from './store-read-only.ts';
 import { BackupSweeper } from './sweep/backup-sweeper.ts';
@@ -40,9 +42,9 @@ export class BackupWriter {
   private readonly options: BackupWriterOptions;
   private readonly intervalMs: number;
   private readonly leaderships: Leaderships;
+  private readonly timer: RoundTimer;
   private work: Work | undefined;
   private running: { readonly sinceMs: number; readonly ended: Promise<void> } | undefined;
-  private timer: Timer | undefined;
   private state: 'new' | 'started' | 'stopping' | 'closed' = 'new';
   /** On the monotonic clock. */
   private writableSinceMs: number;
@@ -57,6 +59,7 @@ export class BackupWriter {
     this.options = options;
     this.intervalMs = options.config.int('backup.interval.ms');
     this.leaderships = new Leaderships(runtime.clock, options);
+    this.timer = new RoundTimer(runtime, this.intervalMs, () => void this.run());
     this.writableSinceMs = runtime.clock.monotonicMs();
   }
 
@@ -76,20 +79,22 @@ export class BackupWriter {
   }
 
   start(): void {
-    if (this.state === 'new') this.state = 'started';
-    this.runAfter(0);
+    if (this.state !== 'new') return;
+    this.state = 'started';
+    this.timer.runAfter(0);
   }
 
   /** Call it before the broker gives its leaderships away. The next round is the last one. */
   beginStop(): void {
     if (this.state !== 'started') return;
     this.state = 'stopping';
-    this.timer?.cancel();
+    this.timer.close();
     this.leaderships.beginStop();
   }
 
-  onMetadataUpdate(): void {
+  onMetadataUpdate(topics: TopicsDelta | undefined): void {
     this.leaderships.onMetadataUpdate();
+    if (topics !== undefined && this.leaderships.becomesLeader(topics)) this.timer.onElection();
   }
 
   /** Makes a last round, within a few seconds, and closes the writer. Never rejects. */
@@ -109,13 +114,8 @@ export class BackupWriter {
   /** A running round ends at its next write. */
   close(): void {
     this.state = 'closed';
-    this.timer?.cancel();
+    this.timer.close();
     this.endWork();
-  }
-
-  private runAfter(delayMs: number): void {
-    if (this.state === 'started')
-      this.timer = this.runtime.timers.after(Math.max(0, delayMs), () => void this.run());
   }
 
   private async runLast(): Promise<void> {
@@ -124,17 +124,16 @@ export class BackupWriter {
   }
 
   private async run(): Promise<void> {
-    const { clock } = this.runtime;
-    const sinceMs = clock.monotonicMs();
+    const sinceMs = this.runtime.clock.monotonicMs();
     const work = this.currentWork();
     if (work === undefined) {
-      this.runAfter(Math.min(WAIT_MS, this.intervalMs));
+      this.timer.runAfter(Math.min(WAIT_MS, this.intervalMs));
       return;
     }
     this.running = { sinceMs, ended: this.runRound(work) };
     await this.running.ended;
     this.running = undefined;
-    this.runAfter(sinceMs + this.intervalMs - clock.monotonicMs());
+    this.timer.onRoundEnd(sinceMs, this.roundProblem === undefined);
   }
 
   private async runRound({ rounds }: Work): Promise<void> {

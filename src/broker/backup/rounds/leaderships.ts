@@ -1,5 +1,6 @@
 import { type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import { logDirectoryName } from '../../log/format/log-file-names.ts';
+import type { TopicsDelta } from '../../metadata/image/topics-delta.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
@@ -61,6 +62,15 @@ export class Leaderships {
         this.closing.set(hosted, { ...leadership, endedAt: leadership.log.highWatermark });
     }
     for (const [hosted, leadership] of current) this.closing.set(hosted, leadership);
+  }
+
+  /** Whether the changes give this broker an existing partition that it did not lead before them. */
+  becomesLeader(topics: TopicsDelta): boolean {
+    const { brokerId } = this.broker;
+    return topics.localChanges(brokerId).electedLeaders.some(({ topicId, partitionId }) => {
+      const before = topics.image.partitionById(topicId, partitionId);
+      return before !== undefined && before.leader !== brokerId;
+    });
   }
 
   /** Reads all high watermarks at one moment. */

@@ -213,7 +213,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     this.manager.onMetadataUpdate(delta, image);
     this.ownership.onMetadataUpdate();
     this.storeWatch.onMetadataUpdate();
-    this.backupWriter.onMetadataUpdate();
+    this.backupWriter.onMetadataUpdate(delta.topics);
   }
 
   /** Call it when the controller has unfenced the broker. */

@@ -256,9 +256,9 @@ describe('a stop', () => {
     await site.pass(5);
     writer.beginStop();
     replicas[1]!.lead(1);
-    writer.onMetadataUpdate();
+    writer.onMetadataUpdate(undefined);
     for (const replica of replicas) replica.write(['last']).isLeader = false;
-    writer.onMetadataUpdate();
+    writer.onMetadataUpdate(undefined);
     replicas[0]!.log.updateHighWatermark(1);
     expect(await stopMs(writer.stop())).toBe(0);
     expect([await site.restored(0), await site.restored(1)]).toEqual([['a', 'last'], ['last']]);

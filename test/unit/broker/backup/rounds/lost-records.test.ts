@@ -134,7 +134,7 @@ describe('a leader that stops, and follows its successor until its last round,',
     );
     writer.beginStop();
     first.isLeader = false;
-    writer.onMetadataUpdate();
+    writer.onMetadataUpdate(undefined);
     first.copy(next.replica, 3);
     void writer.stop();
     await site.pass(1, 1);
