@@ -115,6 +115,15 @@ describe('the checker of a restore', () => {
     expect(check(new Scene())).toEqual(['false-alarm']);
   });
 
+  it('lets a start be missing only if a client has deleted it during the round', () => {
+    const lost = [{ partition: `${INPUT_TOPIC}-0`, firstOffset: 0, lastOffset: 4, reason: 'missing-start' }];
+    const more = { lost, missingStarts: lost, roundsEndMs: REPORTED_MS + 9_000 };
+    expect(new Scene().trim(5, REPORTED_MS + 7_000).check([], more)).toEqual([]);
+    expect(new Scene().trim(5, REPORTED_MS + 10_000).check([], more)).toEqual(['false-alarm']);
+    expect(new Scene().trim(4, REPORTED_MS + 7_000).check([], more)).toEqual(['false-alarm']);
+    expect(new Scene().check([], more)).toEqual(['false-alarm']);
+  });
+
   it('refuses a record of another cluster, and one of an aborted transaction', () => {
     const scene = new Scene();
     const [aborted] = scene.write(Infinity, true, [INPUT_TOPIC]).records;

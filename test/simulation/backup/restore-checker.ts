@@ -52,6 +52,8 @@ export interface Circumstances {
   readonly isHarmed: boolean;
   /** Set if nothing has disturbed the cluster's last rounds: the report must be complete until this time at least. */
   readonly completeMs: number | undefined;
+  /** When the rounds of the restored state had read their logs. Without it, no start may be missing. */
+  readonly roundsEndMs?: number;
 }
 
 /** A restore undoes the commits of up to so many ms before the oldest backup, to be safe against wrong clocks. */
@@ -315,15 +317,18 @@ class Comparison {
 
   /**
    * Whether a client deleted the range so late that wrong clocks could put it after the reported time. A tiered log
-   * cannot get such records back, so the report names them.
+   * cannot get such records back, so the report names them. Its start may be missing only if the deletion has come
+   * before a round could read the records; the store must keep the segments of a later deletion.
    */
   private isDeletedLater({ partition: name, lastOffset, reason }: LostRange): boolean {
-    if (reason !== 'deleted' || lastOffset === null) return false;
+    if ((reason !== 'deleted' && reason !== 'missing-start') || lastOffset === null) return false;
+    const latestMs = reason === 'deleted' ? Infinity : (this.circumstances.roundsEndMs ?? -Infinity);
     return [...this.ledger.topics.values()].some(({ name: topic, trims }) =>
       trims.some(
         ({ partition, offset, sentMs }) =>
           `${topic}-${partition}` === name &&
           offset > lastOffset &&
+          sentMs <= latestMs &&
           !this.isBefore(sentMs + CUT_MS, this.report.completeUntil),
       ),
     );
@@ -337,8 +342,12 @@ class Comparison {
       invariant: 'false-alarm',
       message: `the report has ${field} ${JSON.stringify(report[field])}, but ${reason}`,
     });
+    const missingStarts = report.missingStarts.filter(
+      range => !this.isDeletedLater({ ...range, reason: 'missing-start' }),
+    );
+    const unexplained = { ...report, missingStarts };
     for (const field of ['damaged', 'gaps', 'missingStarts'] as const)
-      if (report[field].length > 0) yield alarm(field, 'nobody has corrupted or removed an object');
+      if (unexplained[field].length > 0) yield alarm(field, 'nobody has corrupted or removed an object');
     if (completeMs === undefined) return;
     for (const field of ['notCovered', 'stale', 'doubtfulTransactions', 'overCompacted'] as const)
       if (report[field].length > 0) yield alarm(field, 'the last rounds were undisturbed');

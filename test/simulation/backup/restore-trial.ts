@@ -63,6 +63,7 @@ export async function tryRestore(
     untilMs: Math.min(untilMs ?? Infinity, of.endedMs),
     isHarmed,
     completeMs: untilMs === undefined ? of.completeMs : undefined,
+    roundsEndMs: stage.store.endOfRounds(report.backup, Date.parse(report.newest)),
   });
   if (violations.length > 0) throw new SeedFailure(violations);
   for (const state of statesOf(stage, order, world, report, reading)) stage.sometimes(state);

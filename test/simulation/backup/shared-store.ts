@@ -48,6 +48,8 @@ export class SharedStore implements NodeStore {
   private readonly place: MemoryStore | SimDisk;
   private readonly latencyMaxMs: number;
   private readonly faults = new Map<World, ActiveFault>();
+  /** `endMs` is the right time at which a broker began to write the manifest of its round. */
+  private readonly rounds: { backup: string; capturedMs: number; endMs: number }[] = [];
 
   constructor(scheduler: SimScheduler, random: SimRandom, kind: 'bucket' | 'directory', pace: number) {
     this.scheduler = scheduler;
@@ -84,8 +86,11 @@ export class SharedStore implements NodeStore {
     const { incarnation } = process;
     const objectStore = (): MemoryStore => {
       const connection = place.connect(runtime.timers);
-      connection.fault = ({ operation }) =>
-        process.isCurrent(incarnation) ? this.faultOf(process, operation === 'put') : { until: NEVER };
+      connection.fault = ({ operation, key }) => {
+        if (!process.isCurrent(incarnation)) return { until: NEVER };
+        if (operation === 'put') this.onUpload(key);
+        return this.faultOf(process, operation === 'put');
+      };
       return connection;
     };
     return { ...runtime, objectStore };
@@ -100,6 +105,12 @@ export class SharedStore implements NodeStore {
       .flatMap(path => (path.includes('/.uploads/') ? [] : path.slice(STORE_ROOT.length + 1)));
   }
 
+  /** When the rounds of a backup that began up to `capturedMs` had all read their logs. */
+  endOfRounds(backup: string, capturedMs: number): number {
+    const rounds = this.rounds.filter(each => each.backup === backup && each.capturedMs <= capturedMs);
+    return rounds.at(-1)?.endMs ?? -Infinity;
+  }
+
   remove(key: string): void {
     const { place } = this;
     if (place instanceof MemoryStore) place.objects.delete(key);
@@ -112,6 +123,12 @@ export class SharedStore implements NodeStore {
     const path = `${STORE_ROOT}/${key}`;
     if (place instanceof MemoryStore) place.objects.set(key, change(Buffer.from(place.objects.get(key)!)));
     else place.storage.setContent(path, change(Buffer.from(place.contentOf(path))));
+  }
+
+  private onUpload(key: string): void {
+    const [, backup, time] = /([^/]+)\/manifests\/\d+-\d+-(\d+)$/.exec(key) ?? [];
+    if (backup !== undefined)
+      this.rounds.push({ backup, capturedMs: Number(time), endMs: WALL_START_MS + this.scheduler.nowMs });
   }
 
   private faultOf(process: SimProcess, isUpload: boolean): StoreFault & { readonly delayMs: number } {
@@ -153,6 +170,7 @@ export class SharedStore implements NodeStore {
           const [path] = args;
           if (typeof path !== 'string' || !`${path}/`.startsWith(`${STORE_ROOT}/`))
             return member.apply(own, args);
+          if (name === 'rename') this.onUpload(String(args[1]));
           const call = (): unknown => member.apply(shared, args);
           return ['open', 'rename', 'removeTree'].includes(name)
             ? disturbed(path, name === 'rename', call)
