@@ -8,9 +8,13 @@ import {
 } from '../../common/protocol/schema.ts';
 import { doubleText } from '../../common/base/text/float-text.ts';
 
+/** The tags from here on are Odradek's own. Apache Kafka skips their fields. */
+const FIRST_OWN_TAG = 10_000;
+
 /**
  * Formats a decoded message as Kafka's tools do: fields in the order of the definition, bytes in base64, 64-bit
- * integers in full. Fields that the version lacks are left out, and so are tagged fields with their default value.
+ * integers in full. Fields that the version or Apache Kafka lacks are left out, and so are tagged fields with their
+ * default value.
  */
 export function messageJson(message: Message, version: number, data: unknown): string {
   return structJson(message.fields, version, data as Readonly<Record<string, unknown>>);
@@ -18,7 +22,7 @@ export function messageJson(message: Message, version: number, data: unknown): s
 
 function structJson(fields: Fields, version: number, data: Readonly<Record<string, unknown>>): string {
   const texts = Object.entries(fields).flatMap(([name, { type, versions, options }]) => {
-    if (!inVersions(parseVersions(versions), version)) return [];
+    if (!inVersions(parseVersions(versions), version) || (options.tag ?? 0) >= FIRST_OWN_TAG) return [];
     const text = valueJson(type, version, data[name]);
     const isTagged = inVersions(parseVersions(options.tagged), version);
     const usual = defaultOf(type, options);
