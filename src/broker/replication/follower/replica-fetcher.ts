@@ -270,6 +270,9 @@ export class ReplicaFetcher {
         this.saves--;
         for (const [state, offset] of starts) {
           state.savedStartOffset = state.log.logStartOffset === offset ? undefined : offset;
+          // The start has moved meanwhile. If retention has moved it, nothing else asks for the next checkpoint.
+          if (state.savedStartOffset !== undefined && state.status !== 'removed')
+            this.unsavedStarts.add(state);
           // The next request tells it. The answer to an earlier one must not cause another checkpoint.
           state.toldStartOffset = offset;
           if (this.freedSpace.delete(state)) this.resume(state);

@@ -262,6 +262,19 @@ describe('DeleteRecords', () => {
     expect(second.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 5 });
   });
 
+  it("is answered if a follower's own retention moves the start during its checkpoint", async () => {
+    const cluster = await clusterOf([1, 2], 10);
+    delayCheckpoints(cluster, 2, () => 50);
+    deleteRecords(cluster.broker(1), 4);
+    await cluster.clock.settle();
+    expect(cluster.broker(2).log.logStartOffset).toBe(4);
+    cluster.broker(2).log.maybeIncrementLogStartOffset(8, 'segment deletion');
+    await cluster.run(200);
+    const outcome = deleteRecords(cluster.broker(1), 8);
+    await cluster.run(1_500);
+    expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 8 });
+  });
+
   it.each(['', RACK_SELECTOR])(
     'leaves followers idle after many overlapping deletions, with "%s"',
     async lines => {
