@@ -111,7 +111,8 @@ function searchOf(log: LogState, segment: LogSegment): TimeSearch {
     version: segment.truncations,
     unreadable: log.unreadable,
     *offsetBefore(target) {
-      indexed = yield* segment.indexes.timeUntil(target);
+      // A corrupt entry with the target itself could name a later batch that has it too, and would pass as confirmed.
+      indexed = yield* segment.indexes.timeUntil(sub64(max64(target, 0), 1));
       // A rebuilt index can have the corrupt offset of the segment's last batch.
       return min64(indexed.offset, sub64(log.segments.endOf(segment, log.logEndOffset), 1));
     },

@@ -165,7 +165,8 @@ describe('a segment with long indexes', () => {
         for (let offset = middle - 6; offset <= middle + 6; offset += 2) await expectRightAt(opened, offset);
         expect(opened.log.corruption.suspected).toEqual([]);
       }),
-      { numRuns: 40 },
+      // The example moves an entry to the next batch with the same timestamp.
+      { numRuns: 40, examples: [[[['.timeindex', 8], 10, 1, 2]]] },
     );
   });
 
