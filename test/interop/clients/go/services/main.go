@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -39,8 +40,11 @@ var options struct {
 // One record of the schedule file. Its position there is its number.
 type scheduled struct{ DueUs, Producer, Topic int32 }
 
-// The topics may have the records of earlier runs. All records of this run are younger than this time.
 var launched = time.Now()
+
+func groupName(index int) string {
+	return fmt.Sprintf("group-%d-%d", launched.UnixMilli(), index)
+}
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -55,16 +59,31 @@ func connect(more ...kgo.Opt) *kgo.Client {
 	return must(kgo.NewClient(append(more, kgo.SeedBrokers(options.Bootstrap), kgo.DialTLSConfig(&tls.Config{RootCAs: roots}))...))
 }
 
-// Returns a new member of a group. It calls assigned when it first has partitions.
-func join(index int, assigned func()) *kgo.Client {
-	shape := options.Groups[index]
-	var topics []string
+// Lets each group begin behind the records of earlier runs. A start by time would not do: the client asks for the time
+// and for the end in two requests, and skips a first record that arrives between them.
+func commitEnds() {
+	admin := kadm.NewClient(connect())
+	defer admin.Close()
+	for index, shape := range options.Groups {
+		ends := must(admin.ListEndOffsets(context.Background(), topicsOf(shape)...))
+		must(ends, ends.Error())
+		must(index, admin.CommitAllOffsets(context.Background(), groupName(index), ends.Offsets()))
+	}
+}
+
+func topicsOf(shape group) (topics []string) {
 	for _, topic := range shape.Topics {
 		topics = append(topics, options.Topics[topic])
 	}
+	return topics
+}
+
+// Returns a new member of a group. It calls assigned when it first has partitions.
+func join(index int, assigned func()) *kgo.Client {
+	shape := options.Groups[index]
 	settings := []kgo.Opt{
-		kgo.ConsumerGroup(fmt.Sprintf("group-%d-%d", launched.UnixMilli(), index)), kgo.ConsumeTopics(topics...),
-		kgo.ConsumeResetOffset(kgo.NoResetOffset().AfterMilli(launched.UnixMilli())), kgo.FetchMaxWait(500 * time.Millisecond),
+		kgo.ConsumerGroup(groupName(index)), kgo.ConsumeTopics(topicsOf(shape)...),
+		kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
 			if len(partitions) > 0 {
 				assigned()
@@ -108,6 +127,7 @@ func main() {
 		linger := time.Duration(options.LingerMs) * time.Millisecond
 		producers[index] = connect(kgo.ProducerBatchCompression(kgo.Lz4Compression()), kgo.ProducerLinger(linger))
 	}
+	commitEnds()
 	var joined, done, left sync.WaitGroup
 	members := make([][]*kgo.Client, len(options.Groups))
 	for index, shape := range options.Groups {
