@@ -57,6 +57,48 @@ test('every repository path in the manual exists', () => {
   expect(paths.filter(({ path }) => !existsSync(join(projectRoot, path)))).toEqual([]);
 });
 
+/** The body of each class, interface and object that the sources and the tests' helpers declare, and its base types. */
+function declarations(): { name: string; bases: string[]; body: string }[] {
+  const declaration =
+    /^(?:export )?(?:abstract )?(?:class|interface|const) ([A-Z]\w+)([^;]*?)\{$([\s\S]*?)^\}/gm;
+  return ['src', 'test/support']
+    .flatMap(folder =>
+      readdirSync(join(projectRoot, folder), { recursive: true, encoding: 'utf8' })
+        .filter(name => name.endsWith('.ts'))
+        .flatMap(name => [...textOf(join(folder, name)).matchAll(declaration)]),
+    )
+    .map(([, name, head, body]) => ({
+      name: name!,
+      bases: /\bextends ([\w, ]+?)(?:<| implements|\s*$)/.exec(head!)?.[1]?.split(', ') ?? [],
+      body: body!,
+    }));
+}
+
+test('every Class.member that the manual names is in the sources', () => {
+  const declared = declarations();
+  const has = (owner: string, member: string): boolean =>
+    declared.some(
+      ({ name, bases, body }) =>
+        name === owner &&
+        (new RegExp(`^  (?:[a-z]+ )*\\*?${member}\\b`, 'm').test(body) ||
+          bases.some(base => has(base, member))),
+    );
+  // Pages for users quote the code and the output of other programs, so there only a name that opens a code span counts.
+  const names = PAGES.flatMap(page => {
+    const start = page.includes('contributors') ? '(?<![\\w./-])' : '(?<=`)';
+    const pattern = new RegExp(`${start}([A-Z][a-z]\\w*)\\.(?!(?:java|js|ts|md|yaml)\\b)([a-z]\\w*)`, 'g');
+    return [...textOf(page).matchAll(pattern)].map(([, owner, member]) => ({
+      page,
+      owner: owner!,
+      member: member!,
+    }));
+  });
+  expect(names.length).toBeGreaterThan(0);
+  const isBuiltIn = (owner: string, member: string): boolean =>
+    member in Object(Reflect.get(globalThis, owner));
+  expect(names.filter(({ owner, member }) => !has(owner, member) && !isBuiltIn(owner, member))).toEqual([]);
+});
+
 test('every alert links to its own troubleshooting entry, and every such entry has an alert', () => {
   const page = 'docs/operators/TROUBLESHOOTING.md';
   const rules = textOf('config/prometheus-rules.yml').split('- alert: ').slice(1);
