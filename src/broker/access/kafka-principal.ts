@@ -5,8 +5,8 @@ import { DefaultPrincipalData } from '../../common/protocol/records/data.ts';
 import { array, f, message } from '../../common/protocol/schema.ts';
 
 /** Kafka's principal with two tagged fields, which Apache Kafka's controllers skip. */
-const PrincipalData = message(
-  'PrincipalData',
+export const PrincipalData = message(
+  'DefaultPrincipalData',
   { kind: 'data', versions: '0', flexible: '0+' },
   {
     ...DefaultPrincipalData.fields,

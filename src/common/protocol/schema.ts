@@ -40,6 +40,9 @@ export type EntityType = 'topicName' | 'groupId' | 'transactionalId' | 'producer
 /** A set of versions: `'3+'`, `'0-12'`, `'2'` or `'none'`. */
 export type Versions = string;
 
+/** In a message of Apache Kafka, the tags from this number on are Odradek's own. Apache Kafka skips their fields. */
+export const FIRST_OWN_TAG = 10_000;
+
 export interface FieldOptions {
   /** The versions in which null may stand for the value. */
   readonly nullable?: Versions;

@@ -1,5 +1,6 @@
 import { defaultOf } from '../../common/protocol/codec-compiler.ts';
 import {
+  FIRST_OWN_TAG,
   type Fields,
   inVersions,
   type Message,
@@ -7,9 +8,6 @@ import {
   type TypeRef,
 } from '../../common/protocol/schema.ts';
 import { doubleText } from '../../common/base/text/float-text.ts';
-
-/** The tags from here on are Odradek's own. Apache Kafka skips their fields. */
-const FIRST_OWN_TAG = 10_000;
 
 /**
  * Formats a decoded message as Kafka's tools do: fields in the order of the definition, bytes in base64, 64-bit

@@ -3,12 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { ApiKeys } from '../../../../src/common/protocol/api-keys.ts';
 import { Errors, isRetriable } from '../../../../src/common/protocol/errors.ts';
 import {
+  FIRST_OWN_TAG,
   type Fields,
   inVersions,
   parseVersions,
   type TypeRef,
 } from '../../../../src/common/protocol/schema.ts';
-import { ALL_MESSAGES } from '../../../support/protocol/all-messages.ts';
+import { ALL_MESSAGES, innerFields } from '../../../support/protocol/all-messages.ts';
 
 /** A field as the tables of Kafka print it. */
 interface TableField {
@@ -102,14 +103,6 @@ function typeName(type: TypeRef): string {
   return 'fields' in type ? type.struct : `[]${typeName(type.element)}`;
 }
 
-function innerFields(type: TypeRef): Fields | undefined {
-  if (typeof type === 'string') return undefined;
-  return 'fields' in type ? type.fields : innerFields(type.element);
-}
-
-/** Tagged fields from this number on are Odradek's own. */
-const FIRST_OWN_TAG = 10_000;
-
 function ourShape(fields: Fields, version: number, mapKeys: boolean): FieldShape[] {
   return Object.entries(fields)
     .filter(([, field]) => inVersions(parseVersions(field.versions), version))
@@ -128,6 +121,10 @@ function ourShape(fields: Fields, version: number, mapKeys: boolean): FieldShape
     });
 }
 
+const RULE =
+  "Versions and ordinary fields are Apache Kafka's. A field of our own is tagged, from 10,000 on: " +
+  'see "Adding a field or an API of our own" in CONTRIBUTING.md';
+
 describe('the message definitions', () => {
   it('name every message of the tables of Kafka 4.4.0, each once', () => {
     expect(ALL_MESSAGES.map(m => m.name).sort()).toEqual([...latest.keys()].sort());
@@ -143,7 +140,7 @@ describe('the message definitions', () => {
         versions.min,
         former === undefined ? versions.min : parseVersions(former.validVersions).min,
       );
-      expect([ours.minVersion, ours.maxVersion]).toEqual([lowest, versions.max]);
+      expect([ours.minVersion, ours.maxVersion], RULE).toEqual([lowest, versions.max]);
       expect(ours.kind).toBe(current.type);
       expect(ours.apiKey).toBe(current.apiKey);
       expect(ours.latestVersionUnstable).toBe(current.latestVersionUnstable ?? false);
@@ -154,7 +151,7 @@ describe('the message definitions', () => {
           inVersions(parseVersions(theirs.flexibleVersions), version),
         );
         const mapKeys = theirs === current;
-        expect(ourShape(ours.fields, version, mapKeys), `version ${version}`).toEqual(
+        expect(ourShape(ours.fields, version, mapKeys), `Version ${version}. ${RULE}`).toEqual(
           tableShape(theirs, theirs.fields, version, mapKeys),
         );
       }

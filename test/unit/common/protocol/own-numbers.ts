@@ -1,0 +1,54 @@
+/*
+ * The numbers that Odradek has taken in Apache Kafka's protocol. `own-numbers.test.ts` holds both lists against the
+ * sources. Nodes of different releases talk to each other, so a released number never changes and is never reused.
+ */
+
+/** Our tagged fields in Apache Kafka's messages and records. Each struct numbers its tags by itself. */
+export const OWN_TAGS: Readonly<Record<string, number>> = {
+  'AlterShareGroupOffsetsRequest.restoreMark': 30_000,
+  'AssignReplicasToDirsRequest.foundLogs': 10_030,
+  'BrokerHeartbeatRequest.freePercent': 10_021,
+  'BrokerHeartbeatRequest.health': 10_020,
+  'BrokerHeartbeatRequest.logEnds': 10_022,
+  'BrokerHeartbeatResponse.advice': 10_020,
+  'BrokerHeartbeatResponse.wantedLogs': 10_022,
+  'BrokerRegistrationRequest.intactLogs': 10_030,
+  'DefaultPrincipalData.groups': 10_000,
+  'DefaultPrincipalData.neededKey': 10_001,
+  'DescribeLogDirsRequest.withDevice': 30_003,
+  'DescribeLogDirsRequest.withDirectories': 30_001,
+  'DescribeLogDirsRequest.withHolds': 30_000,
+  'DescribeLogDirsRequest.withKept': 30_002,
+  'DescribeLogDirsRequest.withUnusedDirectories': 30_010,
+  'DescribeLogDirsResponse.directories': 30_001,
+  'DescribeLogDirsResponse.holdReasons': 30_000,
+  'DescribeLogDirsResponse.results.device': 30_001,
+  'DescribeLogDirsResponse.results.kept': 30_000,
+  'DescribeLogDirsResponse.results.topics.partitions.holds': 30_000,
+  'DescribeLogDirsResponse.unusedDirectories': 30_010,
+  'FetchRequest.ignoresDelay': 30_000,
+  'FetchRequest.isRepair': 30_001,
+  'FetchResponse.responses.partitions.removals': 30_000,
+  'ListOffsetsRequest.ignoresDelay': 30_000,
+  'OffsetCommitRequest.restoreMark': 30_000,
+  'OffsetCommitRequest.topics.partitions.replacedOffset': 30_000,
+  'RequestHeader.stamp': 30_000,
+  'TransactionLogValue.lastProducerEpoch': 10_040,
+};
+
+/** The keys of the APIs that only Odradek has. */
+export const OWN_APIS: Readonly<Record<string, number>> = {
+  DescribeCauses: 30_000,
+  DescribeTier: 30_001,
+  DescribeHealing: 30_002,
+  RestorePartition: 30_003,
+  RemoveKeptFiles: 30_004,
+  DescribeHealth: 30_005,
+  ReadReplica: 30_006,
+  AlterMirror: 30_007,
+  DescribeMirrors: 30_008,
+  CheckMirror: 30_009,
+  UpdateMirror: 30_010,
+  CommitMirrorOffsets: 30_011,
+  DrainNodes: 30_012,
+};
