@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Arena } from '../../support/traffic/arena.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
+import { createTopic, leadersOf } from '../../support/cluster-process-admin.ts';
 import { writeTopic } from '../../support/kcat-records.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { EARLY_RELEASES, RELEASES, releasedOdradek } from '../../support/released-odradek.ts';
@@ -38,6 +39,37 @@ test.each([
     } finally {
       await arena.dispose();
     }
+  },
+  TEST_MS,
+);
+
+test.each(RELEASES.filter(({ format }) => format >= 12))(
+  'a node that release $commit has drained stays drained in this version, until it is undrained',
+  async ({ commit }) => {
+    const folder = temporaryFolder('released-drain');
+    const cluster = await ClusterProcess.create({
+      workDirectory: folder.path,
+      nodes: combinedNodes(await releasedOdradek(commit)),
+    });
+    onTestFinished(() => cluster.dispose().then(folder.remove));
+    const tool = (line: string) => runTool([...line.split(' '), '--bootstrap-server', cluster.bootstrap]);
+
+    await cluster.start();
+    await createTopic(cluster, { name: 'orders', partitions: 3 });
+    await cluster.waitUntilHealthy(['orders']);
+    expect(JSON.parse((await tool('node drain 1 --json')).stdout).isDrained).toBe(true);
+    for (const { process } of cluster.nodes) await process.stop();
+
+    cluster.switchTo(odradek());
+    await cluster.start();
+    await cluster.waitUntilHealthy(['orders']);
+    await tool('kafka-leader-election --election-type preferred --all-topic-partitions');
+    await expect.poll(() => leadersOf(cluster, 'orders'), { timeout: 30_000 }).not.toContain(1);
+    const second = await tool('node drain 2 --timeout 1');
+    expect(second).toMatchObject({ exitCode: 1, stderr: expect.stringMatching(/\b1 is drained/) });
+
+    expect(await tool('node undrain 1')).toMatchObject({ exitCode: 0, stderr: '' });
+    await expect.poll(() => leadersOf(cluster, 'orders'), { timeout: 30_000 }).toContain(1);
   },
   TEST_MS,
 );

@@ -7,7 +7,7 @@ import { SteadyProducer } from './steady-producer.ts';
 import type { Machine } from './machine.ts';
 
 /*
- * A year in the life of a cluster that the latest release has made: change after change by the blocks of the manual, with
+ * A year in the life of a cluster that the last release of 0.1.0 has made: change after change by the blocks of the manual, with
  * the mistakes that administrators make, under a producer with acks=all. The tests run in order. After each of them the
  * verdict must be clean, and every acknowledged record must be there.
  */
