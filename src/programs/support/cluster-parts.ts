@@ -1,3 +1,4 @@
+import { machineOf, machinesBehind } from '../../common/client/admin/broker-machines.ts';
 import { GROUP_RESOURCE_KEYS } from '../../broker/controller/configs/resource-keys.ts';
 import { silentLogger } from '../../common/base/logger.ts';
 import { describeBrokerConfig } from '../../common/client/admin/broker-config.ts';
@@ -82,7 +83,7 @@ export async function collectCluster(
     );
     await Promise.all([
       collectCommon(bundle, client, survey),
-      ...brokers.map(broker => collectBroker(bundle, client, broker, access)),
+      ...brokers.map(broker => collectBroker(bundle, client, broker, survey.brokers, access)),
     ]);
     client.close();
   }
@@ -158,6 +159,7 @@ async function collectBroker(
   bundle: SupportBundle,
   client: ClusterClient,
   broker: BrokerDescription,
+  all: readonly BrokerDescription[],
   access: ClusterAccess,
 ): Promise<void> {
   const [settingsFile, metricsFile] = [`settings/broker-${broker.id}.txt`, `metrics/node-${broker.id}.txt`];
@@ -180,8 +182,10 @@ async function collectBroker(
     return bundle.lacks(metricsFile, reason);
   }
   const { host, port } = listener.value;
-  if (isLoopback(host) && !access.isLocalHost(broker.host))
-    return bundle.lacks(metricsFile, `metrics.listener is ${text}: run this command on ${broker.host}`);
-  const address = { host: isWildcardHost(host) ? broker.host : host, port };
+  // The name of the client's listener is the more likely to be reachable, but a load balancer's leads to any broker.
+  const name = machinesBehind(broker.host, all).length > 1 ? machineOf(broker) : broker.host;
+  if (isLoopback(host) && !access.isLocalHost(name))
+    return bundle.lacks(metricsFile, `metrics.listener is ${text}: run this command on ${machineOf(broker)}`);
+  const address = { host: isWildcardHost(host) ? name : host, port };
   await bundle.collect(metricsFile, () => readMetrics(client.runtime, address));
 }

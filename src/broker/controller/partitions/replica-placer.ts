@@ -37,7 +37,7 @@ export interface PlacementSpec {
  * Racks are visited in a fixed order, from a start that advances with each partition; so are the brokers of a rack. The
  * next topic continues where the last one ended, so the cost of a topic does not depend on the number of brokers. After
  * as many partitions as there are brokers, the orders are shuffled, so that a broker's partitions have their other
- * replicas on many brokers. Brokers without a rack form one rack. Brokers that advertise the same host fail together,
+ * replicas on many brokers. Brokers without a rack form one rack. Brokers on the same host fail together,
  * so a rack's order interleaves the hosts.
  */
 export class ReplicaPlacer {
@@ -219,7 +219,10 @@ class PartitionPlacement {
   }
 }
 
-/** The host that a broker advertises, on whichever listener. */
+/**
+ * The host of the first listener that a broker has registered. Odradek registers the inter-broker listener first,
+ * because a controller does not know its name, and other listeners may advertise a load balancer.
+ */
 export function hostOf({ listeners }: PlaceableBroker): string | undefined {
   for (const { host } of listeners.values()) return host.toLowerCase();
   return undefined;

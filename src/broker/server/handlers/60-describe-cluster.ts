@@ -1,3 +1,4 @@
+import { hostOf } from '../../controller/partitions/replica-placer.ts';
 import { FeatureName } from '../../metadata/features.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { metadataVersionSupports } from '../../metadata/metadata-version.ts';
@@ -13,7 +14,8 @@ const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 
 /**
  * DescribeCluster, 0 to 2. v1 asks for brokers or controllers (KIP-919); v2 for fenced brokers too (KIP-1073). As in
- * Kafka, brokers answer every client, and controllers only clients with Alter on the cluster.
+ * Kafka, brokers answer every client, and controllers only clients with Alter on the cluster. The brokers'
+ * machines are names of the inner network, so they need Describe on the cluster.
  */
 export const describeCluster = defineNodeHandler({
   ...DESCRIBE_CLUSTER,
@@ -49,9 +51,10 @@ export const describeCluster = defineNodeHandler({
         clusterId: node.clusterId,
       };
     }
+    const withMachines = request.withMachines && rights.allowsQuietly('Describe Cluster');
     const brokers =
       listenerKind === 'broker'
-        ? brokersOf(image, context, node, request.includeFencedBrokers)
+        ? brokersOf(image, context, node, request.includeFencedBrokers, withMachines)
         : controllersOf(image, listenerName);
     // Brokers forward requests for the controller, so the answer may name any of them as the controller.
     const wantedController =
@@ -73,6 +76,7 @@ function brokersOf(
   context: RequestContext,
   node: NodeServices,
   withFenced: boolean,
+  withMachines: boolean,
 ) {
   const nodes = [];
   for (const broker of cluster.brokers.values()) {
@@ -80,7 +84,11 @@ function brokersOf(
     const endpoint = endpointForClient(node, context, broker) ?? broker.listeners.get(context.listenerName);
     if (endpoint === undefined) continue;
     const { host, port } = endpoint;
-    nodes.push({ brokerId: broker.id, host, port, rack: broker.rack, isFenced: broker.fenced });
+    // Apache Kafka and earlier releases may have registered another listener first.
+    const machine = withMachines
+      ? (broker.listeners.get(node.config.interBrokerListenerName)?.host ?? hostOf(broker) ?? '')
+      : '';
+    nodes.push({ brokerId: broker.id, host, port, rack: broker.rack, isFenced: broker.fenced, machine });
   }
   return nodes.sort((a, b) => a.brokerId - b.brokerId);
 }

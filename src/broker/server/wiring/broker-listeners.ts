@@ -40,9 +40,13 @@ export class BrokerListeners {
     this.parts = parts;
   }
 
-  /** The listeners for the registration of the broker. */
+  /** The listeners for the registration of the broker. The inter-broker listener is first: it names the broker's host. */
   get advertised() {
-    return this.advertisedAtStart.map(endPoint => registeredListener(endPoint, this.ports));
+    const { interBrokerListenerName } = this.parts.staticConfig;
+    const rank = ({ listenerName }: EndPoint): number => Number(listenerName !== interBrokerListenerName);
+    return this.advertisedAtStart
+      .toSorted((a, b) => rank(a) - rank(b))
+      .map(endPoint => registeredListener(endPoint, this.ports));
   }
 
   /** Binds the listeners. Rejects if one that the broker's file names cannot be opened. */

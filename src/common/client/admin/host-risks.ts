@@ -1,3 +1,4 @@
+import { machineOf } from './broker-machines.ts';
 import type { PartitionDescription } from './topics.ts';
 import type { BrokerDescription } from '../cluster/cluster-nodes.ts';
 import { partitionKey } from '../cluster/topic-partition.ts';
@@ -18,7 +19,7 @@ export function hostRisks(
   /** By topic. */
   minInsyncReplicas: ReadonlyMap<string, number>,
 ): HostRisk[] {
-  const hostOf = new Map(brokers.map(({ id, host }) => [id, host.toLowerCase()]));
+  const hostOf = new Map(brokers.map(broker => [broker.id, machineOf(broker)]));
   const atRisk = new Map<string, string[]>();
   for (const { topic, partition, replicas } of partitions) {
     const hosts = replicas.map(id => hostOf.get(id));

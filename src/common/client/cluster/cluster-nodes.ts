@@ -4,11 +4,14 @@ import { type ClusterClient, topLevel } from './cluster-client.ts';
 
 export interface BrokerDescription {
   readonly id: number;
+  /** The host of the client's listener. It may be a load balancer: `machineOf` says where the broker runs. */
   readonly host: string;
   readonly port: number;
   readonly rack: string | null;
   /** The broker is down or not yet admitted, and leads no partition. */
   readonly fenced: boolean;
+  /** The host that the broker advertises to other brokers, if that was asked for and is known. */
+  readonly machine?: string;
 }
 
 export interface ClusterDescription {
@@ -27,7 +30,7 @@ const CONTROLLERS = 2;
  */
 export async function describeCluster(
   client: ClusterClient,
-  { withFenced = true, from = undefined as HostAndPort | undefined } = {},
+  { withFenced = true, withMachines = false, from = undefined as HostAndPort | undefined } = {},
 ): Promise<ClusterDescription> {
   const answer = await client.askAt(
     from,
@@ -36,15 +39,17 @@ export async function describeCluster(
     version => ({
       ...(version >= 1 ? { endpointType: client.asksControllers ? CONTROLLERS : BROKERS } : {}),
       ...(version >= 2 && withFenced && !client.asksControllers ? { includeFencedBrokers: true } : {}),
+      withMachines,
     }),
     topLevel,
   );
-  const brokers = answer.brokers.map(({ brokerId, host, port, rack, isFenced }) => ({
+  const brokers = answer.brokers.map(({ brokerId, host, port, rack, isFenced, machine }) => ({
     id: brokerId,
     host,
     port,
     rack,
     fenced: isFenced,
+    ...(machine === '' ? {} : { machine }),
   }));
   for (const { fenced, host, port } of brokers) if (!fenced) client.remember({ host, port });
   return { clusterId: answer.clusterId, brokers: brokers.sort((a, b) => a.id - b.id) };

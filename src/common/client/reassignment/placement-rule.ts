@@ -13,7 +13,7 @@ export interface BrokerState {
   readonly id: number;
   /** The brokers without a rack form one zone, as they do for the placement of a new topic. */
   readonly rack: string | null;
-  /** The advertised host; `undefined` if unknown. */
+  /** The host that the broker advertises to other brokers; `undefined` if unknown. */
   readonly host?: string | undefined;
   /** Partitions name the broker, but the cluster does not know it. It counts as a zone of its own. */
   readonly isUnregistered?: boolean;

@@ -47,6 +47,8 @@ export interface PlannedPartition extends TopicPartition {
 export interface PlannedCluster {
   readonly brokers: readonly PlannedBroker[];
   readonly partitions: readonly PlannedPartition[];
+  /** A note for every plan on facts that could not be read. */
+  readonly caveat?: string | undefined;
 }
 
 /** The log directory that a replica is to have on a broker. */
@@ -129,8 +131,10 @@ export class Placement {
   readonly partitions: readonly Partition[];
   /** Partitions up to this size are spread by their number, and larger ones by their bytes. */
   readonly tinyBytes: number;
+  readonly caveat: string | undefined;
 
-  constructor({ brokers, partitions }: PlannedCluster) {
+  constructor({ brokers, partitions, caveat }: PlannedCluster) {
+    this.caveat = caveat;
     const all = new Map(brokers.map(broker => [broker.id, broker]));
     for (const { replicas } of partitions)
       for (const id of replicas) if (!all.has(id)) all.set(id, { id, rack: null, isUnregistered: true });

@@ -32,7 +32,7 @@ export interface Plan {
   readonly changes: readonly PlannedChange[];
   /** Each broker before and after the changes. */
   readonly brokers: readonly BrokerOutlook[];
-  /** Sentences on the goals that the plan does not reach. */
+  /** Sentences on the goals that the plan does not reach, and on facts that it lacks. */
   readonly notes: readonly string[];
   /** The log directories that are nearly full before the plan, and no longer after it. */
   readonly relieved: readonly { readonly broker: number; readonly path: string }[];
@@ -69,7 +69,8 @@ export function planOf(
       leading.traffic += traffic;
     }
   }
-  return { changes, brokers: [...ofBrokers.values()], notes, relieved: [] };
+  const all = placement.caveat === undefined ? notes : [placement.caveat, ...notes];
+  return { changes, brokers: [...ofBrokers.values()], notes: all, relieved: [] };
 }
 
 function emptyOutlook(

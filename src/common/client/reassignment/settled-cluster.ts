@@ -1,3 +1,4 @@
+import { machineOf, unknownMachinesNote, withMachines } from '../admin/broker-machines.ts';
 import { groupBy } from '../../base/collections/lists.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { DESCRIBE_HEALING } from '../../protocol/messages/30002-describe-healing.ts';
@@ -39,12 +40,14 @@ export async function readSettledCluster(
   const startMs = clock.monotonicMs();
   const earlier = withTraffic ? await readDisks(client, (await describeCluster(client)).brokers) : undefined;
   if (withTraffic) await client.pause(TRAFFIC_MS);
-  const { brokers, partitions } = await settledMetadata(client);
+  const { brokers: described, partitions } = await settledMetadata(client);
   const seconds = (clock.monotonicMs() - startMs) / 1000;
-  const disks = await readDisks(client, brokers);
+  const disks = await readDisks(client, described);
+  const brokers = await withMachines(client, described);
   const failing = await failingBrokers(client);
   const planned = brokers.map(async (broker): Promise<PlannedBroker> => {
-    const { id, rack, host, fenced } = broker;
+    const { id, rack, fenced } = broker;
+    const host = machineOf(broker);
     const online = disks.get(id)?.filter(({ errorCode }) => errorCode === Errors.NONE) ?? [];
     const reserveBytes = online.length === 0 ? 0 : await reserveOf(client, broker);
     const directories = online
@@ -52,7 +55,7 @@ export async function readSettledCluster(
       .map(({ path, totalBytes, usableBytes, isCordoned, device }, index) => ({
         path,
         // Apache Kafka and earlier releases do not name the device. Their brokers on one host are taken to share disks.
-        disk: `${host.toLowerCase()} ${totalBytes} ${device ?? `at ${index}`}`,
+        disk: `${host} ${totalBytes} ${device ?? `at ${index}`}`,
         totalBytes: Number(totalBytes),
         freeBytes: Number(usableBytes) - reserveBytes,
         isCordoned,
@@ -63,7 +66,11 @@ export async function readSettledCluster(
       isUnhealthy: failing.has(id) || online.length === 0,
     };
   });
-  return { brokers: await Promise.all(planned), partitions: measured(partitions, disks, earlier, seconds) };
+  return {
+    brokers: await Promise.all(planned),
+    partitions: measured(partitions, disks, earlier, seconds),
+    caveat: unknownMachinesNote(brokers),
+  };
 }
 
 /** Reads the log directories of the running ones of `brokers`, with all replicas or with those of `partitions`. */
@@ -108,7 +115,7 @@ async function settledMetadata(client: ClusterClient) {
   const retry = new RetryTimer(client.runtime, SETTLE_MS, POLL_MS);
   for (;;) {
     await retry.pause();
-    const { brokers } = await describeCluster(client);
+    const { brokers } = await describeCluster(client, { withMachines: true });
     const partitions = await listPartitions(client);
     const expected = replicasOf(partitions);
     let behind: number | undefined;

@@ -7,6 +7,8 @@ export const DescribeClusterRequest = message(
     includeClusterAuthorizedOperations: f('bool', '0+'),
     endpointType: f('int8', '1+', { default: 1 }),
     includeFencedBrokers: f('bool', '2+'),
+    /** Odradek only. Asks for the machine of each broker, which needs Describe on the cluster. */
+    withMachines: f('bool', '0+', { tag: 30_000, tagged: '0+', ignorable: true }),
   },
 );
 export type DescribeClusterRequest = Infer<typeof DescribeClusterRequest>;
@@ -29,6 +31,8 @@ export const DescribeClusterResponse = message(
           port: f('int32', '0+'),
           rack: f('string', '0+', { nullable: '0+', default: null }),
           isFenced: f('bool', '2+'),
+          /** Odradek only. The host that the broker advertises to other brokers; empty if it is not told. */
+          machine: f('string', '0+', { tag: 30_000, tagged: '0+', ignorable: true }),
         }),
       ),
       '0+',

@@ -1,3 +1,4 @@
+import { machineOf } from '../../../common/client/admin/broker-machines.ts';
 import { durationText } from '../../../common/base/text/time-text.ts';
 import type { ClockOffset } from '../../../common/client/admin/describe-broker.ts';
 import { someOf } from '../some-of.ts';
@@ -36,7 +37,7 @@ export function* clockProblems({ reports }: Survey): Iterable<Problem> {
   const medianMs = offsets.sort((a, b) => a - b)[offsets.length >> 1]!;
   const wrong = clocks.flatMap(clock => {
     const words = areApart ? differenceOf(clock, medianMs, AMONG_BROKERS_MS / 2) : differenceFromHere(clock);
-    return words === undefined ? [] : [{ host: clock.host, text: `broker ${clock.id} is ${words}` }];
+    return words === undefined ? [] : [{ host: machineOf(clock), text: `broker ${clock.id} is ${words}` }];
   });
   if (wrong.length === 0) return;
   const hosts = [...new Set(wrong.map(({ host }) => host)), ...(areApart ? [] : ['this machine'])];

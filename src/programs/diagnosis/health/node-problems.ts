@@ -1,3 +1,4 @@
+import { machineOf } from '../../../common/client/admin/broker-machines.ts';
 import { durationText } from '../../../common/base/text/time-text.ts';
 import { isSilent } from '../../../common/client/admin/quorum-health.ts';
 import { ConnectionError, failureOf } from '../../../common/client/connection/connection-error.ts';
@@ -52,7 +53,8 @@ export function* brokerProblems(
       startAdvice([]),
     );
   }
-  for (const { id, host, port, fenced } of brokers) {
+  for (const each of brokers) {
+    const { id, host, port, fenced } = each;
     const name = `Broker ${id} at ${formatHostAndPort({ host, port })}`;
     const report = reports.find(({ broker }) => broker.id === id);
     if (fenced) {
@@ -64,7 +66,7 @@ export function* brokerProblems(
         yield problem('spare-node-down', message, 'Clients are served: it has no replicas.', next);
       } else {
         const effect = `New records of its ${held === undefined ? 'partitions' : counted(held, 'partition')} have one copy fewer.`;
-        yield problem('broker-down', message, effect, startAdvice([host]));
+        yield problem('broker-down', message, effect, startAdvice([machineOf(each)]));
       }
     } else if (report === undefined) {
       yield notChecked(
@@ -80,7 +82,7 @@ export function* brokerProblems(
             'broker-silent',
             `${name} cannot be used: ${reason}`,
             'Clients here cannot use the partitions and groups that it leads.',
-            `If it runs, check the firewall and advertised.listeners of broker ${id}. With the service, run on ${host}: systemctl status odradek`,
+            `If it runs, check the firewall and advertised.listeners of broker ${id}. With the service, run on ${machineOf(each)}: systemctl status odradek`,
           );
     }
   }
@@ -147,7 +149,7 @@ export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Prob
   // Its advice removes a voter, which is safe only while all of them run.
   if (missing.length === 0) yield* quorumSpreadProblems(quorum, brokers, probed, suggest);
   // All nodes of a cluster on one machine fail together anyway.
-  const isSpread = new Set(brokers.map(({ host }) => host.toLowerCase())).size > 1;
+  const isSpread = new Set(brokers.map(machineOf)).size > 1;
   if (count === 2 || (count === 1 && isSpread)) {
     yield problem(
       'no-redundancy',

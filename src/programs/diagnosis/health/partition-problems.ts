@@ -1,3 +1,4 @@
+import { machineOf } from '../../../common/client/admin/broker-machines.ts';
 import { type HostRisk, hostRisks } from '../../../common/client/admin/host-risks.ts';
 import type { PartitionDescription } from '../../../common/client/admin/topics.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
@@ -14,7 +15,7 @@ export function minimumOf({ minimums }: Survey, { topic, replicas }: PartitionDe
 
 /** Empty if all brokers are on one host, where every partition has this risk. */
 export function hostRisksOf({ brokers, partitions, minimums }: Survey): HostRisk[] {
-  const hosts = new Set(brokers.map(({ host }) => host.toLowerCase()));
+  const hosts = new Set(brokers.map(machineOf));
   return hosts.size === 1 ? [] : hostRisks(brokers, given(partitions) ?? [], minimums);
 }
 

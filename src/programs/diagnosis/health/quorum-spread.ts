@@ -1,3 +1,4 @@
+import { machineOf } from '../../../common/client/admin/broker-machines.ts';
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { QuorumHealth } from '../../../common/client/admin/quorum-health.ts';
 import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
@@ -28,10 +29,10 @@ export function* quorumSpreadProblems(
 ): Iterable<Problem> {
   const count = quorum.voters.length;
   if (count < PLACES_MIN) return;
-  const ofBrokers = brokers.map(({ id, rack, host }) => ({
-    id,
-    zone: rack ?? undefined,
-    host: host.toLowerCase(),
+  const ofBrokers = brokers.map(broker => ({
+    id: broker.id,
+    zone: broker.rack ?? undefined,
+    host: machineOf(broker),
   }));
   const voters = quorum.voters.map(({ id, addresses }): Place => {
     const probe = probed.find(({ nodeId }) => nodeId === id);

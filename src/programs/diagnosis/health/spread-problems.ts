@@ -1,3 +1,4 @@
+import { machineOf } from '../../../common/client/admin/broker-machines.ts';
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { placesThatAreNeeded } from '../../../common/client/admin/host-risks.ts';
 import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
@@ -14,7 +15,7 @@ import { evenSpread, sitesOf } from '../../../common/client/reassignment/placeme
 /** The things that fail as a whole, the larger one first. Brokers without a rack form one zone, as for new topics. */
 const DOMAINS = [
   { noun: 'zone', placeOf: ({ rack }: BrokerDescription): string => rack ?? '(no rack)' },
-  { noun: 'host', placeOf: ({ host }: BrokerDescription): string => host.toLowerCase() },
+  { noun: 'host', placeOf: machineOf },
 ] as const;
 
 /**
@@ -53,11 +54,13 @@ function* risksOf(survey: Survey): Iterable<{ topic: string; noun: string; place
   const bestFor = (holders: readonly BrokerDescription[]): BrokerDescription[] => {
     const keepers = holders.filter(each => !receivers.has(each));
     const key = `${holders.length} ${keepers.map(({ id }) => id)}`;
-    if (!spreads.has(key))
+    if (!spreads.has(key)) {
+      const sites = sitesOf([...receivers, ...keepers].map(each => ({ ...each, host: machineOf(each) })));
       spreads.set(
         key,
-        evenSpread(sitesOf([...receivers, ...keepers]), holders.length).map(({ broker }) => broker),
+        evenSpread(sites, holders.length).map(({ broker }) => broker),
       );
+    }
     return spreads.get(key)!;
   };
   for (const each of given(survey.partitions) ?? []) {

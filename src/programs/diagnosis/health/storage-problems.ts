@@ -1,3 +1,4 @@
+import { machineOf } from '../../../common/client/admin/broker-machines.ts';
 import { durationText } from '../../../common/base/text/time-text.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
@@ -42,7 +43,7 @@ export function* diskProblems({ reports }: Survey, suggest: Suggest): Iterable<P
         'disk-failed',
         `The log directory ${name} is offline`,
         'Its replicas serve no client and copy no records.',
-        `Repair or replace the disk, and restart the broker. For the cause, run on ${broker.host}: sudo journalctl -u odradek -p err`,
+        `Repair or replace the disk, and restart the broker. For the cause, run on ${machineOf(broker)}: sudo journalctl -u odradek -p err`,
       );
     } else if (!isFull && disk.totalBytes > 0 && freeShare < FREE_SHARE_MIN) {
       const message = `The disk of ${name} has ${Math.floor(100 * freeShare)} % free`;

@@ -1,3 +1,4 @@
+import { withMachines } from '../../../common/client/admin/broker-machines.ts';
 import { compare64 } from '../../../common/base/int64.ts';
 import { ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
 import { type ClockOffset, describeBroker } from '../../../common/client/admin/describe-broker.ts';
@@ -118,17 +119,24 @@ export async function surveyCluster(client: ClusterClient): Promise<Survey | Unr
 
   const running = entry.answer.brokers.filter(({ fenced }) => !fenced);
   const others = running.filter(each => addressKey(each) !== addressKey(entry.from));
-  const [reports, { from = entry.from, quorum }] = await Promise.all([
+  const [answers, located, { from = entry.from, quorum }] = await Promise.all([
     Promise.all(running.map(broker => reportOf(client, broker))),
+    locate(client, entry.answer.brokers),
     askQuorum(client, [entry.from, ...others]),
   ]);
+  const machines = new Map(located.map(({ id, machine }) => [id, machine]));
+  const withMachine = (broker: BrokerDescription): BrokerDescription => {
+    const machine = broker.machine ?? machines.get(broker.id);
+    return machine === undefined ? broker : { ...broker, machine };
+  };
+  const reports = answers.map(report => ({ ...report, broker: withMachine(report.broker) }));
 
   // The metadata is read last, and from a broker that reaches the controller, because another may have an old state.
   const inTime = limitOf(client, from, METADATA_MS);
   const hasQuorum = !(quorum instanceof KafkaError);
   const lacksVoters = !hasQuorum && reports.every(({ health }) => health instanceof KafkaError);
   const [cluster, partitions, reassigning, configuredVoters, voterLists] = await Promise.all([
-    inTime(describeCluster(client, { from })),
+    inTime(describeCluster(client, { from, withMachines: true })),
     inTime(listPartitions(client, from)),
     hasQuorum ? inTime(listReassignments(client, from)) : undefined,
     lacksVoters ? inTime(configuredVotersOf(client, reports)) : undefined,
@@ -138,7 +146,7 @@ export async function surveyCluster(client: ClusterClient): Promise<Survey | Unr
   const topics = given(partitions)?.map(({ topic }) => topic) ?? [];
   return {
     clusterId,
-    brokers,
+    brokers: brokers.map(withMachine),
     from,
     reports: reports.filter(({ broker }) => brokers.some(({ id, fenced }) => id === broker.id && !fenced)),
     quorum,
@@ -159,6 +167,11 @@ export async function enterCluster(client: ClusterClient): Promise<Entry> {
   return entry;
 }
 
+/** Adds the machines that the brokers' list lacks, as far as they can be read within a few seconds. */
+export function locate(client: ClusterClient, brokers: readonly BrokerDescription[]) {
+  return withMachines(client, brokers, (broker, work) => limitOf(client, broker, NODES_MS)(work));
+}
+
 interface Entry {
   readonly from: HostAndPort;
   readonly answer: ClusterDescription;
@@ -167,7 +180,13 @@ interface Entry {
 async function findEntry(client: ClusterClient): Promise<Entry | Unreached> {
   const addresses = [...client.knownAddresses];
   const entry = await firstAnswer(client.runtime.timers, addresses, ENTRY_MS, (from, isOver) =>
-    retrying(client, REFUSED_MS, isOver, () => describeCluster(client, { from }), isRefused),
+    retrying(
+      client,
+      REFUSED_MS,
+      isOver,
+      () => describeCluster(client, { from, withMachines: true }),
+      isRefused,
+    ),
   );
   if (!Array.isArray(entry)) return entry;
   return { failures: entry.map((error, index) => error ?? silenceOf(addresses[index]!)) };

@@ -1,3 +1,4 @@
+import { UNKNOWN_MACHINES, unknownMachinesText } from '../../../common/client/admin/broker-machines.ts';
 import {
   ConnectionError,
   type ConnectionFailure,
@@ -119,6 +120,9 @@ function* gaps(survey: Survey, suggest: Suggest): Iterable<Problem> {
     yield notChecked(`Not checked, because ${reason}: ${[...parts].join(', ')}${where}`, next);
   }
 
+  const machines = unknownMachinesText(survey.brokers);
+  if (machines !== undefined)
+    yield notChecked(`Not checked: the spread over hosts. ${machines}`, UNKNOWN_MACHINES.next);
   const hidden = Math.max(0, ...reports.map(({ health }) => given(health)?.hiddenTopics ?? 0));
   if (hidden > 0) {
     const message = `Not checked, because this login may not describe them: ${counted(hidden, 'topic')}`;

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { interBrokerListenerOf } from '../../nodes/node-client.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
@@ -73,7 +74,7 @@ export function newNodesOf(nodes: readonly SupervisedNode[]): NewNode[] {
       nodeId: config.nodeId,
       isBroker,
       rack: config.optionalString('broker.rack'),
-      host: config.advertisedListeners[0]?.host ?? '',
+      host: isBroker ? interBrokerListenerOf(config).host : '',
       addresses: `${config.nodeId} ${config.text('listeners')} ${config.text('advertised.listeners')} ${config.quorumVoters.map(formatHostAndPort)}`,
       logDirs: isBroker ? config.logDirs : [],
       metadataLogDir: config.metadataLogDir,

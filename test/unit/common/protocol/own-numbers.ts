@@ -15,6 +15,8 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
   'BrokerRegistrationRequest.intactLogs': 10_030,
   'DefaultPrincipalData.groups': 10_000,
   'DefaultPrincipalData.neededKey': 10_001,
+  'DescribeClusterRequest.withMachines': 30_000,
+  'DescribeClusterResponse.brokers.machine': 30_000,
   'DescribeLogDirsRequest.withDevice': 30_003,
   'DescribeLogDirsRequest.withDirectories': 30_001,
   'DescribeLogDirsRequest.withHolds': 30_000,

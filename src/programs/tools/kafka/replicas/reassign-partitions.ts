@@ -1,3 +1,8 @@
+import {
+  machineOf,
+  unknownMachinesNote,
+  withMachines,
+} from '../../../../common/client/admin/broker-machines.ts';
 import { ReplicaPlacer } from '../../../../broker/controller/partitions/replica-placer.ts';
 import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
@@ -158,18 +163,22 @@ async function generate(context: ToolContext, client: ClusterClient, options: Op
   refuseTwice('List of topics to reassign', names);
   const current = await assignments(client, names);
   const usesRacks = !options.has('disable-rack-aware');
-  const cluster = await describeCluster(client, { withFenced: false });
-  const brokers = cluster.brokers
-    .filter(({ id }) => ids.includes(id))
-    .map(({ id, rack, host, port }) => ({
-      id,
-      rack: usesRacks ? rack : null,
-      listeners: new Map([['', { name: '', host, port, securityProtocol: 0 }]]),
-      fenced: false,
-      inControlledShutdown: false,
-      directories: [],
-      cordonedDirectories: null,
-    }));
+  const cluster = await describeCluster(client, { withFenced: false, withMachines: true });
+  const chosen = await withMachines(
+    client,
+    cluster.brokers.filter(({ id }) => ids.includes(id)),
+  );
+  const caveat = unknownMachinesNote(chosen);
+  if (caveat !== undefined) context.complain(caveat);
+  const brokers = chosen.map(broker => ({
+    id: broker.id,
+    rack: usesRacks ? broker.rack : null,
+    listeners: new Map([['', { name: '', host: machineOf(broker), port: 0, securityProtocol: 0 }]]),
+    fenced: false,
+    inControlledShutdown: false,
+    directories: [],
+    cordonedDirectories: null,
+  }));
   const withoutRack = brokers.filter(({ rack }) => rack === null).length;
   if (usesRacks && withoutRack > 0 && withoutRack < brokers.length) {
     throw new ArgumentError(

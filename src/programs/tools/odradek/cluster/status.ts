@@ -86,11 +86,12 @@ function factsOf(survey: Survey) {
     }),
   );
   const sized = sizedPartitions({ clusterId, brokers: survey.brokers, partitions, sizes });
-  const brokers = survey.brokers.map(({ id, host, port, rack, fenced }) => {
+  const brokers = survey.brokers.map(({ id, host, port, rack, fenced, machine = null }) => {
     const report = reports.find(({ broker }) => broker.id === id);
     return {
       id,
       address: `${host}:${port}`,
+      host: machine,
       rack,
       state: fenced ? 'not running' : report?.silence === undefined ? 'running' : 'not answering',
       leaders: partitions.filter(({ leader }) => leader === id).length,

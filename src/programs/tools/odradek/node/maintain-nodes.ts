@@ -1,4 +1,11 @@
 import { resolve } from 'node:path';
+import { someOf } from '../../../diagnosis/some-of.ts';
+import {
+  machineOf,
+  machinesBehind,
+  UNKNOWN_MACHINES,
+  unknownMachinesText,
+} from '../../../../common/client/admin/broker-machines.ts';
 import { readMetaProperties } from '../../../../broker/log/directories/meta-properties.ts';
 import { describeQuorum } from '../../../../common/client/admin/quorum.ts';
 import { listPartitions } from '../../../../common/client/admin/topics.ts';
@@ -7,7 +14,7 @@ import { DEFAULT_BOOTSTRAP_SERVER } from '../../../../common/client/connection/b
 import { KafkaError } from '../../../../common/protocol/errors.ts';
 import type { Administration } from '../../../../common/runtime/administration.ts';
 import { NodeAdministration } from '../../../../common/runtime/node/platform/node-administration.ts';
-import { enterCluster, HELD_APIS } from '../../../diagnosis/health/survey.ts';
+import { enterCluster, HELD_APIS, locate } from '../../../diagnosis/health/survey.ts';
 import { ifGiven, isRefusal, orRefusal } from '../../../diagnosis/refusals.ts';
 import { nodesText } from '../../../diagnosis/stop-obstacles.ts';
 import type { HostFile } from '../../../nodes/host/host-nodes.ts';
@@ -118,7 +125,9 @@ async function withNodes(
   const { nodes: names = [], bootstrapServer = DEFAULT_BOOTSTRAP_SERVER } = args;
   if (names.length > 0) {
     const address = { ...args, bootstrapServer, separateApis: HELD_APIS };
-    return await withCluster(caller, address, async client => runOn(client, await idsOf(client, names)));
+    return await withCluster(caller, address, async client =>
+      runOn(client, await idsOf(caller, client, names)),
+    );
   }
   const { context, nodes } = await ownNodes(caller, args, new NodeAdministration()).catch(
     withAdvice('To work on other nodes, name their ids or hosts.'),
@@ -180,18 +189,33 @@ async function withOwnCluster(
 }
 
 /** A name is the id of a node, or the host of one or more nodes. */
-async function idsOf(client: ClusterClient, names: readonly string[]): Promise<number[]> {
+async function idsOf(
+  { complain }: ToolContext,
+  client: ClusterClient,
+  names: readonly string[],
+): Promise<number[]> {
   const { from, answer } = await enterCluster(client);
   const quorum = await ifGiven(describeQuorum(client, from));
+  const parts = names.flatMap(each => each.split(','));
+  const areIds = parts.every(name => /^\d+$/.test(name));
+  const brokers = areIds ? answer.brokers : await locate(client, answer.brokers);
+  const caveat = areIds ? undefined : unknownMachinesText(brokers);
+  if (caveat !== undefined) complain(`${caveat} ${UNKNOWN_MACHINES.effect} Ids of nodes are always right.`);
   const hosts = [
-    ...answer.brokers,
+    ...brokers,
+    ...brokers.map(broker => ({ id: broker.id, host: machineOf(broker) })),
     ...[...(quorum?.listeners ?? [])].flatMap(([id, listeners]) =>
       listeners.map(({ host }) => ({ id, host })),
     ),
   ];
   const followers = [...(quorum?.voters ?? []), ...(quorum?.observers ?? [])].map(each => each.replicaId);
   const ids = new Set<number>();
-  for (const name of names.flatMap(each => each.split(','))) {
+  for (const name of parts) {
+    const machines = machinesBehind(name, brokers);
+    if (machines.length > 1)
+      throw new ToolError(
+        `${name} stands for several hosts, as a load balancer does. Name one of them, or the ids of nodes: ${someOf(machines)}`,
+      );
     const isNamed = (id: number): boolean => `${id}` === name;
     const found = [
       ...hosts

@@ -53,7 +53,9 @@ describe('DescribeCluster', () => {
   test.each([0, 1, 2])('version %i lists the brokers of the listener that are not fenced', async version => {
     const answer = await request(version);
     expect(answer).toMatchObject({ errorCode: 0, clusterId: 'cluster', controllerId: 1, endpointType: 1 });
-    expect(answer.brokers).toEqual([{ brokerId: 1, host: 'host1', port: 9001, rack: 'r', isFenced: false }]);
+    expect(answer.brokers).toEqual([
+      { brokerId: 1, host: 'host1', port: 9001, rack: 'r', isFenced: false, machine: '' },
+    ]);
     expect(answer.clusterAuthorizedOperations).toBe(-2147483648);
   });
 

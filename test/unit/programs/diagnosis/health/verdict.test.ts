@@ -19,7 +19,14 @@ import { suggestFor } from '../../../../../src/programs/diagnosis/suggest.ts';
 
 const UNSUPPORTED = new KafkaError(Errors.UNSUPPORTED_VERSION);
 const suggest = suggestFor({ bootstrapServer: 'localhost:9092', commandConfig: undefined });
-const brokers = [1, 2, 3].map(id => ({ id, host: `kafka-${id}`, port: 9092, rack: null, fenced: false }));
+const brokers = [1, 2, 3].map(id => ({
+  id,
+  host: `kafka-${id}`,
+  machine: `kafka-${id}`,
+  port: 9092,
+  rack: null,
+  fenced: false,
+}));
 const voter = (id: number) => ({ id, directoryId: '', lag: 0, silentMs: 0, behindMs: 0, addresses: [] });
 const quorumOf = (voters: ReturnType<typeof voter>[]) => ({
   leaderId: 1,
@@ -146,7 +153,7 @@ test.each<[string, ReturnType<typeof voter>, number[][], string[]]>([
 /** `a1 b2` are broker 1 on host 1 of zone a, and broker 2 on host 2 of zone b. `-` is no zone, and `!` a fenced broker. */
 const brokersAt = (places: string) =>
   places.split(' ').map(([zone, host, mark], index) => ({
-    ...{ id: index + 1, host: `kafka-${host}`, port: 9092 + index },
+    ...{ id: index + 1, host: 'balancer', machine: `kafka-${host}`, port: 9092 + index },
     ...{ rack: zone === '-' ? null : zone!, fenced: mark === '!' },
   }));
 const spreadOf = (...args: Parameters<typeof verdictOn>) =>
