@@ -419,11 +419,11 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     );
   }
 
-  /** Repeats a write that a truncation needs while the disk is full. Rejects if a clean stop begins first. */
+  /** Repeats a write while the disk is full, unless the log is closed. Rejects if a clean stop begins first. */
   async untilStored(write: () => Promise<boolean> | undefined): Promise<void> {
     while ((await write()) === false && !this.isClosed && !this.dir.isOffline) {
       if (this.isClosing)
-        throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${this.dir.path} is too full for a truncation`);
+        throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `the file system of ${this.dir.path} is full`);
       await sleep(this.environment.runtime.timers, ROOM_RETRY_MS);
     }
   }

@@ -1,5 +1,5 @@
 import { invariant } from '../../common/base/assert.ts';
-import { min64, type Offset } from '../../common/base/int64.ts';
+import { max64, min64, type Offset } from '../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { LocalLog } from './local-log.ts';
 import { replaySteps } from './producers/log-replay.ts';
@@ -36,10 +36,15 @@ interface TruncationPlan {
  */
 export class LogCutter {
   startMove: StartMove | undefined;
+  /** No crash brings back the records below this offset. {@link persistLogStartOffset} raises it. */
+  savedStartOffset: Offset;
+  /** A save that a truncation has overtaken does not count. */
+  private truncations = 0;
   private readonly log: LocalLog;
 
   constructor(log: LocalLog) {
     this.log = log;
+    this.savedStartOffset = log.logStartOffset;
   }
 
   // Truncation.
@@ -135,6 +140,7 @@ export class LogCutter {
       this.report(log.segments.all, { reason: `the log is emptied and continues at offset ${offset}` });
       log.truncateFullyAndStartAt(offset);
       log.restartAt(logStartOffset);
+      this.savedStartOffset = min64(this.savedStartOffset, logStartOffset);
       if (log.highWatermark > offset) log.updateHighWatermark(offset);
       leaderEpochCache.clear();
       this.finishTruncation(lowered);
@@ -169,6 +175,8 @@ export class LogCutter {
    */
   private async lowerCheckpoints(offset: Offset): Promise<void> {
     const { log } = this;
+    this.truncations++;
+    this.savedStartOffset = min64(this.savedStartOffset, offset);
     const writes = [log.manifest.truncateTo(offset)];
     if (log.cleanerCheckpoint !== undefined && log.cleanerCheckpoint > offset) {
       log.cleanerCheckpoint = offset;
@@ -257,20 +265,56 @@ export class LogCutter {
     this.maybeIncrementLogStartOffset(localLogStartOffset, 'remote.storage.enable=false');
   }
 
-  /** Resolves when the current log start offset is on disk. Rejects with KAFKA_STORAGE_ERROR. */
-  async persistLogStartOffset(): Promise<void> {
+  /**
+   * Resolves when the current log start offset is on disk. Rejects with KAFKA_STORAGE_ERROR. `inFolder` is for a replica
+   * that cannot learn its start from another one: see `LogManifest.recordStart`.
+   */
+  async persistLogStartOffset(inFolder = false): Promise<void> {
     const { log } = this;
-    const { logStartOffset } = log;
-    if (log.checkpointedStartOffset === logStartOffset) return;
-    await log.environment.writeLogStartOffsets?.(log.dir.path);
-    if ((log.checkpointedStartOffset ?? -1) >= logStartOffset) return;
-    // The checkpoint does not list an untiered log that starts with its first segment. Its epochs say where it starts.
-    if (!log.config.remoteStorageEnable && log.logStartOffset === log.segments.first!.baseOffset)
-      return log.persistBesideSegments();
+    if ((await Promise.all([this.writeStart(), !inFolder || log.manifest.recordStart()])).every(Boolean))
+      return;
     throw new KafkaError(
       Errors.KAFKA_STORAGE_ERROR,
       `the log start offset of ${log.directory} cannot be written`,
     );
+  }
+
+  /**
+   * As {@link persistLogStartOffset}, but waits for room on a full disk, which soon deletes the segments below the
+   * start. It also resolves if `isWanted` turns false meanwhile.
+   */
+  async saveLogStartOffset(isWanted: () => boolean, inFolder = false): Promise<void> {
+    const { log } = this;
+    // One checkpoint serves all logs whose starts move in this call stack.
+    await Promise.resolve();
+    await log.untilStored(async () => {
+      if (!isWanted()) return true;
+      const isSaved = this.savedStartOffset >= log.logStartOffset || this.writeStart();
+      return (await Promise.all([isSaved, !inFolder || log.manifest.recordStart()])).every(Boolean);
+    });
+    log.checkOnline();
+  }
+
+  /** Resolves with whether the start is on disk. It is not if the disk is full or has failed, or the log is closed. */
+  private async writeStart(): Promise<boolean> {
+    const { log, truncations } = this;
+    const { environment, logStartOffset } = log;
+    try {
+      // Without a tier, no log starts below its first segment. That needs no room on the disk.
+      if (!environment.hasTier && logStartOffset === log.segments.first?.baseOffset) await log.syncNames();
+      else if (log.checkpointedStartOffset !== logStartOffset) {
+        if (!(await environment.writeLogStartOffsets?.(log.dir.path))) return false;
+        // The checkpoint omits an untiered log that starts with its first segment. Its epochs then show the start.
+        if (environment.hasTier && log.checkpointedStartOffset === undefined) await log.persistEpochs();
+      }
+    } catch (error) {
+      if (!log.isClosed) log.dir.roomError(error);
+      return false;
+    }
+    if (log.isClosed || log.isOffline) return false;
+    if (this.truncations === truncations)
+      this.savedStartOffset = max64(this.savedStartOffset, logStartOffset);
+    return true;
   }
 
   /** Deletes the segments below the base offset `upTo`, which are in the tier. Returns their number. */

@@ -29,20 +29,16 @@ export type LogCompleteness = Pick<
   'isHighWatermarkExact' | 'lacksCommittedRecords' | 'hasLostTopicId' | 'lossEpochs' | 'noteLoss'
 >;
 
-/** The log start offset: the cause of its last move, and its checkpoint. */
-export type LogStart = Pick<LogCutter, 'startMove' | 'persistLogStartOffset' | 'forgetRemovedSegments'>;
+/** The log start offset: the cause of its last move, and how much of it is on disk. */
+export type LogStart = Pick<
+  LogCutter,
+  'startMove' | 'savedStartOffset' | 'persistLogStartOffset' | 'saveLogStartOffset' | 'forgetRemovedSegments'
+>;
 
 /** The facts in the partition's manifest. */
 export type RecordedFacts = Pick<
   LogManifest,
-  | 'hasGaps'
-  | 'mayHaveGaps'
-  | 'isOwed'
-  | 'learnedUpTo'
-  | 'hasLostEpochsOf'
-  | 'mayHideEpochStart'
-  | 'recordStart'
-  | 'write'
+  'hasGaps' | 'mayHaveGaps' | 'isOwed' | 'learnedUpTo' | 'hasLostEpochsOf' | 'mayHideEpochStart' | 'write'
 >;
 
 /** The work of `healing/` on the files of a log. */

@@ -218,7 +218,6 @@ export class ReplicaManager {
           config().long('healing.replacement.bytes.per.second'),
         ),
       }),
-      persistLogStartOffsets: logDirs => logManager.checkpointStartOffsets(logDirs),
       traffic: this.traffic,
       healing: logManager.environment.healing,
       replacements: logManager.replacements,
@@ -515,7 +514,6 @@ export class ReplicaManager {
       turns: this.runtime.turns.answers,
       timeoutMs,
       partition: (topicPartition: TopicPartition) => this.partitionOrThrow(topicPartition),
-      persist: (logDirs: ReadonlySet<string>) => this.logManager.checkpointStartOffsets(logDirs),
     };
     new DelayedDeleteRecords(entries, options, onComplete);
   }

@@ -62,6 +62,8 @@ export function reopenSuccessor(
   });
   const log = new UnifiedLog(environment, state, loaded);
   log.completeness.lossEpochs = current.completeness.lossEpochs;
+  // The checkpoint of the new place may not have the start yet.
+  log.start.savedStartOffset = min64(log.logStartOffset, log.segments.first!.baseOffset);
   return log;
 }
 

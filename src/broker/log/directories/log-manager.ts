@@ -672,10 +672,7 @@ export class LogManager {
     await this.directories.checkpoint('writeHighWatermarks');
   }
 
-  /**
-   * Writes the log start offsets of `logDirs` now. When it resolves, DeleteRecords may be answered: the offsets survive
-   * a crash.
-   */
+  /** Writes the log start offsets of `logDirs` now. A full disk leaves them to the next periodic checkpoint. */
   async checkpointStartOffsets(logDirs: ReadonlySet<string>): Promise<void> {
     await this.directories.checkpoint('writeLogStartOffsets', logDirs);
   }

@@ -144,9 +144,10 @@ export class LogManifest {
   }
 
   /** Stores the log start offset in the partition's folder, because its checkpoint stays behind if the folder moves. */
-  recordStart(): Promise<boolean> {
-    this.startOffset = this.log.logStartOffset;
-    return this.write();
+  async recordStart(): Promise<boolean> {
+    const { logStartOffset, segments } = this.log;
+    this.startOffset = logStartOffset;
+    return logStartOffset <= (segments.first?.baseOffset ?? 0) || this.write();
   }
 
   /** Call it before a truncation. New records must not be written at `offset` until the result has resolved. */

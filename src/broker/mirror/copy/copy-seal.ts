@@ -8,7 +8,6 @@ import { installBatches, openTransactionsOf } from '../../replication/append/ins
 import type { Partition } from '../../replication/partition/partition.ts';
 import type { MirrorBroker } from '../shared/mirror-broker.ts';
 import { reasonOf } from '../shared/notes.ts';
-import { saveStart } from './copy-start.ts';
 
 const FLUSHES_AT_ONCE = 64;
 
@@ -19,7 +18,7 @@ export class SealFlushes {
   flush(log: UnifiedLog): Promise<void> {
     const slots = this.slots.get(log.logDirectory) ?? new Slots(FLUSHES_AT_ONCE);
     this.slots.set(log.logDirectory, slots);
-    return slots.run(() => log.flush().then(() => saveStart(log)));
+    return slots.run(() => log.flush().then(() => log.start.persistLogStartOffset(true)));
   }
 }
 

@@ -25,7 +25,6 @@ import {
   type Offsets,
 } from './copy-rules.ts';
 import { CopySeal, type SealFlushes } from './copy-seal.ts';
-import { saveStart } from './copy-start.ts';
 import { compareBatches, lastGapEnd, runsToInstall } from './source-batches.ts';
 
 const RETRY = new Backoff(100, 5_000);
@@ -374,8 +373,10 @@ export class PartitionCopy {
     const committed = installBatches(runtime.timers, this.partition, { fromOffset, logStartOffset, records })
       .catch(error => this.failLink(link, error))
       .then(() => {
+        // After a crash the source may be gone, and nothing would delete its deleted records again.
         // A slow disk must not hold up the other partitions of the fetch. The seal saves the start again.
-        if (log.logStartOffset > before) saveStart(log).catch(error => reasonOf(error, logger));
+        if (log.logStartOffset > before)
+          log.start.persistLogStartOffset(true).catch(error => reasonOf(error, logger));
       });
     this.commits.push(committed);
     return committed;

@@ -40,12 +40,7 @@ export class FetcherPartition {
   hasAppended = false;
   /** The log was started after a remote segment in this epoch. */
   hasStartedFromTier = false;
-  /**
-   * The checkpointed log start offset; `undefined` if the checkpoint is current. The leader relies on the log start
-   * offset in a fetch, even after this process crashes.
-   */
-  savedStartOffset: Offset | undefined;
-  /** The log start offset in the latest request that has listed this partition, or a later one that is saved. */
+  /** The log start offset in the latest request that has listed this partition. */
   toldStartOffset: Offset = -1;
   /** How often the leader has reported divergence for records that it sent itself in this epoch. */
   contradictions = 0;
@@ -76,9 +71,9 @@ export class FetcherPartition {
    * The log start offset that the leader may rely on. A replacement does not survive a crash, so its start does not
    * count.
    */
-  get durableStartOffset(): Offset {
-    if (this.isReplacement) return this.partition.anyLog().logStartOffset;
-    return this.savedStartOffset ?? this.log.logStartOffset;
+  get savedStartOffset(): Offset {
+    const log = this.isReplacement ? this.partition.log : this.log;
+    return log?.start.savedStartOffset ?? -1;
   }
 
   get isEmpty(): boolean {
@@ -127,8 +122,8 @@ export class FetcherPartition {
     invariant(!isLeader && leaderEpoch === this.leaderEpoch, 'R2', 'a replica follows an earlier leader');
   }
 
-  /** Applies the leader's high watermark and log start offset. Returns whether the local log start offset moved. */
-  onLeaderOffsets(leader: FetchedPartition): boolean {
+  /** Applies the leader's high watermark and log start offset. */
+  onLeaderOffsets(leader: FetchedPartition): void {
     const { log } = this;
     const { highWatermark } = leader;
     this.lag = Math.max(0, diff64(highWatermark, log.logEndOffset));
@@ -136,7 +131,7 @@ export class FetcherPartition {
     if (this.isUnclean) log.updateHighWatermark(max64(committed, log.logStartOffset));
     else if (committed > log.highWatermark) log.maybeIncrementHighWatermark(committed);
     const start = min64(leader.logStartOffset, log.highWatermark);
-    return log.maybeIncrementLogStartOffset(start, 'the log start of the leader');
+    log.maybeIncrementLogStartOffset(start, 'the log start of the leader');
   }
 
   /**

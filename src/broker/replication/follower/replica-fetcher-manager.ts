@@ -22,8 +22,6 @@ export interface ReplicaFetcherManagerOptions {
   readonly leaderEndPoint: (leaderId: number, fetcherId: number) => LeaderEndPoint;
   /** Shared by all fetchers. */
   readonly throttle: FollowerThrottle;
-  /** Checkpoints the log start offsets of these log directories, so that they survive a process crash. */
-  readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => Promise<void>;
   /** The traffic counters for all topics together. */
   readonly traffic: TopicTraffic;
   readonly replacements: ReplacementLogs;

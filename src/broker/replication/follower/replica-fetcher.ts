@@ -1,7 +1,6 @@
 import { Backoff } from '../../../common/base/backoff.ts';
 import type { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
-import { groupBy } from '../../../common/base/collections/lists.ts';
-import { type BrokerEpoch, min64, type Offset } from '../../../common/base/int64.ts';
+import { type BrokerEpoch, min64 } from '../../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
@@ -28,8 +27,6 @@ export interface ReplicaFetcherOptions {
   readonly config: () => KafkaConfig;
   readonly resyncs: ReplicaResyncs;
   readonly throttle: FollowerThrottle;
-  /** Checkpoints the log start offsets of these log directories, so that they survive a process crash. */
-  readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => Promise<void>;
   /** The traffic counters for all topics together. */
   readonly traffic: TopicTraffic;
 }
@@ -87,12 +84,8 @@ export class ReplicaFetcher {
   private readonly timers = new Map<FetcherPartition, Timer>();
   /** The timers of fetches that wait for a disk. */
   private readonly diskTimers = new Set<Timer>();
-  /** Partitions with a new log start offset and no checkpoint write in progress for it. */
-  private readonly unsavedStarts = new Set<FetcherPartition>();
-  /** Partitions without space that have moved their start. When it is saved, they are fetched once to report it. */
-  private readonly freedSpace = new Set<FetcherPartition>();
-  /** The number of checkpoint writes in progress, and the time at which the last one began. */
-  private saves = 0;
+  /** The partitions that wait until their log has saved its start, and the time at which the last wait began. */
+  private readonly saving = new Set<FetcherPartition>();
   private savingSinceMs = 0;
   private backoffTimer: Timer | undefined;
   private failures = 0;
@@ -215,15 +208,10 @@ export class ReplicaFetcher {
     if (this.isBusy || this.closed || this.backoffTimer !== undefined) return;
     if (this.space.isDue) {
       this.isBusy = true;
-      const onMoved = (state: FetcherPartition, before: Offset): void => {
-        this.saveStartLater(state, before);
-        this.freedSpace.add(state);
-      };
-      void this.space.run(this.partitions.values(), onMoved).then(() => this.next());
+      void this.space.run(this.partitions.values(), state => this.reportStart(state)).then(() => this.next());
       return;
     }
     this.leaveOutEmptied();
-    if (this.unsavedStarts.size > 0) this.saveStarts();
     if (this.fetching === 0) return;
     const inVersion = this.nextRequest();
     this.fetchCount++;
@@ -252,42 +240,29 @@ export class ReplicaFetcher {
     }
   }
 
-  /** Until the next checkpoint, the leader is told `saved` as the log start offset. */
-  private saveStartLater(state: FetcherPartition, saved: Offset): void {
-    state.savedStartOffset ??= saved;
-    this.unsavedStarts.add(state);
-  }
-
   /**
-   * Checkpoints the log start offsets of each log directory. Fetches go on meanwhile, because producers wait for them.
-   * A DeleteRecords request may wait for the new offsets, so for a moment the leader is asked to answer soon.
+   * Tells the leader the log start offset when the log has saved it. Fetches go on meanwhile, because producers wait
+   * for them. A DeleteRecords request may wait for the new offset, so for a moment the leader is asked to answer soon.
    */
-  private saveStarts(): void {
-    for (const [logDir, states] of groupBy(this.unsavedStarts, state => state.log.logDirectory)) {
-      const starts = states.map(state => [state, state.log.logStartOffset] as const);
-      this.saves++;
-      void this.options.persistLogStartOffsets(new Set([logDir])).then(() => {
-        this.saves--;
-        for (const [state, offset] of starts) {
-          state.savedStartOffset = state.log.logStartOffset === offset ? undefined : offset;
-          // The start has moved meanwhile. If retention has moved it, nothing else asks for the next checkpoint.
-          if (state.savedStartOffset !== undefined && state.status !== 'removed')
-            this.unsavedStarts.add(state);
-          // The next request tells it. The answer to an earlier one must not cause another checkpoint.
-          state.toldStartOffset = offset;
-          if (this.freedSpace.delete(state)) this.resume(state);
-          if (state.status === 'fetching') this.changed.add(state);
-        }
-        this.schedule();
-      });
-    }
-    this.unsavedStarts.clear();
+  private reportStart(state: FetcherPartition): void {
+    if (this.saving.has(state) || state.isReplacement) return;
+    this.saving.add(state);
     this.savingSinceMs = this.runtime.clock.monotonicMs();
+    const { log } = state;
+    const isWanted = (): boolean => state.status !== 'removed';
+    const onSaved = (): void => {
+      this.saving.delete(state);
+      if (isWanted() && state.savedStartOffset < log.logStartOffset) this.reportStart(state);
+      if (state.status === 'fetching') this.changed.add(state);
+    };
+    // After a failure the log is closed or offline, and is no longer fetched.
+    log.start.saveLogStartOffset(isWanted).then(onSaved, () => this.saving.delete(state));
   }
 
   private get maxWaitMs(): number {
     const waitMs = this.options.config().int('replica.fetch.wait.max.ms');
-    const isSaving = this.saves > 0 && this.runtime.clock.monotonicMs() - this.savingSinceMs < SLOW_DISK_MS;
+    const isSaving =
+      this.saving.size > 0 && this.runtime.clock.monotonicMs() - this.savingSinceMs < SLOW_DISK_MS;
     return isSaving ? Math.min(waitMs, SAVING_WAIT_MS) : waitMs;
   }
 
@@ -308,7 +283,7 @@ export class ReplicaFetcher {
         continue;
       }
       state.isRequested = true;
-      state.toldStartOffset = state.durableStartOffset;
+      state.toldStartOffset = state.savedStartOffset;
       const { topic } = state.partition.topicPartition;
       const { topicId } = state.partition;
       let last = topics.at(-1);
@@ -524,29 +499,17 @@ export class ReplicaFetcher {
       this.takeOffsets(state, fetched);
       log.disk.checkSpace();
     }
-    const { baseOffset: before } = log.segments.first!;
     const info = log.appendAsFollower(records, fetched.highWatermark);
-    // An empty log has taken a batch that begins below its start. From now on only the checkpoint keeps that start.
-    const { baseOffset } = log.segments.first!;
-    if (baseOffset < before) this.saveStartLater(state, baseOffset);
     const onEnd = this.awaitDisk(round, state, () => this.onAppended(state, fetched, records.length));
     log.writes.writeStaged();
     info.onWritten(onEnd);
   }
 
   private takeOffsets(state: FetcherPartition, fetched: FetchedPartition): void {
-    if (state.isReplacement) {
-      state.onLeaderOffsets(fetched);
-      return;
-    }
-    const { logStartOffset: before } = state.log;
-    // Retention, or switching the tier off, may have moved the start here first. Deletions wait for the news.
-    const isUntold =
-      state.savedStartOffset === undefined && state.toldStartOffset < min64(before, fetched.logStartOffset);
-    if (!state.onLeaderOffsets(fetched) && !isUntold) return;
-    this.saveStartLater(state, isUntold ? state.toldStartOffset : before);
-    // A DeleteRecords request on the leader may be waiting for our new log start offset.
-    this.changed.add(state);
+    state.onLeaderOffsets(fetched);
+    // Retention may have moved the start here first. A truncation may have lowered the saved one.
+    const known = min64(state.toldStartOffset, state.savedStartOffset);
+    if (known < min64(state.log.logStartOffset, fetched.logStartOffset)) this.reportStart(state);
   }
 
   private onAppended(state: FetcherPartition, fetched: FetchedPartition, bytes: number): void {
@@ -643,7 +606,6 @@ export class ReplicaFetcher {
     if (state.status !== 'waiting') return;
     this.timers.get(state)?.cancel();
     this.timers.delete(state);
-    this.freedSpace.delete(state);
     state.status = 'fetching';
     this.fetching++;
     this.forgotten.delete(keyOf(state));

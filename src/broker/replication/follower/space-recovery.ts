@@ -1,4 +1,3 @@
-import type { Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
@@ -25,9 +24,9 @@ export class SpaceRecovery {
     this.logger = logger;
   }
 
-  /** Whether a paused follower must go on waiting. `nowMs` is monotonic. */
-  mustWait({ log }: FetcherPartition, nowMs: number): boolean {
-    if (!lacksRoom(log)) return false;
+  /** Whether a paused follower must go on waiting. It fetches once to report a new start. `nowMs` is monotonic. */
+  mustWait({ log, toldStartOffset, savedStartOffset }: FetcherPartition, nowMs: number): boolean {
+    if (!lacksRoom(log) || toldStartOffset < savedStartOffset) return false;
     if (nowMs - this.askedMs >= LOG_START_PERIOD_MS) {
       this.askedMs = nowMs;
       this.isDue = true;
@@ -35,19 +34,15 @@ export class SpaceRecovery {
     return true;
   }
 
-  /** `onMoved` gets each follower whose log start offset has moved, and its former one. Never rejects. */
-  async run(
-    all: Iterable<FetcherPartition>,
-    onMoved: (state: FetcherPartition, before: Offset) => void,
-  ): Promise<void> {
+  /** `onMoved` gets each follower whose log start offset has moved. Never rejects. */
+  async run(all: Iterable<FetcherPartition>, onMoved: (state: FetcherPartition) => void): Promise<void> {
     this.isDue = false;
     const states = [...all].filter(each => each.status === 'waiting' && lacksRoom(each.log));
     try {
       const starts = await this.leader.list(states, ListOffsetsTimestamp.EARLIEST);
       for (const [state, start] of starts) {
         if (state.status !== 'waiting' || state.isTruncating || start instanceof KafkaError) continue;
-        const { logStartOffset: before } = state.log;
-        if (state.followLogStart(start.offset)) onMoved(state, before);
+        if (state.followLogStart(start.offset)) onMoved(state);
       }
     } catch (error) {
       // The offsets are requested again later.

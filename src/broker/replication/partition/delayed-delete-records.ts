@@ -29,8 +29,6 @@ export interface DeleteRecordsOptions {
   readonly timeoutMs: number;
   /** Throws UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER. */
   readonly partition: (topicPartition: TopicPartition) => Partition;
-  /** Checkpoints the log start offsets of these log directories. Once it resolves, they survive a process crash. */
-  readonly persist: (logDirs: ReadonlySet<string>) => Promise<void>;
 }
 
 /** The least time for the work on this broker. A request's timeout is meant for the other replicas, and may be 0. */
@@ -40,7 +38,7 @@ const LOCAL_WORK_MS = 5_000;
 type Deletions = Map<number, { partition: Partition; offset: Offset }>;
 
 /**
- * A DeleteRecords request (KIP-107). The local log start offsets advance first, and are checkpointed. The request then
+ * A DeleteRecords request (KIP-107). The local log start offsets advance first, and are saved. The request then
  * waits until every live replica has advanced its own. REQUEST_TIMED_OUT does not undo the deletion.
  */
 export class DelayedDeleteRecords {
@@ -50,7 +48,7 @@ export class DelayedDeleteRecords {
   /** The timeout handlers of the entries without a result, by entry index. */
   private readonly cancels = new Map<number, () => void>();
   private readonly timers: readonly Timer[];
-  /** The running checkpoints and searches that the answer waits for even after the timeout. */
+  /** The running saves and searches that the answer waits for even after the timeout. */
   private localWork = 0;
   private isDue = false;
   private isAnswered = false;
@@ -101,15 +99,9 @@ export class DelayedDeleteRecords {
     void this.delete(atOnce);
   }
 
-  /**
-   * Checkpoints before the response: records reported as deleted must not reappear after a crash (S6). A replica that
-   * is alone in its ISR cannot learn its start from another one, so its manifest gets it too.
-   */
   private async delete(wanted: Deletions): Promise<void> {
     const { turns } = this.options;
-    const logDirs = new Set<string>();
     const deleted: Deletions = new Map();
-    const manifests: unknown[] = [];
     const isOver = turns.begin();
     this.localWork++;
     for (const [index, { partition, offset }] of wanted) {
@@ -117,27 +109,39 @@ export class DelayedDeleteRecords {
       // After the answer nothing is deleted: the offset -1 would take records that came or became due since.
       if (!this.cancels.has(index)) continue;
       try {
-        const start = partition.deleteRecordsOnLeader(offset);
-        const log = partition.leaderLog();
-        logDirs.add(log.logDirectory);
-        if (partition.partitionState.isr.length === 1) manifests.push(log.manifest.recordStart());
-        deleted.set(index, { partition, offset: start });
+        deleted.set(index, { partition, offset: partition.deleteRecordsOnLeader(offset) });
       } catch (error) {
         partition.log?.stopIfBroken(error);
         this.fail(index, error);
-        this.cancels.delete(index);
       }
     }
-    if (deleted.size > 0) await Promise.all([this.options.persist(logDirs), ...manifests]);
+    for (const [index, { partition, offset }] of deleted) {
+      if (isOver()) await turns.next();
+      void this.save(index, partition, offset);
+    }
     this.localWork--;
-    if (this.isAnswered) return;
-    for (const [index, { partition, offset }] of deleted) this.wait(index, partition, offset);
+    this.answerIfDone();
+  }
+
+  /** Records that are reported as deleted must not reappear after a crash (S6). */
+  private async save(index: number, partition: Partition, offset: Offset): Promise<void> {
+    this.localWork++;
+    try {
+      const isAlone = partition.partitionState.isr.length === 1;
+      await partition.leaderLog().start.saveLogStartOffset(() => !this.isAnswered, isAlone);
+      if (!this.isAnswered) this.wait(index, partition, offset);
+    } catch (error) {
+      this.fail(index, error);
+    }
+    this.localWork--;
     this.answerIfDone();
   }
 
   private onTimeout(index: number, partition: Partition): void {
     const result = this.results[index]!;
     try {
+      const log = partition.leaderLog();
+      if (log.disk.hasNoRoom && log.start.savedStartOffset < log.logStartOffset) log.disk.checkSpace();
       result.lowWatermark = partition.lowWatermark;
       result.errorCode = Errors.REQUEST_TIMED_OUT;
     } catch (error) {
@@ -158,33 +162,31 @@ export class DelayedDeleteRecords {
   private wait(index: number, partition: Partition, offset: Offset): void {
     const result = this.results[index]!;
     this.cancels.delete(index);
-    try {
-      result.lowWatermark = partition.lowWatermark;
-      if (result.lowWatermark >= offset) return;
-      const cancel = partition.awaitLowWatermark(offset, (error, lowWatermark) => {
-        if (error === undefined) result.lowWatermark = lowWatermark;
-        else this.fail(index, error);
-        this.cancels.delete(index);
-        this.answerIfDone();
-      });
-      this.cancels.set(index, () => {
-        cancel();
-        result.errorCode = Errors.REQUEST_TIMED_OUT;
-      });
-    } catch (error) {
-      this.fail(index, error);
-    }
+    result.lowWatermark = partition.lowWatermark;
+    if (result.lowWatermark >= offset) return;
+    const cancel = partition.awaitLowWatermark(offset, (error, lowWatermark) => {
+      if (error === undefined) result.lowWatermark = lowWatermark;
+      else this.fail(index, error);
+      this.cancels.delete(index);
+      this.answerIfDone();
+    });
+    this.cancels.set(index, () => {
+      cancel();
+      result.errorCode = Errors.REQUEST_TIMED_OUT;
+    });
   }
 
   private fail(index: number, error: unknown): void {
     this.results[index] = { errorCode: errorCodeOf(error), lowWatermark: -1 };
+    this.cancels.delete(index);
   }
 
   private answerIfDone(): void {
+    if (this.isAnswered) return;
     if (this.cancels.size === 0 || (this.isDue && this.localWork === 0)) this.answer();
   }
 
-  /** The entries without a result get REQUEST_TIMED_OUT. */
+  /** The entries without a result get REQUEST_TIMED_OUT, or KAFKA_STORAGE_ERROR if the disk is too full. */
   private answer(): void {
     this.isAnswered = true;
     for (const timer of this.timers) timer.cancel();

@@ -147,11 +147,11 @@ export class Partition implements LogOffsetsListener {
   }
 
   /**
-   * The smallest log start offset of the replicas on live brokers, without unhealthy ones outside the ISR; -1 while one
+   * The smallest saved log start of the replicas on live brokers, without unhealthy ones outside the ISR; -1 while one
    * is not known. A returning replica advances its own before it rejoins the ISR. Throws what {@link leaderLog} throws.
    */
   get lowWatermark(): Offset {
-    let low = this.leaderLog().logStartOffset;
+    let low = this.leaderLog().start.savedStartOffset;
     for (const replica of this.replicas.values()) {
       const isLive = this.context.cluster().broker(replica.brokerId)?.fenced === false;
       if (isLive && !this.isr.isSickOutside(replica.brokerId)) low = min64(low, replica.logStartOffset);
@@ -480,7 +480,6 @@ export class Partition implements LogOffsetsListener {
 
   onLogStartOffsetIncremented(): void {
     this.waits.onLogStart();
-    this.checkLowWatermark();
   }
 
   private checkLowWatermark(): void {

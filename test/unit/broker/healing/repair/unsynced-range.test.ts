@@ -213,7 +213,7 @@ test('a truncation below the log start in the manifest lowers it', async () => {
   const before = await Replica.open();
   before.append(BATCHES);
   before.log.maybeIncrementLogStartOffset(6, 'DeleteRecords');
-  await before.until(before.log.manifest.recordStart());
+  await before.until(before.log.checkpoints.manifest.recordStart());
   const own = await before.restart('kill');
   expect(own.log.logStartOffset).toBe(6);
   own.log.truncateFullyAndStartAt(2);

@@ -40,12 +40,13 @@ async function clusterOf(
 }
 
 function delayCheckpoints(cluster: TestCluster, brokerId: number, delayMs: () => number): void {
-  const { logManager } = cluster.broker(brokerId);
-  const checkpoint = logManager.checkpointStartOffsets.bind(logManager);
-  logManager.checkpointStartOffsets = async logDirs => {
+  const { environment } = cluster.broker(brokerId).logManager;
+  const checkpoint = environment.writeLogStartOffsets!;
+  const writeLogStartOffsets: typeof checkpoint = async logDir => {
     await sleep(cluster.clock.timers, delayMs());
-    await checkpoint(logDirs);
+    return checkpoint(logDir);
   };
+  Object.assign(environment, { writeLogStartOffsets });
 }
 
 describe('DeleteRecords', () => {
@@ -313,5 +314,79 @@ describe('DeleteRecords', () => {
     const bytes = Buffer.concat(await Promise.all(begun.slices.map(slice => slice.load())));
     expect(bytes.length).toBe(begun.sizeInBytes);
     expect(() => log.read(5, 1_000_000, 'highWatermark', true)).toThrow('not within 6 to 6');
+  });
+});
+
+describe('DeleteRecords on a full disk', () => {
+  const MIB = 1024 * 1024;
+
+  /** Each segment has three records. */
+  async function filled(replicas: number[], full: number[]) {
+    const cluster = await clusterOf(replicas, 0, { logConfig: { segmentBytes: 2 * MIB } });
+    for (let i = 0; i < 8; i++) cluster.broker(1).append(batch(1, 0.6 * MIB));
+    await cluster.run(1_000);
+    for (const { disk } of full.map(id => cluster.broker(id))) disk.capacityBytes = disk.usedBytes;
+    return cluster;
+  }
+
+  const PLACES = [
+    { replicas: [1], full: [1] },
+    { replicas: [1, 2], full: [1] },
+    { replicas: [1, 2], full: [2] },
+    { replicas: [1, 2], full: [1, 2] },
+  ];
+
+  it.each(PLACES.flatMap(place => [4, 6, 8].map(offset => ({ ...place, offset }))))(
+    'frees segments, and survives a power failure (S6): replicas $replicas, full $full, offset $offset',
+    async ({ replicas, full, offset }) => {
+      const cluster = await filled(replicas, full);
+      const outcome = deleteRecords(cluster.broker(1), offset);
+      for (let ms = 0; outcome.result === undefined && ms < 20_000; ms += 100) await cluster.clock.pass(100);
+      expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: offset });
+      for (const id of full) expect(cluster.broker(id).log.segments.first!.baseOffset).toBeGreaterThan(0);
+      for (const id of replicas) await cluster.broker(id).crash('lose');
+      for (const id of replicas) {
+        await cluster.broker(id).start();
+        expect(cluster.broker(id).logManager.getLog({ topic: TOPIC, partition: 0 })!.logStartOffset).toBe(
+          offset,
+        );
+      }
+    },
+  );
+
+  it.each(PLACES)(
+    'fails while no segment can go, and succeeds when there is room: replicas $replicas, full $full',
+    async ({ replicas, full }) => {
+      const cluster = await filled(replicas, full);
+      const outcome = deleteRecords(cluster.broker(1), 2, { timeoutMs: 10_000 });
+      await cluster.run(11_000);
+      expect(outcome.result).toEqual(
+        full.includes(1)
+          ? { errorCode: Errors.KAFKA_STORAGE_ERROR, lowWatermark: -1 }
+          : { errorCode: Errors.REQUEST_TIMED_OUT, lowWatermark: 0 },
+      );
+      const again = deleteRecords(cluster.broker(1), 2);
+      await cluster.run(2_000);
+      expect(again.result).toBeUndefined();
+      for (const id of full) cluster.broker(id).disk.capacityBytes = Number.POSITIVE_INFINITY;
+      await cluster.run(3_000);
+      expect(again.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 2 });
+      for (const id of replicas)
+        expect(checkpointEntries(cluster.broker(id).disk.contentOf(START_OFFSETS))).toEqual([`${TOPIC} 0 2`]);
+    },
+  );
+
+  it('needs no checkpoint for a start that the first segment shows', async () => {
+    const cluster = await filled([1, 2], []);
+    let checkpoints = 0;
+    for (const id of [2, 1]) {
+      delayCheckpoints(cluster, id, () => checkpoints++);
+      const { log } = cluster.broker(id);
+      log.updateConfig({ ...log.config, retentionBytes: MIB });
+      expect(log.deleteOldSegments()).toBe(2);
+    }
+    const outcome = deleteRecords(cluster.broker(1), 6);
+    await cluster.run(1_000);
+    expect([outcome.result, checkpoints]).toEqual([{ errorCode: Errors.NONE, lowWatermark: 6 }, 0]);
   });
 });
