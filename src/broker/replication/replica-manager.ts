@@ -24,7 +24,6 @@ import { AcknowledgementGuard } from './append/acknowledgement-guard.ts';
 import { type AppendCallback, DelayedProduce, type ProduceCallbacks } from './append/delayed-produce.ts';
 import { CONSUMER, type FetchParams } from './fetch/fetch-params.ts';
 import { CorruptionPatience } from './fetch/corruption-patience.ts';
-import { FollowerPace } from './fetch/follower-pace.ts';
 import { FetchReader } from './fetch/fetch-reader.ts';
 import { type FetchContext, FetchSessions } from './fetch/fetch-session.ts';
 import type { TargetRead } from './fetch/fetch-target.ts';
@@ -99,7 +98,6 @@ export class ReplicaManager {
   private readonly alterPartitions: AlterPartitionManager;
   private readonly partitionContext: PartitionContext;
   private readonly reader: FetchReader;
-  private readonly followerPace: FollowerPace;
   private readonly corruptionPatience: CorruptionPatience;
   private readonly transactionalAppends: TransactionalAppends;
   private readonly guard: AcknowledgementGuard | undefined;
@@ -188,7 +186,6 @@ export class ReplicaManager {
       samples: config().int('replication.quota.window.num'),
       sampleMs: config().int('replication.quota.window.size.seconds') * 1_000,
     };
-    this.followerPace = new FollowerPace(runtime);
     this.reader = new FetchReader(runtime, logger, {
       brokerId,
       partition: topicPartition => this.partitionOrThrow(topicPartition),
@@ -408,7 +405,6 @@ export class ReplicaManager {
         throw new KafkaError(Errors.INVALID_RECORD, 'the request holds no record batch for this partition');
       }
       const partition = verified ?? this.partitionOrThrow(topicPartition);
-      this.followerPace.noteWrite(records);
       const info = partition.appendAsLeader(
         records,
         acks,
@@ -533,7 +529,6 @@ export class ReplicaManager {
       read: targets => this.reader.readAll(params, context, targets),
       load: (read, isOver) => this.reader.load(params, context, read, isOver),
       tierWaitMs: () => this.options.config().int('remote.fetch.max.wait.ms'),
-      followerPace: this.followerPace,
     };
     const fetch = new DelayedFetch(this.runtime, context, params, steps, reads => {
       this.reader.recordSent(params, reads);

@@ -2,7 +2,6 @@ import { SMALL_RESPONSE_BYTES } from '../../../common/runtime/response-budget.ts
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import { CONSUMER, type FetchParams } from './fetch-params.ts';
 import type { FetchContext } from './fetch-session.ts';
-import { type FollowerPace, UNPACED_BYTES } from './follower-pace.ts';
 import { type FetchTarget, releaseRead, type TargetRead } from './fetch-target.ts';
 
 /** A full fetch of more partitions queues with the long answers, so that other fetches do not wait behind it. */
@@ -33,7 +32,6 @@ export interface FetchSteps {
   load(read: FetchRead, isOver: () => boolean): Promise<FetchRead>;
   /** `remote.fetch.max.wait.ms` */
   tierWaitMs(): number;
-  readonly followerPace: FollowerPace;
 }
 
 /**
@@ -78,11 +76,7 @@ export class DelayedFetch {
 
   /** Answers at once, or begins to wait. */
   start(): void {
-    const read = this.steps.read();
-    if (this.isPaced(read)) {
-      this.pass(read);
-      this.lookSoon();
-    } else this.take(read);
+    this.look();
     if (this.isDone) return;
     const { maxWaitMs, ignoresHighWatermark } = this.params;
     this.timer = this.runtime.timers.after(Math.max(0, maxWaitMs), () => this.expire());
@@ -97,10 +91,10 @@ export class DelayedFetch {
     this.isScheduled = true;
     const look = (): void => {
       this.isScheduled = false;
-      if (!this.isDone && !this.isLoading && this.mayBeDue()) this.take(this.steps.read());
+      if (!this.isDone && !this.isLoading && this.mayBeDue()) this.look();
     };
-    const { turns } = this.runtime;
-    if (this.params.replicaId !== CONSUMER) this.steps.followerPace.wait(look);
+    const { timers, turns } = this.runtime;
+    if (this.params.replicaId !== CONSUMER) timers.soon(look);
     else (this.isWide ? turns.answers : turns.fetches).wait(look);
   };
 
@@ -112,13 +106,8 @@ export class DelayedFetch {
     return this.isDue(read) && (read.mustAnswer || !this.waitsForMemory(read));
   }
 
-  /** Whether the first read of a follower's fetch is so small that it waits for the {@link FollowerPace}. */
-  private isPaced({ sizeInBytes, mustAnswer, isCold }: FetchRead): boolean {
-    if (this.params.replicaId === CONSUMER || this.isExpired || mustAnswer || isCold) return false;
-    return sizeInBytes > 0 && sizeInBytes < UNPACED_BYTES && this.steps.followerPace.isHolding;
-  }
-
-  private take(read: FetchRead): void {
+  private look(): void {
+    const read = this.steps.read();
     if (!this.isDue(read)) this.pass(read);
     else if (this.waitsForMemory(read)) {
       this.pass(read);

@@ -98,14 +98,6 @@ export function batch(count = 1, valueBytes = 10, options: RecordBatchOptions = 
   return builder.build();
 }
 
-/** A batch whose producer has collected records for `spanMs`. */
-export function lingeredBatch(spanMs = 5, valueBytes = 10): Buffer {
-  const builder = new RecordBatchBuilder({});
-  for (const timestamp of [1_700_000_000_000, 1_700_000_000_000 + spanMs])
-    builder.append({ timestamp, key: null, value: Buffer.alloc(valueBytes), headers: [] });
-  return builder.build();
-}
-
 /** As it is after it went over the wire, with every default in its place. */
 function overTheWire<M extends Message>(message: M, version: number, body: Input<M>): Infer<M> {
   const codec = codecOf(message, version);

@@ -3,7 +3,7 @@ import { add64, type Offset } from '../../../../src/common/base/int64.ts';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import type { PartitionAppendResult } from '../../../../src/broker/replication/append/delayed-produce.ts';
-import { batch, lingeredBatch, TestCluster } from './replication-fixture.ts';
+import { batch, TestCluster } from './replication-fixture.ts';
 import { seeds } from '../../../support/seed.ts';
 
 const BROKERS = [1, 2, 3];
@@ -40,8 +40,6 @@ class Chaos {
   private readonly broken = new Set<string>();
   /** The last high watermark of each replica in each of its lives. */
   private readonly highWatermarks = new Map<string, Offset>();
-  /** The machine is short of cores and the producer lingers, so leaders delay their answers to followers. */
-  private readonly isPaced: boolean;
   private size = 10;
   private pending: { state: { result?: PartitionAppendResult }; size: number }[] = [];
 
@@ -57,9 +55,6 @@ class Chaos {
       logger: this.logger,
       seed,
     });
-    this.isPaced = seed % 3 === 0;
-    const { clock } = this.cluster.clock;
-    if (this.isPaced) clock.coreWaitMs = () => clock.monotonicMs() / 4;
     this.cluster.reachable = id => !this.unreachable.has(id);
     this.cluster.isLinked = (from, to) => !this.broken.has(`${from}-${to}`);
   }
@@ -124,7 +119,7 @@ class Chaos {
     this.size++;
     const { size } = this;
     const acks = this.below(3) === 0 ? 1 : -1;
-    const state = broker.append(this.isPaced ? lingeredBatch(5, size) : batch(1 + this.below(3), size), acks);
+    const state = broker.append(batch(1 + this.below(3), size), acks);
     if (acks === -1) this.pending.push({ state, size });
   }
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { SMALL_RESPONSE_BYTES } from '../../../../../src/common/runtime/response-budget.ts';
 import { batch, TestCluster, TOPIC, TOPIC_ID } from '../replication-fixture.ts';
 
@@ -47,6 +48,21 @@ async function start(
   };
   return { cluster, broker, fill, fetch, budget: cluster.clock.memory.responses };
 }
+
+it('answers followers at once, whatever the timestamps of the records and the load of the cores', async () => {
+  const { cluster, broker } = await start(1, { replicas: [1, 2, 3], hasTailCache: true });
+  const { clock } = cluster.clock;
+  clock.coreWaitMs = () => clock.monotonicMs() / 2;
+  await cluster.run(2_000);
+  for (let ms = 0; ms < 300; ms++) {
+    const builder = new RecordBatchBuilder();
+    for (const timestamp of [ms, ms + 5]) builder.append({ timestamp, key: null, value: Buffer.alloc(10) });
+    const write = broker.append(builder.build());
+    await cluster.clock.settle();
+    expect(write.result).toMatchObject({ errorCode: 0 });
+    await cluster.clock.pass(1);
+  }
+});
 
 describe('fetch.min.bytes', () => {
   it('is waited for only in the newest segment', async () => {
