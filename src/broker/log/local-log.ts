@@ -55,7 +55,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   private flushing: Promise<void> | undefined;
   /** `partition.metadata` may not be on disk yet. */
   owesTopicIdSync: boolean;
-  /** The sync that the first append waits for has begun. */
+  /** The first append has asked for that sync. */
   private isSyncingTopicId = false;
   /** The number of {@link syncStart}s that are in progress or have failed. */
   private startSyncs = 0;
@@ -127,30 +127,21 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   /** Adds an append to the queue: one whose bytes the active segment has staged, or a duplicate of a pending one. */
   stage(append: PendingAppend): void {
     if (append.segment !== undefined) this.stagedEnd = append.endOffset;
-    if (this.owesTopicIdSync && !this.isSyncingTopicId) this.syncTopicIdFirst();
+    if (this.owesTopicIdSync && !this.isSyncingTopicId) this.syncTopicIdSoon();
     this.queue.stage(append);
   }
 
   /**
    * The page cache may write records at any time. If a power failure spared them and not the topic id, nothing could
-   * tell which topic they belong to, or that it was deleted. The file's name is older than that of any segment, and
-   * {@link syncNames} precedes their first fsync. A log that gets no records needs no sync.
+   * tell which topic they belong to. No append waits for this sync: {@link syncNames} precedes every fsync of records.
    */
-  private syncTopicIdFirst(): void {
-    if (this.environment.writer.mode === 'synchronous') {
-      this.dir.onDisk(() => this.syncNamesNow());
-      return;
-    }
+  private syncTopicIdSoon(): void {
     this.isSyncingTopicId = true;
     const sync = async (): Promise<void> => {
-      if (!this.closed) await this.syncTopicId();
+      if (this.owesTopicIdSync && !this.closed && !this.dir.isOffline) await this.syncTopicId();
     };
-    this.queue.pause(
-      this.dir.topicIdSyncs.run(sync).catch(error => {
-        // Ignore errors of a closed log: its directory may have been renamed or removed.
-        if (!this.closed) throw error;
-      }),
-    );
+    // Ignore errors of a closed log: its directory may have been renamed or removed.
+    this.dir.topicIdSyncs.run(sync).catch(error => this.closed || this.dir.roomError(error));
   }
 
   /** Starts to write the staged appends now, not at the end of the turn of the event loop. */

@@ -73,9 +73,6 @@ test('a log directory on ext4 that takes 20 KB/s holds up neither the event loop
   await Promise.all([admin, toFast!, toSlow!].map(client => client.connect()));
   await createTopicsWithLeaders(admin, [{ topic: TOPIC, numPartitions: PARTITIONS }]);
   await expect.poll(() => partitionsIn(slowDir).length).toBe(PARTITIONS / 2);
-  // A log's first append waits for the fsync of its topic id, which would take the whole time of the load.
-  const messages = partitionsIn(slowDir).map(partition => ({ partition, value: 'first' }));
-  await toSlow!.send({ topic: TOPIC, messages });
 
   device.throttle(BYTES_PER_SECOND);
   const loads: ReturnType<typeof produce>[] = [];
@@ -97,5 +94,5 @@ test('a log directory on ext4 that takes 20 KB/s holds up neither the event loop
   await reader.connect();
   const ends = await reader.fetchTopicOffsets(TOPIC);
   const slowEnds = ends.filter(({ partition }) => partitionsIn(slowDir).includes(partition));
-  expect(slowEnds.map(({ high }) => Number(high))).toEqual(Array(PARTITIONS / 2).fill(1 + slow!.records));
+  expect(slowEnds.map(({ high }) => Number(high))).toEqual(Array(PARTITIONS / 2).fill(slow!.records));
 });

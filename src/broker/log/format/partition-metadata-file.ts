@@ -21,9 +21,7 @@ export const PartitionMetadataFile = {
   },
 };
 
-/**
- * Writes `partition.metadata` without an fsync. It is synced before the first records of the log are written.
- */
+/** Writes `partition.metadata` without an fsync. It is synced before the first records of the log are. */
 export function writeTopicId(disk: Disk, directory: string, topicId: Uuid): void {
   const file = disk.openSync(`${directory}/${PARTITION_METADATA}`, 'write');
   try {

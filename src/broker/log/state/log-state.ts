@@ -56,8 +56,8 @@ export class LogState {
   readonly dir: LogDirectoryState;
   readonly topicPartition: TopicPartition;
   /**
-   * A power failure has destroyed `partition.metadata`, and some records are left. They may be those of an earlier
-   * topic with the same name. Only a release that wrote records before it had synced that file leaves such a log.
+   * A power failure has destroyed `partition.metadata` before any record was fsynced, and some records are left. They
+   * may be those of an earlier topic with the same name.
    */
   readonly hasLostTopicId: boolean;
   readonly segments: LogSegments;

@@ -21,7 +21,6 @@ import type { Runtime } from '../../../../src/common/runtime/runtime.ts';
 import { LOG_CONFIG } from '../log/log-fixture.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { brokerConfig } from '../../../support/broker-config.ts';
-import { localLogOf } from '../../../support/local-log-of.ts';
 import { MemoryDisk } from '../../../support/memory-disk.ts';
 
 const BROKER = 1;
@@ -134,9 +133,6 @@ describe('the replica manager', () => {
   ): { results?: PartitionAppendResult } {
     const outcome: { results?: PartitionAppendResult } = {};
     const entry = { topicPartition: { topic: name, partition }, records };
-    // The first append to a log would wait for the sync of its topic id.
-    const log = replicaManager.partition(name, partition)?.log;
-    if (log !== undefined) localLogOf(log).syncNamesNow();
     replicaManager.appendRecords([entry], acks, 1000, { origin: 'client' }, results => {
       outcome.results = results[0]!;
     });

@@ -23,7 +23,6 @@ async function filled(runtime = new ManualRuntime()) {
 
 /** All of `log` in `future`. */
 async function copy(log: UnifiedLog, future: UnifiedLog): Promise<void> {
-  localLogOf(future).syncNamesNow();
   while (future.logEndOffset < log.logEndOffset) {
     future.appendAsFollower(await bytesOf(log.read(future.logEndOffset, 1_000, 'logEnd', true)));
     future.writes.writeStaged();
@@ -103,7 +102,6 @@ describe('a log that moves to another log directory', () => {
       for (let i = 0; i < 60; i++)
         appendKeyed({ runtime, manager, log: to }, [[`k${i % 3}`, 'v'.repeat(100)]]);
     };
-    localLogOf(log).syncNamesNow();
     fill(log);
     manager.startCleanup();
     await runtime.pass(2_000);

@@ -27,7 +27,7 @@ describe('the topic id of a new log', () => {
     });
   });
 
-  it('is on disk before its first record is written, so no power failure spares only the record', async () => {
+  it('is on disk soon after its first record, so a later power failure does not spare only the record', async () => {
     const ids = new Set<unknown>();
     for (let seed = 0; seed < 128; seed++) {
       const { disk, reopen } = await logWithRecord('page-cache');
@@ -54,7 +54,24 @@ describe('the topic id of a new log', () => {
       log.appendAsLeader(batchOf(), 0);
       await runtime.settle();
     }
-    expect(operations.filter(each => each === sync || each === write)).toEqual([sync, write, write]);
+    expect(operations.filter(each => each === sync || each === write)).toEqual([write, sync, write]);
+  });
+
+  it('holds up no append while its sync hangs, but holds up a flush', async () => {
+    const runtime = new ManualRuntime();
+    const manager = await openManager(runtime, { ...LOG_CONFIG, durability: 'page-cache' });
+    const logs = Array.from({ length: 40 }, (_, partition) =>
+      manager.getOrCreateLog({ ...TP, partition }, TOPIC_ID),
+    );
+    let syncs = 0;
+    runtime.disk.hangs = path => path.endsWith('partition.metadata') && ++syncs > 0;
+    for (const log of logs) log.appendAsLeader(batchOf(), 0);
+    await runtime.settle();
+    expect([logs.map(log => log.logEndOffset), syncs]).toEqual([logs.map(() => 1), 1]);
+    const last = logs.at(-1)!;
+    void last.flush();
+    await runtime.settle();
+    expect([last.checkpoints.recoveryPoint, syncs]).toEqual([0, 2]);
   });
 
   it('counts as lost if a power failure has spared only the records', async () => {
