@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { parseRollMarkName } from '../../../src/broker/log/format/log-file-names.ts';
+import { MANIFEST, parseRollMarkName } from '../../../src/broker/log/format/log-file-names.ts';
 import type { RecordBatch } from '../../../src/common/record/record-batch.ts';
 import type { SimRandom } from '../../support/sim-random.ts';
 import { validBatches } from '../../support/valid-batches.ts';
@@ -82,13 +82,15 @@ export function applyFaults(
       [GAPS]: stepsBetween(written).some(step => step > 0),
     };
     const states = Object.entries(holds).flatMap(([state, isSo]) => (isSo ? [state] : []));
+    const showsSynced =
+      before.has(MANIFEST) || !(holds[MOVED] || holds[CHECKPOINTS_LOST] || holds[OLD_CHECKPOINTS]);
     return {
       partition,
       faults,
       circumstances: [...faults.map(fault => fault.name), ...states],
       written,
       valid,
-      lostEndOffset: lostEndOf(files, before),
+      lostEndOffset: lostEndOf(files, before, showsSynced),
     };
   });
 }
@@ -130,12 +132,15 @@ function drawFaults(scene: Scene): FileFault[] {
   return takesEffect(second) ? [first, second] : [first];
 }
 
-/** An old copy's mark beside an unchanged segment shows no loss. */
-function lostEndOf(files: Files, before: Files): number {
+/**
+ * An old copy's mark beside an unchanged segment shows no loss, if the log's manifest or its checkpoint shows that the
+ * segment is synced. Without both, a segment that compaction has shortened since looks like one that has lost its end.
+ */
+function lostEndOf(files: Files, before: Files, showsSynced: boolean): number {
   for (const name of [...files.keys()].sort()) {
     const segment = name.replace(/\..*/, '.log');
     const bytes = files.get(segment);
-    if (!before.has(name) && bytes === before.get(segment)) continue;
+    if (showsSynced && !before.has(name) && bytes === before.get(segment)) continue;
     if (bytes !== undefined && bytes.length < (parseRollMarkName(name) ?? 0))
       return Number(validBatches(bytes).at(-1)?.nextOffset ?? Number.parseInt(name, 10));
   }

@@ -6,6 +6,8 @@ import { parseScrubState } from '../../../src/broker/log/directories/scrub-check
 import { SCRUB_CHECKPOINT } from '../../../src/broker/log/format/log-file-names.ts';
 import { SimRandom } from '../../support/sim-random.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
+import { untilPasses } from '../../support/until.ts';
 import { applyFaults, missedFaults } from './apply-faults.ts';
 import type { BulkClient, ByPartition } from './bulk-client.ts';
 import { DrawnPartition } from './drawn-partition.ts';
@@ -36,7 +38,7 @@ import { type Plan, TOPICS, writeHistory } from './write-history.ts';
  *
  * - Records behind a corrupt batch. Apache Kafka sometimes skips the batch silently; Odradek returns CORRUPT_MESSAGE (S2).
  * - Records behind a segment that is shorter than its roll mark. A crash must leave a prefix of the log (S4), so Odradek
- *   sets them aside.
+ *   sets them aside. An old copy's mark counts only in a log that has neither a manifest nor its checkpoint.
  * - With `read_committed`, records behind the start of an open transaction. Apache Kafka forgets the transaction if its
  *   producer snapshots are lost.
  * - The same for a transaction that is open at a corrupt base offset, or after the kills at any corrupt batch. A recovery
@@ -153,7 +155,7 @@ async function scrub(node: NodeFolder, client: BulkClient): Promise<void> {
     return (parseScrubState(String(text)).completedMs ?? 0) < sinceMs;
   };
   await client.configure('', { 'healing.scrub.interval.ms': '1000' });
-  await expect.poll(() => node.logDirectories.filter(isDue)).toEqual([]);
+  await untilPasses(() => expect(node.logDirectories.filter(isDue)).toEqual([]), FAULT_PATIENCE);
   await client.configure('', { 'healing.scrub.interval.ms': '86400000' });
   await sleep(REPAIR_MS);
 }
