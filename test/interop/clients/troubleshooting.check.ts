@@ -3,12 +3,16 @@ import { join } from 'node:path';
 import { Kafka, type KafkaConfig, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
+import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
 import { fetchKcat, NEWEST_JAVA_CLIENT, runJava } from '../../support/client-tools.ts';
 import { atBroker } from '../../support/document-snippets.ts';
+import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { RestoreSite } from '../../support/restore-site.ts';
 import { type CommandResult, runCommand } from '../../support/run-command.ts';
 import { type Terminal, TroubleshootingEntry } from '../../support/troubleshooting.ts';
+import { until } from '../../support/until.ts';
+import { sendOnce } from '../../support/wire/wire-client.ts';
 
 /* The client errors of TROUBLESHOOTING.md: three real clients print them, and work again after the page's fix. */
 
@@ -110,6 +114,12 @@ test('a broker advertises a wrong port', async () => {
   const address = await site.configure(['server.properties'], 'data', [wrong]);
   site.format('server.properties');
   await site.start('server.properties');
+  // The Java producer can miss a topic that is created on demand while no broker is reachable, and then has another error.
+  const body = { topics: [{ name: 'events' }], allowAutoTopicCreation: true };
+  await until('the topic has a leader', () => sendOnce(Number(address.split(':')[1]), METADATA, 12, body), {
+    ...FAULT_PATIENCE,
+    holds: ({ topics }) => (topics[0]?.partitions[0]?.leaderId ?? -1) >= 0,
+  });
   await resolve('Connection refused, or a timeout', 'events', plaintext(address), async () => {
     await site.stop();
     const file = join(site.root, 'server.properties');
