@@ -22,6 +22,11 @@ const METADATA_MAX_AGE_MS = 2_000;
 const SESSION_MS = 6_000;
 /** A consumer whose commit gets no answer for this long joins the group anew. */
 const STUCK_COMMIT_MS = 15_000;
+/**
+ * kafkajs takes a connection for ready while it still asks for the API versions. If a commit opens one while the consumer
+ * restarts, the restart fails with this message, and kafkajs ends the consumer. Any other end is a finding.
+ */
+const RACE_IN_RESTART = 'Broker not connected';
 
 /*
  * A consumer that is stopped while kafkajs makes new fetchers, because a broker has come or gone, leaves those running.
@@ -61,6 +66,7 @@ export class KafkajsProgram {
   private readonly committed = new Map<number, number>();
   private draining = false;
   private stopped = false;
+  private mustJoin = false;
   private work: Promise<unknown> = Promise.resolve();
 
   constructor(settings: ProgramArguments, say: (line: string) => void) {
@@ -85,6 +91,7 @@ export class KafkajsProgram {
     });
     this.consumer.on(this.consumer.events.CRASH, ({ payload }) => {
       this.say(`note\tconsumer: ${payload.error}, ${payload.restart ? 'starts anew' : 'ends'}`);
+      if (!payload.restart && payload.error.message === RACE_IN_RESTART) this.mustJoin = true;
     });
     // commitOffsets resolves as well when it did nothing because the consumer starts anew: only this event says it.
     this.consumer.on(this.consumer.events.COMMIT_OFFSETS, ({ payload }) => {
@@ -167,6 +174,7 @@ export class KafkajsProgram {
     await this.join();
     while (!this.stopped) {
       await sleep(COMMIT_EVERY_MS);
+      if (this.mustJoin && !this.stopped) await this.join();
       await this.commit();
     }
     await this.commit();
@@ -174,6 +182,7 @@ export class KafkajsProgram {
   }
 
   private async join(): Promise<void> {
+    this.mustJoin = false;
     await this.consumer.run({
       autoCommit: false,
       eachBatch: async ({ batch, resolveOffset, heartbeat }) => {
