@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { lastSeen, until, untilPasses } from '../../support/until.ts';
 
@@ -47,4 +48,19 @@ test('untilPasses shows the last error', async () => {
 
 test('lastSeen returns a result that does not hold after the time limit', async () => {
   expect(await lastSeen(() => ['a problem'], { ...BRIEF, holds: () => false })).toEqual(['a problem']);
+});
+
+test('each kind of wait ends at a look that hangs', async () => {
+  const hangs = () => new Promise<never>(() => {});
+  const options = { ...BRIEF, lookTimeout: 5 };
+  for (const wait of [
+    () => until('a leader', hangs, options),
+    () => untilPasses(hangs, options),
+    () => lastSeen(hangs, options),
+  ])
+    await expect(wait()).rejects.toThrow('last seen: nothing, and then a look did not end');
+});
+
+test('a slow look counts, even if it ends after the time limit', async () => {
+  expect(await until('a slow answer', () => sleep(20, 'late'), BRIEF)).toBe('late');
 });
