@@ -61,7 +61,8 @@ export class KeyedTopic {
   /** Reads the topic, which must have the last value of each key. */
   async problems(): Promise<string[]> {
     const read = await readTopic(this.bootstrap(), this.name);
-    const problems = problemsOf(this.written, read, { isCompacted: true, mayRepeat: true });
+    // DeleteRecords may have removed all records, and a passing topic may not have had any yet.
+    const problems = problemsOf(this.written, read, { isCompacted: true, mayRepeat: true, mayBeEmpty: true });
     return problems.map(problem => `${this.name}: ${problem}`);
   }
 

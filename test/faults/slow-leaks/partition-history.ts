@@ -84,7 +84,8 @@ export class PartitionHistory {
     const { isCompacted, isDeletedFrom } = this.policy;
     const left = Array.from(end, ([offset, record]) => entryOf(record, offset));
     // Only this comparison covers the offsets of the copies, which were never acknowledged.
-    const changes = problemsOf(ledger.read, left, { mayMiss: true, mayHaveOthers: true, mayRepeat: true });
+    const overlap = { mayMiss: true, mayHaveOthers: true, mayRepeat: true, mayBeEmpty: true };
+    const changes = problemsOf(ledger.read, left, overlap);
     for (const problem of ledger.problems(left, { isCompacted, startOffset }))
       this.report(`at the end, ${problem}`);
     for (const problem of ledger.problems(ledger.read, { mayMiss: true }))

@@ -14,8 +14,8 @@ interface StoredRecord extends PlacedValue {
 
 const PARTITIONS = 3;
 const EXAMPLES_MAX = 5;
-/** The producers go on during an audit. */
-const GROWING: Policy = { mayHaveOthers: true };
+/** The producers go on during an audit, and an early audit may have nothing to compare yet. */
+const GROWING: Policy = { mayHaveOthers: true, mayBeEmpty: true };
 
 /**
  * Collects the lines of the Java program, and judges them. A line has tabs between its words:
@@ -94,7 +94,7 @@ export class History {
     const behind = positions.filter(([at, least]) => !((this.offsets.get(at) ?? -1) >= least));
     return [
       ...about('the acknowledged events', problemsOf(acked, events, GROWING)),
-      ...about('the sequence of the events', problemsOf(sequenceAt(events), events)),
+      ...about('the sequence of the events', problemsOf(sequenceAt(events), events, { mayBeEmpty: true })),
       ...about('the audit before', problemsOf(records, this.storedEntries(), GROWING)),
       ...about('the transactions', problemsOf(writesOf(outcomes), this.valuesOf('ledger'), GROWING)),
       ...[...this.read.keys()].flatMap(group => this.groupProblems(group, { mayMiss: true })),

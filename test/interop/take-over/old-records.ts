@@ -67,7 +67,8 @@ export class OldRecords {
     let read: Entry[] = [];
     const compare = (): void => {
       const written = read.map((_, index) => this.entryAt(topic, partition, start + count + index));
-      const problems = problemsOf(written, read);
+      // The last part may be empty.
+      const problems = problemsOf(written, read, { mayBeEmpty: true });
       if (problems.length > 0) wrong ??= problems.join('\n');
       count += read.length;
       read = [];

@@ -45,6 +45,8 @@ export interface Policy {
   readonly isCompacted?: boolean;
   /** The records below this offset are deleted in each partition. They may be missing, and must not be read. */
   readonly startOffset?: number;
+  /** No write needs to be acknowledged. Otherwise that is a problem, because no loss could be found. */
+  readonly mayBeEmpty?: boolean;
 }
 
 export function outcomeOf(write: Write): Outcome {

@@ -1,4 +1,4 @@
-import type { Entry, Policy, Write } from './entries.ts';
+import { type Entry, outcomeOf, type Policy, type Write } from './entries.ts';
 import { type Finding, findingsOf, KINDS, type Kind } from './findings.ts';
 
 const EXAMPLES_MAX = 5;
@@ -16,7 +16,13 @@ const RELATIONS: Partial<Record<Kind, string>> = {
 
 /** Compares reads with writes as {@link findingsOf} does. Returns one line for each rule that is broken. */
 export function problemsOf(written: readonly Write[], read: readonly Entry[], policy: Policy = {}): string[] {
-  return describeFindings(findingsOf(written, read, policy));
+  return [...describeFindings(findingsOf(written, read, policy)), ...emptinessOf(written, policy)];
+}
+
+/** Returns a problem if no write was acknowledged, because a comparison with such writes can find no loss. */
+export function emptinessOf(written: readonly Write[], { mayBeEmpty = false }: Policy = {}): string[] {
+  if (mayBeEmpty || written.some(write => outcomeOf(write) === 'acknowledged')) return [];
+  return [`none of ${written.length} writes was acknowledged, so no loss could be found`];
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { Entry, Policy } from '../ledger/entries.ts';
 import { findingsOf } from '../ledger/findings.ts';
-import { describeFindings } from '../ledger/problems.ts';
+import { describeFindings, emptinessOf } from '../ledger/problems.ts';
 import type { LogContents } from '../replicas.ts';
 import { type ClientHistory, IDEMPOTENT } from './client-history.ts';
 
@@ -26,6 +26,7 @@ export function problemsIn(history: ClientHistory, logs: readonly LogContents[])
   const problems = [
     ...describeFindings(ofProducer, batchOf).map(problem => `in the logs, ${problem}`),
     ...describeFindings(ofConsumer).map(problem => `the consumer differs from the logs, ${problem}`),
+    ...emptinessOf(written),
     ...(isIdempotent ? wrongCounts(history, logs) : []),
   ];
   if (problems.length > 0) problems.push(`the client said: ${history.notes.slice(-5).join('; ')}`);

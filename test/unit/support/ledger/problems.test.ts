@@ -31,3 +31,14 @@ test('evidence stands beside both records of a contradiction', () => {
     'repeated records: 1 (a at 1 [batch 1] repeats a at 0 [batch 0])',
   ]);
 });
+
+test('a comparison without an acknowledged write is a problem, unless the policy allows it', () => {
+  expect(problemsOf([], [])).toEqual(['none of 0 writes was acknowledged, so no loss could be found']);
+  expect(problemsOf([{ value: 'a', outcome: 'unknown' }], [{ value: 'a' }])).toEqual([
+    'none of 1 writes was acknowledged, so no loss could be found',
+  ]);
+  expect(problemsOf([], [], { mayBeEmpty: true })).toEqual([]);
+  expect(problemsOf([], [{ value: 'a' }], { mayBeEmpty: true })).toEqual([
+    'records that were never written: 1 (a)',
+  ]);
+});
