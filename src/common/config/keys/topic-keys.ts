@@ -24,12 +24,21 @@ export interface TopicKeyDefinition<
   readonly isOdradekOnly: boolean;
   /** A mirror copies the value from its source. False for replication, the tier, the disks and the cluster's state. */
   readonly isMirrored: boolean;
+  /** `odradek migrate check` warns of each key of our own that a topic uses. This replaces its general words. */
+  readonly wayBack?: WayBack;
+}
+
+/** The warning for a topic that relies on a key which Apache Kafka ignores. */
+export interface WayBack {
+  readonly difference: string;
+  /** Continues the sentence "Before a node goes back to Apache Kafka, ". */
+  readonly advice: string;
 }
 
 /** The flags of a row. A key of Apache Kafka is mirrored by default, and a key of our own must say whether it is. */
 type TopicKeyFlags =
   | { readonly isOdradekOnly?: false; readonly isMirrored?: boolean }
-  | { readonly isOdradekOnly: true; readonly isMirrored: boolean };
+  | { readonly isOdradekOnly: true; readonly isMirrored: boolean; readonly wayBack?: WayBack };
 
 const DEFAULT_FLAGS = { isOdradekOnly: false, isMirrored: true } as const;
 
@@ -422,7 +431,14 @@ export const TOPIC_TABLE = {
         'message.timestamp.type=LogAppendTime.',
       { check: between(0, DELAY_MAX_MS) },
     ),
-    { isOdradekOnly: true, isMirrored: true },
+    {
+      isOdradekOnly: true,
+      isMirrored: true,
+      wayBack: {
+        difference: 'Odradek delays the records of these topics, and Apache Kafka delivers them at once',
+        advice: 'stop their producers, let the records become due, and delete delivery.delay.ms',
+      },
+    },
   ),
   restoreMark: own(
     string(
@@ -432,7 +448,14 @@ export const TOPIC_TABLE = {
       "'odradek topic restore' keeps its restore point here, and removes the key when the topic is complete. Until " +
         'then clients cannot read or write the topic, and it is not backed up.',
     ),
-    { isOdradekOnly: true, isMirrored: false },
+    {
+      isOdradekOnly: true,
+      isMirrored: false,
+      wayBack: {
+        difference: 'Odradek keeps clients out of topics that are being restored, and Apache Kafka does not',
+        advice: 'let the restore finish, or delete these topics',
+      },
+    },
   ),
   isRetentionPaused: own(
     boolean(
@@ -451,7 +474,14 @@ export const TOPIC_TABLE = {
       'LOW',
       "The controller sets it on the topics of a mirror, which are read-only. 'odradek mirror promote' removes it.",
     ),
-    { isOdradekOnly: true, isMirrored: false },
+    {
+      isOdradekOnly: true,
+      isMirrored: false,
+      wayBack: {
+        difference: 'a mirror fills these topics, and Apache Kafka has no mirrors',
+        advice: 'promote the mirror and delete it',
+      },
+    },
   ),
   leaderReplicationThrottledReplicas: own(
     list(
@@ -482,6 +512,16 @@ export const SUBJECT_STRATEGIES = {
   topicRecord: 'io.confluent.kafka.serializers.subject.TopicRecordNameStrategy',
 } as const;
 
+const CHECKS_RECORDS: TopicKeyFlags = {
+  isOdradekOnly: true,
+  isMirrored: true,
+  wayBack: {
+    difference:
+      'Odradek checks records against the topic _schemas of this cluster, and Apache Kafka checks none',
+    advice: "delete the topics' keys for schema validation. Until then, see that _schemas has their schemas",
+  },
+};
+
 function recordCheckKeys<Part extends 'key' | 'value'>(part: Part) {
   return [
     own(
@@ -491,7 +531,7 @@ function recordCheckKeys<Part extends 'key' | 'value'>(part: Part) {
         'MEDIUM',
         `Whether each ${part} must name a schema that the registry has under the topic's subject.`,
       ),
-      { isOdradekOnly: true, isMirrored: true },
+      CHECKS_RECORDS,
     ),
     own(
       string(
@@ -510,7 +550,7 @@ function recordCheckKeys<Part extends 'key' | 'value'>(part: Part) {
         'MEDIUM',
         `Whether each ${part} must name a schema of the topic's subject, and its bytes must fit that schema.`,
       ),
-      { isOdradekOnly: true, isMirrored: true },
+      CHECKS_RECORDS,
     ),
   ] as const;
 }

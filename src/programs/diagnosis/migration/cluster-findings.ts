@@ -1,10 +1,11 @@
 import { ConfigType, describeConfigs, isOwn } from '../../../common/client/admin/configs.ts';
 import { askApiVersions } from '../../../common/client/admin/features.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { parseStoredValue } from '../../../common/config/values/stored-value.ts';
-import { delayOf, demandOf, isTieredTopic } from '../../../common/config/topic/topic-config.ts';
-import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
+import { isTieredTopic } from '../../../common/config/topic/topic-config.ts';
+import { TOPIC_KEYS, type TopicKey, type WayBack } from '../../../common/config/keys/topic-keys.ts';
 import { FeatureName, SUPPORTED_FEATURES } from '../../../broker/metadata/features.ts';
 import { metadataVersionOf } from '../../../broker/metadata/metadata-version.ts';
 import { brokerFindings } from './broker-findings.ts';
@@ -125,32 +126,48 @@ export function topicFindings(settings: ReadonlyMap<string, Settings>): Migratio
   for (const [problem, names] of topicsByProblem) {
     findings.push({ result: 'warning', subject, detail: `${problem}: ${someOf(names)}`, names });
   }
-  const checked = [...settings].flatMap(([topic, own]) =>
-    (demandOf(own, 'key') ?? demandOf(own, 'value')) ? [topic] : [],
-  );
-  if (checked.length > 0) {
-    findings.push({
-      result: 'warning',
-      subject,
-      detail: `Odradek checks records against the topic _schemas of this cluster, and Apache Kafka checks none: ${someOf(checked)}`,
-      names: checked,
-      advice:
-        "See that _schemas has the schemas of these topics. Before a node goes back to Apache Kafka, delete the topics' keys for schema validation.",
-    });
-  }
-  const delayed = [...settings].flatMap(([topic, own]) => (delayOf(own) > 0 ? [topic] : []));
-  if (delayed.length > 0) {
-    findings.push({
-      result: 'warning',
-      subject,
-      detail: `Odradek delays the records of these topics, and Apache Kafka delivers them at once: ${someOf(delayed)}`,
-      names: delayed,
-      advice:
-        'Before a node goes back to Apache Kafka, stop their producers, let the records become due, and delete delivery.delay.ms.',
-    });
-  }
+  findings.push(...ownKeyFindings(settings));
   const detail = `Odradek applies all settings of the ${settings.size} topics that this user can see`;
   return findings.length > 0 ? findings : [{ result: 'ok', subject, detail }];
+}
+
+/** Warns of the topics that set a key which Apache Kafka lacks to another value than its default. */
+function ownKeyFindings(settings: ReadonlyMap<string, Settings>): MigrationFinding[] {
+  const uses = [...settings].flatMap(([topic, own]) =>
+    [...own].flatMap(([name, text]) => {
+      const key = TOPIC_KEYS.get(name);
+      return key?.isOdradekOnly && !isDefault(key, text) ? [{ topic, ...wayBackOf(key) }] : [];
+    }),
+  );
+  return Array.from(
+    groupBy(uses, each => each.difference),
+    ([difference, same]) => {
+      const names = [...new Set(same.map(each => each.topic))];
+      const advice = `Before a node goes back to Apache Kafka, ${same[0]!.advice}.`;
+      return {
+        result: 'warning',
+        subject: 'topics',
+        detail: `${difference}: ${someOf(names)}`,
+        names,
+        advice,
+      };
+    },
+  );
+}
+
+function wayBackOf({ name, wayBack }: TopicKey): WayBack {
+  return (
+    wayBack ?? {
+      difference: `Odradek applies ${name}, and Apache Kafka ignores it`,
+      advice: `make sure that these topics can do without ${name}, and delete that key`,
+    }
+  );
+}
+
+function isDefault(key: TopicKey, text: string): boolean {
+  if (key.defaultText === null || key.defaultText === undefined) return false;
+  const [given, usual] = [parseStoredValue(key, text), parseStoredValue(key, key.defaultText)];
+  return given.ok && usual.ok && String(given.value) === String(usual.value);
 }
 
 function topicValueProblem(name: string, text: string): string | undefined {

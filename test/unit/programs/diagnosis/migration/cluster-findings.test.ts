@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { OWN_TOPIC_KEY_NAMES, TOPIC_KEYS } from '../../../../../src/common/config/keys/topic-keys.ts';
 import { configFindings } from '../../../../../src/programs/diagnosis/migration/broker-findings.ts';
 import {
   featureFindings,
@@ -129,6 +130,20 @@ test('values without effect are warnings that name their topics', () => {
     },
   ]);
 });
+
+test.each([...OWN_TOPIC_KEY_NAMES])(
+  'warns of topics that use %s, and not of those with its default',
+  name => {
+    const { type, defaultText } = TOPIC_KEYS.get(name)!;
+    const settings = new Map([
+      ['changed', new Map([[name, type === 'BOOLEAN' ? `${defaultText === 'false'}` : '17']])],
+      ['usual', new Map([[name, defaultText!]])],
+    ]);
+    expect(
+      topicFindings(settings).filter(({ advice }) => advice?.includes('goes back to Apache Kafka')),
+    ).toMatchObject([{ result: 'warning', names: ['changed'] }]);
+  },
+);
 
 test('warns of topics with a delay, which Apache Kafka does not keep', () => {
   const settings = new Map([
