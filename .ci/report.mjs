@@ -26,7 +26,7 @@ export function countTests(output, succeeded) {
 /**
  * The end of a run: the slowest files, the failures, a line for each step, and "N passed, N failed".
  *
- * @param {readonly { name: string, output: string, seconds: number, passed: number, failed: number, skipped: number }[]} results
+ * @param {readonly { name: string, output: string, seconds: number, passed: number, failed: number, skipped: number, logs?: string }[]} results
  * @param {number} seed
  * @param {number} runSeconds
  */
@@ -54,9 +54,9 @@ function failedTests({ output }) {
   return Array.from(failures, ([, name, error]) => `${name.slice(0, 180)}\n  ${error.slice(0, 160)}`);
 }
 
-function summaryLine({ name, passed, failed, skipped, seconds }) {
+function summaryLine({ name, passed, failed, skipped, seconds, logs }) {
   const note = skipped === 0 ? '' : ` (${skipped} of them did not run)`;
-  return `${name}: ${passed} passed, ${failed} failed${note}, ${seconds} s`;
+  return `${name}: ${passed} passed, ${failed} failed${note}, ${seconds} s${logs === undefined ? '' : `, logs in ${logs}`}`;
 }
 
 /** The time of each test file, from vitest's lines such as "✓ test/a.test.ts (3 tests) 1234ms". */

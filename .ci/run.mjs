@@ -4,12 +4,19 @@
  * only if nothing failed. docs/contributors/CONTRIBUTING.md says when to run what.
  */
 import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { root, StepCommands } from './command.mjs';
+import { keepLogs } from './failed-logs.mjs';
 import { Progress } from './progress.mjs';
 import { countTests, report } from './report.mjs';
 import { rootNotice, select, stagesOf, UsageError } from './selection.mjs';
+import { StepTimes } from './step-times.mjs';
 import { STEPS } from './steps.mjs';
+
+const times = new StepTimes(join(root, '.tools', 'step-results.jsonl'), join(root, '.ci', 'step-times.json'));
+const namesOf = steps => steps.map(({ name }) => name);
 
 function usage() {
   const list = tier =>
@@ -21,7 +28,8 @@ function usage() {
     '.ci/run wide          the checks of each suite that find the most, in at most 45 minutes; without the gate',
     '.ci/run all           the gate and the full checks, with a fresh seed; resumes an earlier run on this commit',
     '.ci/run changed REV   the steps that concern the files changed since a revision',
-    '.ci/run ... --list    only prints the steps that the other arguments select',
+    '.ci/run ... --list    only prints the steps that the other arguments select, and their usual times',
+    '.ci/run --save-times  only stores the times of the steps that have passed on this machine as the usual ones',
     '.ci/run STEP...       the named steps; a name without its number, such as oracle, selects all parts',
     'SEED=N before any of them draws the cases of that seed.',
     '\nThe gate:',
@@ -60,10 +68,16 @@ const heading = step => `\n=== ${step.name}: ${step.summary}\n`;
 async function runStep(step, seed, isBackground = false) {
   if (!isBackground) process.stdout.write(heading(step));
   const startedAt = Date.now();
-  const commands = new StepCommands(step.limitMinutes, { SEED: String(seed) }, isBackground);
+  const collected = mkdtempSync(join(tmpdir(), 'odradek-step-logs-'));
+  const commands = new StepCommands(
+    step.limitMinutes,
+    { SEED: String(seed), STEP_LOGS: collected },
+    isBackground,
+  );
   // The commands have a process group of their own, which a Ctrl-C does not reach.
   const kill = () => commands.kill();
-  process.once('exit', kill);
+  const removeLogs = () => rmSync(collected, { recursive: true, force: true, maxRetries: 3 });
+  process.once('exit', kill).once('exit', removeLogs);
   let succeeded = true;
   try {
     await step.run(commands.run, seed);
@@ -71,9 +85,26 @@ async function runStep(step, seed, isBackground = false) {
     succeeded = false;
     commands.show(`\n${error.message}\n`);
   }
-  process.off('exit', kill);
+  process.off('exit', kill).off('exit', removeLogs);
   const { output } = commands;
-  return { name: step.name, output, seconds: secondsSince(startedAt), ...countTests(output, succeeded) };
+  const result = {
+    name: step.name,
+    output,
+    seconds: secondsSince(startedAt),
+    ...countTests(output, succeeded),
+  };
+  try {
+    times.record(result, seed);
+    if (result.failed > 0) {
+      result.logs = keepLogs(join(root, '.tools', 'failed-steps'), result, collected);
+      process.stdout.write(`The logs of ${step.name} are in ${result.logs}\n`);
+    }
+    removeLogs();
+  } catch (error) {
+    // A full disk may be the reason why the step has failed, and the report must still come.
+    process.stdout.write(`The result or the logs of ${step.name} were not stored: ${error.message}\n`);
+  }
+  return result;
 }
 
 async function runStage({ steps, background }, seed) {
@@ -92,10 +123,15 @@ async function main(args) {
     process.stdout.write(usage());
     return 0;
   }
+  if (args.length === 1 && args[0] === '--save-times') {
+    times.save(namesOf(STEPS));
+    process.stdout.write(times.list(namesOf(STEPS)));
+    return 0;
+  }
   const selecting = args.filter(arg => arg !== '--list');
   const selected = select(STEPS, selecting, { seed: process.env.SEED, changedSince });
   if (selecting.length < args.length) {
-    process.stdout.write(selected.steps.map(({ name }) => `${name}\n`).join(''));
+    process.stdout.write(times.list(namesOf(selected.steps)));
     return 0;
   }
   const wanted = { seed: selected.seed, isChosen: process.env.SEED !== undefined };
@@ -107,10 +143,8 @@ async function main(args) {
   const steps = selected.steps.filter(step => !results.some(({ name }) => name === step.name));
   process.stdout.write(rootNotice(steps));
   if (results.length > 0)
-    process.stdout.write(`passed earlier on this commit: ${results.map(({ name }) => name).join(' ')}\n`);
-  process.stdout.write(
-    `seed ${seed}; steps: ${steps.map(({ name }) => name).join(' ') || 'none, no file has changed'}\n`,
-  );
+    process.stdout.write(`passed earlier on this commit: ${namesOf(results).join(' ')}\n`);
+  process.stdout.write(`seed ${seed}; steps: ${namesOf(steps).join(' ') || 'none, no file has changed'}\n`);
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
   const startedAt = Date.now();
   for (const stage of stagesOf(steps)) {

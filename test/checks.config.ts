@@ -20,6 +20,7 @@ const patience = {
   hookTimeout: 420_000,
   expect: { poll: { timeout: 60_000 } },
   env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
+  setupFiles: ['test/support/name-test-logs.ts'],
 };
 
 /**

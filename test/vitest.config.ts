@@ -2,12 +2,13 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { NO_CLOUD } from './support/no-cloud.ts';
 import { QUICK_LOADING } from './support/quick-loading.ts';
+import { START_TIMEOUT_MS } from './support/server-process.ts';
 
 const SLOW = 'test/**/*.slow.test.ts';
-/** The slow files that get a process of their own: they reset modules, or measure its memory or its turns. */
+/** The slow files that get a process of their own: they reset or patch modules, or measure its memory or its turns. */
 const ALONE = [
   'test/faults/hostile-input/*.slow.test.ts',
-  'test/**/{frame-decoder,missed-codecs,peer-certificate,real-time,small-entries,zstd}.slow.test.ts',
+  'test/**/{frame-decoder,kafkajs-program,missed-codecs,peer-certificate,real-time,small-entries,zstd}.slow.test.ts',
 ];
 /** The slow files that the gate has no time for: of the programs and the mirror, and the simulator's scenarios. */
 const TOOLS = [
@@ -19,6 +20,8 @@ const PORTABLE = [
   'test/unit/common/{base,protocol,record,runtime/node/platform}/**/*.test.ts',
   'test/unit/broker/{controller,metadata}/**/*.test.ts',
 ];
+/** Far more than anything takes, so a slow machine fails no test. A start that hangs ends first, and shows its log. */
+const TEST_TIMEOUT_MS = START_TIMEOUT_MS + 30_000;
 const IS_WINDOWS = process.platform === 'win32';
 
 if (IS_WINDOWS && process.env['ODRADEK_PORTABLE_TESTS'] === undefined) {
@@ -62,10 +65,10 @@ export default defineConfig({
       'test/support/overwrite-freed-memory.ts',
       'test/support/seed-properties.ts',
       'test/support/check-turn-reads.ts',
+      'test/support/name-test-logs.ts',
     ],
-    // Far more than anything takes: a slow machine fails no test.
-    testTimeout: 120_000,
-    hookTimeout: 120_000,
+    testTimeout: TEST_TIMEOUT_MS,
+    hookTimeout: TEST_TIMEOUT_MS,
     expect: { poll: { timeout: 60_000 } },
   },
 });

@@ -47,6 +47,13 @@ jobs:
       - run: >-
           docker run --rm --init --privileged --cgroupns host --env SEED
           --volume /dev:/dev --volume /tmp --volume "$PWD:/odradek" checks .ci/run ${STEP:+"$STEP"}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.step || 'gate' }}
+          path: .tools/failed-steps/
+          include-hidden-files: true
+          retention-days: 14
 
   test:
     runs-on: ${{ matrix.system }}

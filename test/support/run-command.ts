@@ -1,4 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { noteOfClient } from './step-logs.ts';
+
+/** The logs of a step get this much of the end of each output of a command. */
+const LOGGED_CHARACTERS = { stdout: 4_000, stderr: 64_000 };
 
 /** What a finished command left behind. */
 export interface CommandResult {
@@ -68,12 +72,16 @@ export function startCommand(
         stdout: Buffer.concat(stdout).toString('utf8'),
         stderr: Buffer.concat(stderr).toString('utf8'),
       };
+      const command = [file, ...args].map(word => (word.length > 200 ? `${word.slice(0, 60)}...` : word));
+      const outputs = (['stdout', 'stderr'] as const).map(name =>
+        finished[name].slice(-LOGGED_CHARACTERS[name]),
+      );
+      noteOfClient([`${command.join(' ')} ended with ${code ?? signal}`, ...outputs].join('\n'));
       const allowed = finished.exitCode === 0 || (options.allowedExitCodes ?? []).includes(finished.exitCode);
       if (allowed && !timedOut) return resolve(finished);
       const why = timedOut ? `took longer than ${timeoutMs} ms` : `ended with ${code ?? signal}`;
       const ends = (text: string) =>
         text.length > 4500 ? `${text.slice(0, 1500)}\n[...]\n${text.slice(-3000)}` : text;
-      const command = [file, ...args].map(word => (word.length > 200 ? `${word.slice(0, 60)}...` : word));
       reject(new Error(`${command.join(' ')} ${why}\n${ends(finished.stdout)}\n${ends(finished.stderr)}`));
     });
     // A command that ends without reading its input breaks the pipe; its exit code tells enough.

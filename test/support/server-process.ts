@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { projectRoot } from './project.ts';
+import { keepLogFile } from './step-logs.ts';
 
 /** What a process is started with. */
 export interface ServerCommand {
@@ -10,7 +11,8 @@ export interface ServerCommand {
   readonly env?: NodeJS.ProcessEnv;
 }
 
-const START_TIMEOUT_MS = 150_000;
+/** A test that starts a server needs a longer limit than this, or its failure does not show the server's log. */
+export const START_TIMEOUT_MS = 150_000;
 const STOP_TIMEOUT_MS = 60_000;
 
 /** Of a process that has stopped when told to: 0, and Java's code for a shutdown by SIGTERM. */
@@ -65,6 +67,7 @@ export abstract class ServerProcess {
       throw new Error(`${this.name} is running already (${this.logFile}): stop or kill it first`);
     const { file, args, env } = this.command();
     const log = openSync(this.logFile, 'a');
+    keepLogFile(this.logFile);
     const startedAt = performance.now();
     const child = spawn(file, [...args], {
       cwd: projectRoot,

@@ -50,7 +50,7 @@ async function start(name: 'odradek' | 'apache-kafka-4.4.0'): Promise<Side> {
 
 beforeAll(async () => {
   sides = await Promise.all([start('odradek'), start('apache-kafka-4.4.0')]);
-}, 120_000);
+});
 
 afterAll(async () => {
   await Promise.all((sides ?? []).map(({ target }) => target.dispose()));

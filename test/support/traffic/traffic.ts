@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { buildFranzGo, compileJava, fetchPython, JAVA_FLAGS } from '../client-tools.ts';
 import { projectRoot } from '../project.ts';
 import { startCommand } from '../run-command.ts';
+import { noteOfClient } from '../step-logs.ts';
 import { ClientHistory, type ClientName } from './client-history.ts';
 import { KafkajsProgram, type ProgramArguments } from './kafkajs-program.ts';
 
@@ -50,9 +51,10 @@ export class Traffic {
     const traffic = new Traffic(client, partitions, firstOffset);
     const { topic, group, history } = traffic;
     const settings = { bootstrap, topic, partitions, perSecond, group };
-    traffic.program = await startProgram(client, settings, lifeMs, line =>
-      history.take(line, performance.now()),
-    );
+    traffic.program = await startProgram(client, settings, lifeMs, line => {
+      if (line.startsWith('note\t')) noteOfClient(`${client} ${line}`);
+      history.take(line, performance.now());
+    });
     return traffic;
   }
 

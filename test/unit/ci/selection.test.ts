@@ -18,12 +18,12 @@ test('the gate always has the same steps and the same seed', () => {
   expect(selected([])).toEqual({ names, seed: 7 });
 });
 
-test('--list prints the selected steps, and runs none', () => {
+test('--list prints the selected steps with their usual times, and runs none', () => {
   const listed = execFileSync(join(projectRoot, '.ci/run'), ['stress', '--list'], {
     encoding: 'utf8',
     timeout: 60_000,
   });
-  expect(listed).toBe('install\nstress\n');
+  expect(listed).toMatch(/^install +(\d+ s|unknown)\nstress +(\d+ s|unknown)\n$/);
 });
 
 test('the full checks have every step and a fresh seed, unless one is given', () => {
