@@ -12,13 +12,24 @@ import { createServingTopics } from '../../support/wire/serving-topics.ts';
 import { WireProducer } from '../../support/wire/wire-producer.ts';
 import { sendOnce, WireClient } from '../../support/wire/wire-client.ts';
 
-test('each example in CONTRIBUTING.md is a test in a file of examples in this folder', () => {
+function importsIn(code: string): { name: string; line: string }[] {
+  return [...code.matchAll(/^import \{ (.*) \} from (.*);$/gm)].flatMap(([, names, path]) =>
+    names!.split(', ').map(name => ({ name, line: `${name} from ${path}` })),
+  );
+}
+
+test('each example in CONTRIBUTING.md is a test in a file of examples in this folder, with the imports that it needs', () => {
   const source = readdirSync(new URL('.', import.meta.url))
     .filter(name => name.includes('examples.'))
     .map(name => readFileSync(new URL(name, import.meta.url), 'utf8'))
     .join('');
-  for (const { text } of snippetsOf('docs/contributors/CONTRIBUTING.md', 'ts'))
-    expect(source).toContain(text);
+  for (const { text } of snippetsOf('docs/contributors/CONTRIBUTING.md', 'ts')) {
+    const body = text.slice(text.indexOf('test('));
+    expect(source).toContain(body);
+    const words = new Set(body.replace(/'[^']*'|\.\w+/g, ' ').match(/\w+/g));
+    const needed = importsIn(source).filter(({ name }) => words.has(name));
+    expect(new Set(importsIn(text).map(({ line }) => line))).toEqual(new Set(needed.map(({ line }) => line)));
+  }
 });
 
 test('a topic cannot be created twice', async () => {
