@@ -15,7 +15,7 @@ export interface WaitOptions<Seen> extends Patience {
   readonly holds?: (seen: Seen) => boolean;
   /** More text for the error, such as the ends of the brokers' logs. */
   readonly details?: () => string;
-  /** A look that is still running after `timeout` counts as hanging once it has taken this many ms. Default: 60 s. */
+  /** A look that is still running after `timeout` counts as hanging once it has taken this many ms. Default: 150 s. */
   readonly lookTimeout?: number;
 }
 
@@ -23,8 +23,8 @@ type Look<Seen> = () => Seen | Promise<Seen>;
 
 const TIMEOUT_MS = 15_000;
 const INTERVAL_MS = 10;
-/** One look may run a Java tool on a busy machine, which takes longer than many a wait's limit. */
-const LOOK_TIMEOUT_MS = 60_000;
+/** Longer than the limit of a command that a look may run, whose error says more, and shorter than that of a test. */
+const LOOK_TIMEOUT_MS = 150_000;
 
 /**
  * Repeats `look` until its result holds, and returns that result. After the time limit it rejects with an error that
