@@ -31,7 +31,6 @@ export class QuorumMembers implements QuorumAccess {
   /** The nodes that did not answer the last request, and have not fetched since. */
   readonly unreachable = new Set<number>();
 
-  private readonly bootstrapServers: readonly HostAndPort[];
   private attached: RaftDriver | undefined;
   private endpoints: readonly VoterEndpoint[] = [];
   private readonly learned = new Map<number, HostAndPort>();
@@ -43,8 +42,7 @@ export class QuorumMembers implements QuorumAccess {
     this.clusterId = ids.clusterId;
     this.self = { id: config.nodeId, directoryId: ids.directoryId };
     this.listenerName = config.controllerListenerNames[0] ?? '';
-    this.bootstrapServers = config.quorumBootstrapServers;
-    this.bootstrapIds = this.bootstrapServers.map((_, index) => FIRST_BOOTSTRAP_ID - index);
+    this.bootstrapIds = config.quorumBootstrapServers.map((_, index) => FIRST_BOOTSTRAP_ID - index);
     this.staticVoters = new VoterSet(
       config.quorumVoters.map(({ nodeId, host, port }) =>
         voterNode(nodeId, ZERO_UUID, [{ name: this.listenerName, host, port }]),
@@ -127,10 +125,6 @@ export class QuorumMembers implements QuorumAccess {
 
   /** The endpoint of a node's controller listener; `undefined` if it is unknown. */
   endpointOf(id: number): ControllerEndpoint | undefined {
-    if (id <= FIRST_BOOTSTRAP_ID) {
-      const server = this.bootstrapServers[FIRST_BOOTSTRAP_ID - id];
-      return server === undefined ? undefined : { id, host: server.host, port: server.port };
-    }
     const own = id === this.self.id ? this.ownEndpoint : undefined;
     const { leaderAt } = this;
     const saidByLeader = leaderAt?.id === id && leaderAt.epoch === this.leaderAndEpoch().epoch;

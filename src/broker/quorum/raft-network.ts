@@ -13,6 +13,7 @@ import type { RaftMessage, RaftRequest } from '../raft/core/raft-message.ts';
 import type { RaftTransport } from '../raft/driver/raft-transport.ts';
 import type { VoterEndpoint } from '../raft/voter-set.ts';
 import type { Runtime, Timer, TlsSettings } from '../../common/runtime/runtime.ts';
+import { BootstrapServers } from './bootstrap-servers.ts';
 import { HistoryCheck, OtherHistoryError } from './history-check.ts';
 import { QuorumMembers } from './quorum-members.ts';
 import { QuorumMembership } from './quorum-membership.ts';
@@ -72,6 +73,7 @@ export class RaftNetwork implements RaftTransport {
     readFirstBatch: () => this.members.driver?.readFirstBatch(),
     fetch: (request, to) => this.exchange(request, to),
   });
+  private readonly bootstrap: BootstrapServers;
   private readonly search: VoterSearch;
   private closed = false;
 
@@ -99,7 +101,8 @@ export class RaftNetwork implements RaftTransport {
     this.client = new NetworkClient(runtime, log, options);
     this.fetchClient = new NetworkClient(runtime, log, options);
     this.members = new QuorumMembers(config, ids);
-    this.search = new VoterSearch(config.quorumBootstrapServers);
+    this.bootstrap = new BootstrapServers(runtime, config.quorumBootstrapServers);
+    this.search = new VoterSearch(this.bootstrap);
     this.requests = new QuorumRequests(this.members, this.logger);
     this.membership = new QuorumMembership(runtime, log, config, this.members, this.client);
   }
@@ -139,7 +142,10 @@ export class RaftNetwork implements RaftTransport {
     const { members, search } = this;
     if (request.type === 'beginQuorumEpoch') search.end();
     const maySearch = request.type === 'vote' && request.voter.directoryId !== ZERO_UUID;
-    const to = (maySearch ? search.addressOf(request.to) : undefined) ?? members.endpointOf(request.to);
+    const to =
+      (maySearch ? search.addressOf(request.to) : undefined) ??
+      this.bootstrap.next(members.bootstrapIds.indexOf(request.to)) ??
+      members.endpointOf(request.to);
     if (to === undefined || this.closed) {
       this.failed(request, new KafkaError(Errors.NETWORK_EXCEPTION, 'its address is not known'), undefined);
       return;
@@ -160,11 +166,13 @@ export class RaftNetwork implements RaftTransport {
         const { error } = response.message;
         if (error === Errors.INVALID_VOTER_KEY) miss(true);
         else if (request.type === 'fetch' && error === Errors.NONE) search.end();
+        if (mayBeOtherNode(response.message)) this.clientFor(request).doubt(to);
         this.received(request, response);
         this.noteCommitPoint(response.message, sentMs);
       })
       .catch((error: unknown) => {
         if (!lacksPreVotes(error)) miss(false);
+        if (error instanceof RefusedError) this.clientFor(request).doubt(to);
         this.failed(request, error, to);
       });
   }
@@ -174,11 +182,13 @@ export class RaftNetwork implements RaftTransport {
     const { clusterId, ownEndpoints: endpoints } = this.members;
     const sender = { clusterId, endpoints, fetchMaxBytes, fetchSnapshotMaxBytes };
     const exchange = exchangeOf(request, sender);
-    const isFetch = request.type === 'fetch' || request.type === 'fetchSnapshot';
-    const client = isFetch ? this.fetchClient : this.client;
-    return client
+    return this.clientFor(request)
       .send(to, exchange.api, version => exchange.body(version), { timeoutMs: this.requestTimeoutMs })
       .then(response => exchange.received(response as never));
+  }
+
+  private clientFor({ type }: RaftRequest): NetworkClient {
+    return type === 'fetch' || type === 'fetchSnapshot' ? this.fetchClient : this.client;
   }
 
   private received(request: RaftRequest, { message, records, endpoints }: Received): void {
@@ -251,6 +261,11 @@ export class RaftNetwork implements RaftTransport {
       { ...where, request: request.type, reason },
     );
   }
+}
+
+/** Whether a node that was not meant would give this answer: it is another voter, or it does not lead. */
+function mayBeOtherNode({ error }: Received['message']): boolean {
+  return error === Errors.INVALID_VOTER_KEY || error === Errors.NOT_LEADER_OR_FOLLOWER;
 }
 
 function lacksPreVotes(error: unknown): boolean {

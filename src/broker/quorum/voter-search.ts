@@ -1,4 +1,5 @@
 import type { HostAndPort } from '../../common/config/listeners.ts';
+import type { BootstrapServers } from './bootstrap-servers.ts';
 
 /**
  * Looks for dynamic voters at the addresses in `controller.quorum.bootstrap.servers`. Only a leader can correct the
@@ -6,17 +7,18 @@ import type { HostAndPort } from '../../common/config/listeners.ts';
  * for votes: the request names the voter's id and directory id, and every other node refuses it.
  */
 export class VoterSearch {
-  private readonly servers: readonly HostAndPort[];
+  private readonly servers: BootstrapServers;
   /** The index of the server that is tried for each voter. Behind the last server comes the recorded address. */
   private readonly tried = new Map<number, number>();
 
-  constructor(servers: readonly HostAndPort[]) {
+  constructor(servers: BootstrapServers) {
     this.servers = servers;
   }
 
   /** The address to try in place of the recorded one. */
   addressOf(id: number): HostAndPort | undefined {
-    return this.servers[this.tried.get(id) ?? -1];
+    const index = this.tried.get(id);
+    return index === undefined ? undefined : this.servers.all()[index];
   }
 
   /** Moves on after a vote request to `address` has got no response, or has reached another node. */
@@ -27,7 +29,7 @@ export class VoterSearch {
       return;
     }
     // A voter that is silent at an address of the configuration is down, and has not moved.
-    if (isOtherNode || !this.servers.some(each => isSameAddress(each, address))) this.tried.set(id, 0);
+    if (isOtherNode || !this.servers.all().some(each => isSameAddress(each, address))) this.tried.set(id, 0);
   }
 
   /** Call it when the quorum has a leader. */

@@ -50,5 +50,5 @@ export function brokerEndPoint(
   listenerName: string,
 ): HostAndPort | undefined {
   const endPoint = cluster.broker(brokerId)?.listeners.get(listenerName);
-  return endPoint === undefined ? undefined : { host: endPoint.host, port: endPoint.port };
+  return endPoint === undefined ? undefined : { host: endPoint.host, port: endPoint.port, brokerId };
 }

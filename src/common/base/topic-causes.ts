@@ -13,3 +13,14 @@ export const IsrCause = {
   shrinking: 'shrinking an ISR',
   shrunkByController: 'the controller has shrunk an ISR',
 } as const;
+
+/** The subject of a {@link LinkCause}. It is not the broker's id alone, so that these causes displace no others. */
+export function linkSubject(brokerId: number): string {
+  return `link to ${brokerId}`;
+}
+
+/** Why a broker does not reach another one. `odradek why isr` shows these too. */
+export const LinkCause = {
+  wrongNode: 'the address of a broker leads to another node',
+  unresolved: 'the name of a broker cannot be looked up',
+} as const;

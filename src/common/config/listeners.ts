@@ -17,6 +17,8 @@ export interface HostAndPort {
   readonly port: number;
   /** The host name that the certificate there must be valid for, if it is not {@link host}. */
   readonly serverName?: string | undefined;
+  /** The broker that is meant. A broker's own connections refuse any other node there. */
+  readonly brokerId?: number | undefined;
 }
 
 /** A member of a quorum with fixed members. */

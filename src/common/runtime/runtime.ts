@@ -348,16 +348,33 @@ export interface ListenOptions {
 export interface ConnectOptions {
   readonly host: string;
   readonly port: number;
-  /** For connecting and the TLS handshake together. */
+  /** For connecting and the TLS handshake together. The look-up of a name has its own limit, and does not count. */
   readonly timeoutMs: number;
   readonly tls?: TlsSettings | undefined;
   /** The host name that the peer's certificate must be valid for, if it is not `host`. */
   readonly serverName?: string | undefined;
+  /** IP addresses of the host that are left out, unless it has no others. */
+  readonly skipped?: readonly string[] | undefined;
+  readonly progress?: ConnectProgress | undefined;
+}
+
+/** Follows the steps of a connection. A network whose hosts have no other names calls none of these. */
+export interface ConnectProgress {
+  /** The look-up of a name begins. Not called for an IP address. */
+  onLookUp(): void;
+  /** The look-up has succeeded, and the timeout begins. */
+  onLookedUp(): void;
+  /** `address`, one of the host's `addresses`, has accepted the connection. A TLS handshake may still fail. */
+  onConnected?(address: string, addresses: readonly string[]): void;
 }
 
 export interface Network {
   listen(options: ListenOptions, onConnection: (socket: Socket) => void): Promise<ServerSocket>;
-  /** Resolves when the connection is open and the TLS handshake, if there is one, is complete. */
+  /**
+   * Resolves when the connection is open and the TLS handshake, if there is one, is complete. All addresses of a name
+   * are tried, each until the timeout, and the first that accepts is used. The code of an error tells the cause:
+   * ENOTFOUND or `EAI_...` a failed look-up, ETIMEDOUT silence, and ECONNREFUSED that every address has refused.
+   */
   connect(options: ConnectOptions): Promise<Socket>;
   /**
    * The IP addresses that connections to a host may go to, in their order. Rejects if the name is not known. Left out
@@ -385,7 +402,7 @@ export interface HttpRequest {
   readonly headers: Readonly<Record<string, string>>;
   /** The caller must not change it until the promise has settled, and may reuse its memory then. */
   readonly body?: string | Uint8Array | undefined;
-  /** From the call to the last byte of the answer. */
+  /** From the call to the last byte of the answer, without the look-up of a name. */
   readonly timeoutMs: number;
   /** The longest time without progress: a connection that opens, or bytes that leave or arrive. */
   readonly stallMs?: number | undefined;

@@ -115,6 +115,7 @@ export class BrokerToControllerChannel {
           const answer = await (isTimedByController ? this.within(leftMs, attempt) : attempt);
           if (!('errorCode' in answer) || answer.errorCode !== Errors.NOT_CONTROLLER) return answer;
           problem = `node ${id} is not the active controller`;
+          this.client.doubt(address);
         } catch (error) {
           if (!(error instanceof KafkaError) || !RETRIABLE.has(error.code)) throw error;
           problem = `node ${id}: ${error.message} (${errorName(error.code)})`;

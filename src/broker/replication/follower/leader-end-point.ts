@@ -29,6 +29,8 @@ export interface LeaderEndPoint {
   offsetForLeaderEpoch(
     body: Input<typeof OffsetForLeaderEpochRequest>,
   ): Promise<Infer<typeof OffsetForLeaderEpochResponse>>;
+  /** Reports that the broker refuses every partition. See `NetworkClient.doubt`. */
+  doubt?(): void;
   /** Rejects the requests in flight. */
   close(): void;
 }
@@ -73,6 +75,11 @@ export class RemoteLeaderEndPoint implements LeaderEndPoint {
     return this.client.send(this.addressOrThrow(), OFFSET_FOR_LEADER_EPOCH, body, {
       timeoutMs: this.timeoutMs(),
     });
+  }
+
+  doubt(): void {
+    const address = this.address();
+    if (address !== undefined) this.client.doubt(address);
   }
 
   close(): void {

@@ -557,6 +557,7 @@ export class ReplicaFetcher {
       this.limitedLogger.error(key, 'a partition cannot be replicated and is tried again', fields);
     }
     this.pause(state, this.backoffMs(state.failures++));
+    if (isExpected && this.fetching === 0) this.endPoint.doubt?.();
   }
 
   /** Leaves the partition out of fetches for a while. */

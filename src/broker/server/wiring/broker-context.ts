@@ -45,13 +45,14 @@ interface BrokerBasis {
 
 export function createBrokerContext(basis: BrokerBasis, stores: TlsStores) {
   const { runtime, logger, staticConfig, metadata } = basis;
-  const { nodeId } = basis.identity;
+  const { nodeId, clusterId } = basis.identity;
   const listenerName = staticConfig.interBrokerListenerName;
   const requestTimeoutMs = staticConfig.int('request.timeout.ms');
   const dynamicConfig = new DynamicBrokerConfig(staticConfig);
   const connect = (purpose: string, maxFrameBytes = FRAME_MAX_BYTES): NetworkClient =>
     interBrokerClient(runtime, logger, staticConfig, {
       purpose,
+      clusterId,
       maxFrameBytes,
       tls: stores.client(listenerName),
     });

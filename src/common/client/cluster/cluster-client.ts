@@ -119,6 +119,7 @@ export class ClusterClient {
     const options = {
       clientId: CLIENT_ID,
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      waitsForLookUps: true,
       refusalDelayMs: REFUSAL_DELAY_MS,
       maxFrameBytes: MAX_FRAME_BYTES,
       tls: tls && (() => tls),

@@ -16,16 +16,21 @@ import {
 } from '../../protocol/messages/18-api-versions.ts';
 import { STAMPS_LEVEL, StampedRequestHeader } from '../../protocol/request-stamp.ts';
 import { inVersions } from '../../protocol/schema.ts';
-import type { Runtime, Socket, Timer, TlsSettings } from '../../runtime/runtime.ts';
+import type { ConnectProgress, Runtime, Socket, Timer, TlsSettings } from '../../runtime/runtime.ts';
 import { tlsFailureOf } from '../../runtime/tls-failure.ts';
 import { NoTicketError } from '../../security/sasl/sasl-mechanism.ts';
 import { ConnectionError, type ConnectionFailure, failureOf } from './connection-error.ts';
+import { sameFamily } from './name-addresses.ts';
 import type { AskOnConnection, SaslLogin } from './sasl-login.ts';
 
 export interface ClientConnectionOptions {
   readonly clientId: string;
-  /** The longest time to connect, exchange versions and log in. */
+  /** The longest time to connect, exchange versions and log in, after the look-up of the name. */
   readonly connectTimeoutMs: number;
+  /** Whether the look-up also extends the timeouts of requests. That suits commands, which soon give up. */
+  readonly waitsForLookUps?: boolean;
+  /** This side's cluster. With it, an address that has a `brokerId` must lead to that broker (KIP-1242). */
+  readonly clusterId?: string;
   /** A login may take this much longer, because a broker delays its answer to a wrong password. Default: 0. */
   readonly refusalDelayMs?: number;
   /** The size limit of a response. */
@@ -98,6 +103,9 @@ const WRITER_BYTES = 4096;
  *      └──────────────────┴────────►  closed: all pending requests are rejected
  * ```
  *
+ * A name may stand for several nodes. If the node at one of its IP addresses accepts the connection but does not get as
+ * far as telling its versions, the connection begins again at the next one. No request has been sent by then.
+ *
  * Requests leave in the order in which they were given and their answers must come in the same order. An answer that
  * does not match the oldest request, is too large, or cannot be decoded, ends the connection: what follows it could
  * not be told apart.
@@ -110,7 +118,7 @@ export class ClientConnection {
   private readonly logger: Logger;
   private readonly options: ClientConnectionOptions;
   private readonly onClosed: (connection: ClientConnection, error: ConnectionError) => void;
-  private readonly decoder: FrameDecoder;
+  private decoder: FrameDecoder;
   /** Requests follow each other in this writer's memory: an allocation for each would cost more than its encoding. */
   private readonly writer = new ByteWriter(WRITER_BYTES);
 
@@ -129,14 +137,21 @@ export class ClientConnection {
   private head = 0;
   private timer: Timer | undefined;
   private timerAtMs = Number.POSITIVE_INFINITY;
-  private readonly readyByMs: number;
+  private readyByMs = 0;
+  /** When the look-up that is under way began, monotonic, ms. */
+  private lookUpSinceMs: number | undefined;
+  private reached: readonly string[];
+  /** The IP address that has accepted the current attempt, and whether the name has others that were not reached. */
+  private peer: { readonly address: string; readonly hasOthers: boolean } | undefined;
+  /** The failure at the first address that was given up. It is reported if no other address works. */
+  private firstError: ConnectionError | undefined;
 
-  /** Connects at once. `onClosed` is called before the first request is rejected. */
+  /** Connects at once, to another IP address than `skipped` if there is one. `onClosed` is called before the first request is rejected. */
   constructor(
     runtime: Runtime,
     logger: Logger,
     to: HostAndPort,
-    number: number,
+    { number, skipped }: { readonly number: number; readonly skipped: readonly string[] },
     options: ClientConnectionOptions,
     onClosed: (connection: ClientConnection, error: ConnectionError) => void,
   ) {
@@ -147,14 +162,13 @@ export class ClientConnection {
     this.options = options;
     this.onClosed = onClosed;
     this.decoder = new FrameDecoder(options.maxFrameBytes);
-    const { connectTimeoutMs } = options;
-    this.readyByMs = runtime.clock.monotonicMs() + connectTimeoutMs;
-    const { host, port, serverName } = to;
-    const tls = options.tls?.();
-    runtime.network.connect({ host, port, timeoutMs: connectTimeoutMs, tls, serverName }).then(
-      socket => this.connected(socket),
-      (error: unknown) => this.failed('cannot be reached', error),
-    );
+    this.reached = skipped;
+    this.connect();
+  }
+
+  /** The IP addresses of the name that this connection has reached or skipped, for a successor that avoids them. */
+  get addressesTried(): readonly string[] {
+    return this.peer?.hasOthers ? this.reached : [];
   }
 
   /** The versions that the peer serves, by API key; `undefined` until the connection is ready. */
@@ -188,7 +202,60 @@ export class ClientConnection {
   }
 
   private failed(what: string, error: unknown): void {
-    this.close(failureOf(error), `${what}: ${tlsFailureOf(error) ?? messageOf(error)}`);
+    this.giveUp(failureOf(error), `${what}: ${tlsFailureOf(error) ?? messageOf(error)}`);
+  }
+
+  /** Goes on with the next address of the name if that may help, and else closes the connection. */
+  private giveUp(failure: ConnectionFailure, reason: string): void {
+    const error = this.errorOf(failure, reason);
+    const hasVersions = this.versions.size > 0;
+    if (hasVersions || this.isClosed() || !this.peer?.hasOthers) {
+      this.closeWith(hasVersions ? error : (this.firstError ?? error));
+      return;
+    }
+    this.firstError ??= error;
+    const { socket } = this;
+    this.socket = undefined;
+    socket?.destroy();
+    this.inFlight = [];
+    this.head = 0;
+    this.decoder = new FrameDecoder(this.options.maxFrameBytes);
+    this.versionsAsked = ApiVersionsRequest.maxVersion;
+    this.connect();
+  }
+
+  private connect(): void {
+    const { runtime, options } = this;
+    const { host, port, serverName } = this.to;
+    const timeoutMs = options.connectTimeoutMs;
+    this.state = 'connecting';
+    this.peer = undefined;
+    this.readyByMs = runtime.clock.monotonicMs() + timeoutMs;
+    const progress: ConnectProgress = {
+      onLookUp: () => {
+        this.lookUpSinceMs = runtime.clock.monotonicMs();
+      },
+      onLookedUp: () => this.lookedUp(),
+      onConnected: (address, addresses) => {
+        this.reached = [...this.reached, address];
+        const hasOthers = sameFamily(address, addresses).some(each => !this.reached.includes(each));
+        this.peer = { address, hasOthers };
+      },
+    };
+    const tls = options.tls?.();
+    runtime.network.connect({ host, port, timeoutMs, tls, serverName, skipped: this.reached, progress }).then(
+      socket => this.connected(socket),
+      (error: unknown) => this.failed('cannot be reached', error),
+    );
+  }
+
+  private lookedUp(): void {
+    const tookMs = this.runtime.clock.monotonicMs() - this.lookUpSinceMs!;
+    this.lookUpSinceMs = undefined;
+    this.readyByMs += tookMs;
+    if (!this.options.waitsForLookUps) return;
+    this.waiting = this.waiting.map(each => ({ ...each, deadlineMs: each.deadlineMs + tookMs }));
+    for (const { deadlineMs } of this.waiting) this.armTimer(deadlineMs);
   }
 
   private errorOf(failure: ConnectionFailure, reason: string): ConnectionError {
@@ -220,20 +287,26 @@ export class ClientConnection {
     socket.setHandlers({
       onData: chunk => this.onData(chunk),
       onDrain: () => {},
-      onClose: error =>
-        error === undefined ? this.close('closed', 'closed the connection') : this.failed('broke off', error),
+      onClose: error => {
+        if (socket !== this.socket) return;
+        if (error === undefined) this.giveUp('closed', 'closed the connection');
+        else this.failed('broke off', error);
+      },
     });
     this.askVersions();
   }
 
   private askVersions(): void {
     const version = this.versionsAsked;
+    const { clusterId } = this.options;
+    const nodeId = this.to.brokerId;
     this.writeRequest(
       {
         ...API_VERSIONS,
         minVersion: version,
         maxVersion: version,
-        body: () => SOFTWARE,
+        body: () =>
+          clusterId === undefined || nodeId === undefined ? SOFTWARE : { ...SOFTWARE, clusterId, nodeId },
         deadlineMs: this.readyByMs,
         resolve: answer => this.gotVersions(answer as ApiVersionsResponse),
         reject: () => {},
@@ -252,8 +325,14 @@ export class ClientConnection {
       this.askVersions();
       return;
     }
+    if (errorCode === Errors.REBOOTSTRAP_REQUIRED) {
+      const at =
+        this.peer === undefined || this.peer.address === this.to.host ? 'there' : `at ${this.peer.address}`;
+      this.giveUp('wrong-node', `does not lead to broker ${this.to.brokerId}: another node answers ${at}`);
+      return;
+    }
     if (errorCode !== Errors.NONE) {
-      this.close('other', `does not say which versions it speaks: ${errorName(errorCode)}`);
+      this.giveUp('other', `does not say which versions it speaks: ${errorName(errorCode)}`);
       return;
     }
     this.versions = ranges;
@@ -367,7 +446,7 @@ export class ClientConnection {
       const reason = messageOf(error);
       const { host, port } = this.to;
       this.logger.warn('a peer sent what is no answer; the connection is closed', { host, port, reason });
-      this.close('other', `sent what is no answer: ${reason}`);
+      this.giveUp('other', `sent what is no answer: ${reason}`);
     }
   }
 
@@ -433,18 +512,28 @@ export class ClientConnection {
     for (let index = this.head; index < this.inFlight.length; index++) {
       const { deadlineMs, request } = this.inFlight[index]!.pending;
       if (deadlineMs <= now) {
-        this.close('silent', `did not answer ${request.name} in time`);
-        return;
+        this.giveUp('silent', `did not answer ${request.name} in time`);
+        if (this.isClosed()) return;
+        break;
       }
       nextMs = Math.min(nextMs, deadlineMs);
     }
+    const isLookingUp = this.lookUpSinceMs !== undefined;
+    if (isLookingUp && this.options.waitsForLookUps) return;
     // A queued request that expires fails alone. The connection stays open.
     const late = this.waiting.filter(({ deadlineMs }) => deadlineMs <= now);
     this.waiting = this.waiting.filter(({ deadlineMs }) => deadlineMs > now);
     for (const { deadlineMs } of this.waiting) nextMs = Math.min(nextMs, deadlineMs);
     if (nextMs < Number.POSITIVE_INFINITY) this.armTimer(nextMs);
     for (const { request, reject } of late)
-      reject(this.errorOf('silent', `was not connected in time for ${request.name}`));
+      reject(
+        isLookingUp
+          ? this.errorOf(
+              'unresolved',
+              `cannot be reached: the look-up of its name has not ended in time for ${request.name}`,
+            )
+          : this.errorOf('silent', `was not connected in time for ${request.name}`),
+      );
   }
 }
 

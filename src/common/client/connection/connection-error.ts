@@ -4,6 +4,10 @@ import { isOwnCertificateRefused, tlsFailureOf, UntrustedPeerError } from '../..
 
 /** Why a connection has failed. DescribeHealth carries these names, so they never change. */
 export type ConnectionFailure =
+  /** The look-up of the peer's name has failed, or has not ended in time. */
+  | 'unresolved'
+  /** Another node than the one that was meant answers at the address. */
+  | 'wrong-node'
   /** The peer's host says that nothing listens on the port. */
   | 'refused'
   /** Packets do not reach the peer's host, or do not come back. */
@@ -29,6 +33,9 @@ const CERTIFICATE_FAILURES = [
 type CertificateFailure = (typeof CERTIFICATE_FAILURES)[number];
 
 const BY_SYSTEM_CODE: ReadonlyMap<unknown, ConnectionFailure> = new Map([
+  ['ENOTFOUND', 'unresolved'],
+  ['EAI_AGAIN', 'unresolved'],
+  ['EAI_FAIL', 'unresolved'],
   ['ETIMEDOUT', 'unreachable'],
   ['EHOSTUNREACH', 'unreachable'],
   ['ENETUNREACH', 'unreachable'],

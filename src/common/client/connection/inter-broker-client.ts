@@ -7,6 +7,7 @@ import { SaslLogin } from './sasl-login.ts';
 export interface InterBrokerOptions {
   /** The last part of the client id: `broker-<node id>-<purpose>`. */
   readonly purpose: string;
+  readonly clusterId: string;
   /** The size limit of a response. */
   readonly maxFrameBytes: number;
   /** Returns the TLS settings of the inter-broker listener; `undefined` if it has no TLS. */
@@ -18,11 +19,12 @@ export function interBrokerClient(
   runtime: Runtime,
   logger: Logger,
   config: KafkaConfig,
-  { purpose, maxFrameBytes, tls }: InterBrokerOptions,
+  { purpose, clusterId, maxFrameBytes, tls }: InterBrokerOptions,
 ): NetworkClient {
   return new NetworkClient(runtime, logger, {
     clientId: `broker-${config.nodeId}-${purpose}`,
     connectTimeoutMs: config.long('socket.connection.setup.timeout.ms'),
+    clusterId,
     maxFrameBytes,
     tls,
     sasl: SaslLogin.at(runtime, logger, config, config.interBrokerListenerName),

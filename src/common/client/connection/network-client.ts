@@ -1,14 +1,16 @@
 import type { MemoryReference } from '../../base/bytes/counted-memory.ts';
 import { LimitedLogger, type Logger } from '../../base/logger.ts';
+import { LinkCause, linkSubject } from '../../base/topic-causes.ts';
 import { randomUuid, type Uuid } from '../../base/uuid.ts';
 import type { HostAndPort } from '../../config/listeners.ts';
 import type { Api } from '../../protocol/api.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { encodeStamp, type Leadership } from '../../protocol/request-stamp.ts';
 import type { Infer, Input, Message } from '../../protocol/schema.ts';
+import { ExpiringMap } from '../../runtime/expiring-map.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { ClientConnection, type ClientConnectionOptions, type VersionRange } from './client-connection.ts';
-import { isOfCertificate } from './connection-error.ts';
+import { type ConnectionError, isOfCertificate } from './connection-error.ts';
 
 export type { HostAndPort } from '../../config/listeners.ts';
 export type { VersionRange } from './client-connection.ts';
@@ -30,8 +32,14 @@ export interface SendOptions {
   readonly leaderships?: readonly Leadership[] | undefined;
 }
 
-/** The shortest time between two log lines about the TLS failures of one address. */
-const TLS_LOG_PERIOD_MS = 60_000;
+/** The shortest time between two log lines about the lasting failures of one address. */
+const LOG_PERIOD_MS = 60_000;
+
+/** A peer that answers like another node for this long is connected anew. An election is shorter. */
+export const DOUBT_MS = 5_000;
+/** A doubt that is not repeated within this time is forgotten. */
+const DOUBT_KEPT_MS = 60_000;
+const DOUBTS_MAX = 1024;
 
 export type NetworkClientOptions = ClientConnectionOptions;
 
@@ -48,6 +56,10 @@ export class NetworkClient {
   private readonly options: NetworkClientOptions;
   private readonly connections = new Map<string, ClientConnection>();
   private readonly limitedLogger: LimitedLogger;
+  /** When the present doubt about a connection's peer began, monotonic, ms. */
+  private readonly doubts = new WeakMap<ClientConnection, number>();
+  /** The IP addresses that the next connection to a name avoids. */
+  private readonly skipped: ExpiringMap<readonly string[]>;
   private connectionsOpened = 0;
   /** The id of this client in its stamps. */
   private sender: Uuid | undefined;
@@ -57,7 +69,8 @@ export class NetworkClient {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
-    this.limitedLogger = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), TLS_LOG_PERIOD_MS);
+    this.limitedLogger = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
+    this.skipped = new ExpiringMap(runtime.clock, DOUBTS_MAX);
   }
 
   /**
@@ -103,17 +116,35 @@ export class NetworkClient {
 
   /** The versions that a node serves, by API key; `undefined` until a connection to the node is ready. */
   versionsOf(to: HostAndPort): ReadonlyMap<number, VersionRange> | undefined {
-    return this.connections.get(addressKey(to))?.peerVersions;
+    return this.connections.get(connectionKey(to))?.peerVersions;
   }
 
   /** Whether the node at an address is connected and does not check stamps: Apache Kafka, or an earlier release. */
   ignoresStamps(to: HostAndPort): boolean {
-    return this.connections.get(addressKey(to))?.ignoresStamps ?? false;
+    return this.connections.get(connectionKey(to))?.ignoresStamps ?? false;
   }
 
   /** Closes the connection to an address, if there is one. Its requests are rejected with NETWORK_EXCEPTION. */
   disconnect(to: HostAndPort): void {
-    this.connections.get(addressKey(to))?.close('other', 'was disconnected by this node');
+    this.connections.get(connectionKey(to))?.close('other', 'was disconnected by this node');
+  }
+
+  /**
+   * Reports that the peer has answered as another node would: it does not have the role that it was asked in. If that
+   * goes on, the connection is closed, and the next request looks up the name again and prefers another of its
+   * addresses. A reused address may have led to the wrong node, and controllers and older brokers do not check whom a
+   * connection is meant for.
+   */
+  doubt(to: HostAndPort): void {
+    const key = connectionKey(to);
+    const connection = this.connections.get(key);
+    if (connection?.peerVersions === undefined) return;
+    const nowMs = this.runtime.clock.monotonicMs();
+    const forMs = nowMs - (this.doubts.get(connection) ?? Number.NEGATIVE_INFINITY);
+    if (forMs > DOUBT_KEPT_MS) this.doubts.set(connection, nowMs);
+    if (forMs < DOUBT_MS || forMs > DOUBT_KEPT_MS) return;
+    this.skipped.set(key, connection.addressesTried, DOUBT_KEPT_MS);
+    connection.close('other', 'keeps answering like another node, and is connected anew');
   }
 
   /** Closes all connections; later requests are rejected. */
@@ -130,7 +161,7 @@ export class NetworkClient {
   }
 
   private connection(to: HostAndPort): ClientConnection {
-    const key = addressKey(to);
+    const key = connectionKey(to);
     let connection = this.connections.get(key);
     if (connection === undefined) {
       const number = this.connectionsOpened++;
@@ -138,19 +169,34 @@ export class NetworkClient {
         this.runtime,
         this.logger,
         to,
-        number,
+        { number, skipped: this.skipped.get(key) ?? [] },
         this.options,
         (gone, error) => {
           if (this.connections.get(key) === gone) this.connections.delete(key);
-          // Callers retry a failed connection quietly, but this kind of failure does not pass by itself.
-          if (error.failure === 'tls' || isOfCertificate(error.failure))
-            this.limitedLogger.warn(key, 'a TLS connection to another node fails', { reason: error.message });
+          this.report(to, error);
         },
       );
+      this.skipped.delete(key);
       this.connections.set(key, connection);
     }
     return connection;
   }
+
+  /** Callers retry a failed connection quietly. This logs the failures that may not pass by themselves. */
+  private report(to: HostAndPort, { failure, message: reason }: ConnectionError): void {
+    const key = `${failure} ${connectionKey(to)}`;
+    if (failure === 'tls' || isOfCertificate(failure))
+      this.limitedLogger.warn(addressKey(to), 'a TLS connection to another node fails', { reason });
+    else if (to.brokerId !== undefined && (failure === 'wrong-node' || failure === 'unresolved')) {
+      const message = failure === 'wrong-node' ? LinkCause.wrongNode : LinkCause.unresolved;
+      this.limitedLogger.cause(key, { type: 'broker', name: linkSubject(to.brokerId) }, message, { reason });
+    }
+  }
+}
+
+/** Two brokers may be registered with one address, if one has taken it over from the other. */
+function connectionKey(to: HostAndPort): string {
+  return to.brokerId === undefined ? addressKey(to) : `${to.brokerId}@${to.host}:${to.port}`;
 }
 
 /** The key of an address in maps: `host:port`. */

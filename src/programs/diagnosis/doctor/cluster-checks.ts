@@ -51,7 +51,7 @@ export async function examineCluster(
   );
   const ofBootstrap = Promise.all(examined.values()).then(all => all.flatMap(({ findings }) => findings));
   const [entry, findings] = await Promise.all([
-    firstAnswer(runtime.timers, bootstrap, ENTRY_MS, async address => {
+    firstAnswer(runtime, bootstrap, ENTRY_MS, async address => {
       const { versions } = await examined.get(formatHostAndPort(address))!;
       return versions ?? new KafkaError(Errors.NETWORK_EXCEPTION);
     }).then(found => (Array.isArray(found) ? undefined : examineFrom(found.from))),

@@ -79,9 +79,11 @@ const checkName: Step = async ({ network }, { host }) => {
       check: 'name',
       result: 'failed',
       detail: messageOf(error),
+      failure: 'unresolved',
       advice:
+        NETWORK_ADVICE.get((error as { readonly code?: unknown }).code) ??
         `This machine does not know the name ${host}. Correct it, add it to the DNS or to /etc/hosts; if a broker advertises ` +
-        'it, set its advertised.listeners to a name that clients know.',
+          'it, set its advertised.listeners to a name that clients know.',
     };
   }
 };
@@ -92,6 +94,7 @@ const NETWORK_ADVICE: ReadonlyMap<unknown, string> = new Map([
     'ECONNREFUSED',
     'The machine answers that nobody listens there: is the broker running, and is the port right?',
   ],
+  ['EAI_AGAIN', 'The name servers of this machine give no answer: check them, and /etc/resolv.conf.'],
   ['ETIMEDOUT', 'Nothing answers: a firewall drops the packets, or the address leads nowhere from here.'],
   ['EHOSTUNREACH', 'There is no way to this address from here: is it one of an inner network?'],
   ['ENETUNREACH', 'There is no way to this address from here: is it one of an inner network?'],
@@ -270,6 +273,7 @@ async function asking<T>(
   const client = new NetworkClient(runtime, silentLogger, {
     clientId: 'odradek-doctor',
     connectTimeoutMs: TIMEOUT_MS,
+    waitsForLookUps: true,
     refusalDelayMs: REFUSAL_DELAY_MS,
     maxFrameBytes: MAX_FRAME_BYTES,
     tls: tls && (() => tls),

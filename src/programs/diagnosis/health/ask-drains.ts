@@ -33,7 +33,7 @@ export async function askDrains(
   what: string,
   request: Pick<DrainNodesRequest, 'nodeIds' | 'isDrained'>,
 ): Promise<{ from: HostAndPort; answer: DrainNodesResponse } | undefined> {
-  const found = await firstAnswer(client.runtime.timers, [...client.knownAddresses], ANSWER_MS, from =>
+  const found = await firstAnswer(client.runtime, [...client.knownAddresses], ANSWER_MS, from =>
     sendDrain(client, from, what, { ...request, revision: '' }),
   );
   if (!Array.isArray(found)) return found;

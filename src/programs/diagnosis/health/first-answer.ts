@@ -1,16 +1,18 @@
 import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
-import type { Timer, Timers } from '../../../common/runtime/runtime.ts';
+import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
+import { AnswerLimit } from './answer-limit.ts';
 
 /** An address is asked this long after the one before it, unless that one fails sooner. */
 const HEAD_START_MS = 500;
 
 /**
  * Asks the addresses in their order without waiting for a silent one, and resolves to the first answer. If all fail, or
- * none answers within `limitMs`, it resolves to the failures, with `undefined` for an address that was silent.
+ * none answers within `limitMs`, it resolves to the failures, with `undefined` for an address that was silent. The
+ * look-ups of their names do not count.
  */
 export function firstAnswer<T>(
-  timers: Timers,
+  runtime: Runtime,
   addresses: readonly HostAndPort[],
   limitMs: number,
   ask: (address: HostAndPort, isOver: () => boolean) => Promise<T | KafkaError>,
@@ -19,7 +21,7 @@ export function firstAnswer<T>(
   // Every address is asked in the first half of the time.
   const headStartMs = Math.min(HEAD_START_MS, limitMs / 2 / addresses.length);
   let headStart: Timer | undefined;
-  let limit: Timer | undefined;
+  let limit: AnswerLimit | undefined;
   let isOver = false;
   return new Promise<{ from: HostAndPort; answer: T } | typeof failures>((resolve, reject) => {
     let asked = 0;
@@ -29,14 +31,15 @@ export function firstAnswer<T>(
       if (isOver || asked === addresses.length) return;
       const index = asked++;
       const from = addresses[index]!;
-      headStart = timers.after(headStartMs, askNext);
+      headStart = runtime.timers.after(headStartMs, askNext);
+      limit!.exclude(from.host);
       ask(from, () => isOver).then(answer => {
         if (!(answer instanceof KafkaError)) return resolve({ from, answer });
         failures[index] = answer;
         askNext();
       }, reject);
     };
-    limit = timers.after(limitMs, () => resolve([...failures]));
+    limit = new AnswerLimit(runtime, limitMs, () => resolve([...failures]));
     askNext();
   }).finally(() => {
     isOver = true;

@@ -82,7 +82,9 @@ export function* brokerProblems(
             'broker-silent',
             `${name} cannot be used: ${reason}`,
             'Clients here cannot use the partitions and groups that it leads.',
-            `If it runs, check the firewall and advertised.listeners of broker ${id}. With the service, run on ${machineOf(each)}: systemctl status odradek`,
+            failureOf(silence) === 'unresolved'
+              ? `Check the name servers of this machine, and advertised.listeners of broker ${id}. Here, run: getent hosts ${host}`
+              : `If it runs, check the firewall and advertised.listeners of broker ${id}. With the service, run on ${machineOf(each)}: systemctl status odradek`,
           );
     }
   }
@@ -161,6 +163,7 @@ export function* quorumProblems(survey: Survey, suggest: Suggest): Iterable<Prob
 }
 
 function missingVoterAdvice(probe: VoterReport | undefined): string {
+  if (probe?.failure === 'unresolved') return lookUpAdvice([probe]);
   return probe === undefined || isAbsent(probe)
     ? startAdvice(probe === undefined ? [] : [probe.host])
     : `It runs, but does not follow the leader. Read its log on ${probe.host}: sudo journalctl -u odradek -n 100`;
@@ -186,8 +189,15 @@ function lostQuorum({ configuredVoters }: Survey, probed: readonly VoterReport[]
   }
   return lost(
     `Missing controllers (${absent.length} of ${probed.length}): ${names(absent)}`,
-    startAdvice(absent.map(({ host }) => host)),
+    absent.every(({ failure }) => failure === 'unresolved')
+      ? lookUpAdvice(absent)
+      : startAdvice(absent.map(({ host }) => host)),
   );
+}
+
+function lookUpAdvice(voters: readonly VoterReport[]): string {
+  const hosts = [...new Set(voters.map(({ host }) => host))];
+  return `The brokers cannot look up ${someOf(hosts)}. Start the machine if it is down, and else check the name servers. On a broker's machine, run: getent hosts ${hosts[0]}`;
 }
 
 export function* certificateProblems(survey: Survey): Iterable<Problem> {

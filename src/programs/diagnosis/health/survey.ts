@@ -179,7 +179,7 @@ interface Entry {
 
 async function findEntry(client: ClusterClient): Promise<Entry | Unreached> {
   const addresses = [...client.knownAddresses];
-  const entry = await firstAnswer(client.runtime.timers, addresses, ENTRY_MS, (from, isOver) =>
+  const entry = await firstAnswer(client.runtime, addresses, ENTRY_MS, (from, isOver) =>
     retrying(
       client,
       REFUSED_MS,
@@ -248,7 +248,7 @@ function mirrorsOf(reports: readonly BrokerReport[]): MirrorStatus[] {
 
 /** Asks through several brokers, because the first may be cut off from the controllers. */
 async function askQuorum(client: ClusterClient, addresses: readonly HostAndPort[]) {
-  const found = await firstAnswer(client.runtime.timers, addresses, NODES_MS, (from, isOver) =>
+  const found = await firstAnswer(client.runtime, addresses, NODES_MS, (from, isOver) =>
     retrying(client, NODES_MS, isOver, () => quorumHealth(client, from), isPassing),
   );
   if (!Array.isArray(found)) return { from: found.from, quorum: found.answer };
@@ -276,12 +276,16 @@ async function voterListsOf(client: ClusterClient, reports: readonly BrokerRepor
   return lists;
 }
 
-/** Returns a function that waits for an answer of `address` until `limitMs` from now. */
+/** Returns a function that waits for an answer of `address` until `limitMs` after the look-up of its name. */
 export function limitOf({ runtime }: ClusterClient, address: HostAndPort, limitMs: number) {
-  const endMs = runtime.clock.monotonicMs() + limitMs;
+  const { clock, network, timers } = runtime;
+  const endFromNow = (): number => clock.monotonicMs() + limitMs;
+  const end = network.lookUp?.(address.host).then(endFromNow, endFromNow) ?? endFromNow();
   return async <T>(work: Promise<T>): Promise<T | KafkaError> => {
-    const leftMs = Math.max(0, endMs - runtime.clock.monotonicMs());
-    const settled = await within(runtime.timers, leftMs, Promise.all([orRefusal(work)]));
+    const outcome = Promise.all([orRefusal(work)]);
+    // An open connection answers without the look-up.
+    const endMs = await Promise.race([end, outcome.then(endFromNow)]);
+    const settled = await within(timers, Math.max(0, endMs - clock.monotonicMs()), outcome);
     return settled === undefined ? silenceOf(address) : settled[0];
   };
 }

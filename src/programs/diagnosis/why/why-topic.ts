@@ -8,7 +8,7 @@ import {
 import type { NamedPartition } from '../partition-name.ts';
 import type { Suggest } from '../suggest.ts';
 import { timeText } from '../../../common/base/text/time-text.ts';
-import { IsrCause, TopicCause } from '../../../common/base/topic-causes.ts';
+import { IsrCause, LinkCause, linkSubject, TopicCause } from '../../../common/base/topic-causes.ts';
 import { REFUSED_RECORDS_CAUSE, UNCHECKED_RECORDS_CAUSE } from '../../../common/schemas/check/causes.ts';
 import { historyOf, type ToldCause } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
@@ -17,6 +17,18 @@ import { FINISH_RESTORE, incompleteTopics } from '../incomplete-topics.ts';
 
 const TOPIC_CAUSES: ReadonlySet<string> = new Set(Object.values(TopicCause));
 const ISR_CAUSES: ReadonlySet<string> = new Set(Object.values(IsrCause));
+/** A broker notes a lasting failure of a link once a minute. An older note is of a failure that has ended. */
+const LINK_CAUSE_MS = 150_000;
+const LINK_ADVICE: ReadonlyMap<string, string> = new Map([
+  [
+    LinkCause.wrongNode,
+    "Correct the leader's name in the DNS, or its advertised.listeners. The follower then connects by itself.",
+  ],
+  [
+    LinkCause.unresolved,
+    "Check the name servers of the follower's machine, and the leader's advertised.listeners. The follower then connects by itself.",
+  ],
+]);
 const PRODUCERS_SHOWN = 5;
 const REFUSAL_ADVICE: ReadonlyMap<string, string> = new Map([
   [
@@ -123,8 +135,10 @@ export async function whyIsr(
   const canMove = state!.partitions.every(
     ({ leader, replicas }) => leader >= 0 && replicas.length <= running.size,
   );
+  const links = slow.length === 0 ? [] : await brokenLinks(client, lagging);
+  const unexplained = slow.filter(id => links.every(({ broker }) => broker !== id));
   return {
-    answers: answersOf(state!, partitions, lagging, running),
+    answers: [...answersOf(state!, partitions, lagging, running), ...links.map(linkText)],
     advice: distinct([
       down.length > 0 ? `Start broker ${down.join(', ')}.` : undefined,
       ...(canMove ? down : []).map(
@@ -134,12 +148,37 @@ export async function whyIsr(
       isStuck
         ? 'A partition has no leader although all its brokers run. Follow "KafkaPartitionsWithoutLeader" in TROUBLESHOOTING.md.'
         : undefined,
-      slow.length > 0
-        ? `Broker ${slow.join(', ')} runs and is behind: look at its disks and its network, and whether replication is throttled.`
+      ...links.map(({ message }) => LINK_ADVICE.get(message)),
+      unexplained.length > 0
+        ? `Broker ${unexplained.join(', ')} runs and is behind: look at its disks and its network, and whether replication is throttled.`
         : undefined,
     ]),
     history: { causes: ofPartition, journals },
   };
+}
+
+/** The latest failure of each follower that has recently not found the leader of one of the `lagging` partitions. */
+async function brokenLinks(
+  client: ClusterClient,
+  lagging: readonly TopicPartitionState[],
+): Promise<ToldCause[]> {
+  const history = await historyOf(client, 'broker').catch((error: unknown) => {
+    // The causes of brokers need a right on the cluster.
+    if (!(error instanceof KafkaError)) throw error;
+  });
+  const links = new Set(
+    lagging.flatMap(each => missingOf(each).map(id => `${id} ${linkSubject(each.leader)}`)),
+  );
+  const linkOf = ({ broker, subject }: ToldCause): string => `${broker} ${subject}`;
+  const sinceMs = client.runtime.clock.wallMs() - LINK_CAUSE_MS;
+  const recent = (history?.causes ?? []).filter(
+    each => LINK_ADVICE.has(each.message) && links.has(linkOf(each)) && each.timestamp >= sinceMs,
+  );
+  return [...new Map(recent.map(each => [linkOf(each), each])).values()];
+}
+
+function linkText({ timestamp, broker, details }: ToldCause): string {
+  return `At ${timeText(timestamp)}, broker ${broker} did not reach its leader: ${details['reason']}.`;
 }
 
 function answersOf(

@@ -5,6 +5,7 @@ import { Backoff } from '../../../common/base/backoff.ts';
 import { LimitedLogger, type Logger, silentLogger } from '../../../common/base/logger.ts';
 import { METADATA_TOPIC_ID } from '../../../common/base/uuid.ts';
 import { NetworkClient } from '../../../common/client/connection/network-client.ts';
+import { candidatesOf } from '../../../common/client/connection/name-addresses.ts';
 import { SaslLogin } from '../../../common/client/connection/sasl-login.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { formatHostAndPort, type HostAndPort } from '../../../common/config/listeners.ts';
@@ -100,6 +101,7 @@ export async function surveyQuorum(
     const network = new NetworkClient(runtime, silentLogger, {
       clientId: `node-${config.nodeId}-format`,
       connectTimeoutMs: TIMEOUT_MS,
+      waitsForLookUps: true,
       maxFrameBytes: MAX_FRAME_BYTES,
       tls: tls.client(listenerName),
       sasl: SaslLogin.at(runtime, silentLogger, config, listenerName),
@@ -120,10 +122,12 @@ export async function surveyQuorum(
     const limited = new LimitedLogger(logger, now, LOG_PERIOD_MS);
     const startMs = now();
     let before: Verdict['kind'] | undefined;
-    const seen = new Set<HostAndPort>();
+    const seen = new Set<string>();
     for (let round = 0; ; round++) {
-      const peers = await Promise.all(addresses.map(stateOf));
-      for (const [index, peer] of peers.entries()) if (peer.kind !== 'silent') seen.add(addresses[index]!);
+      // One name may have the addresses of all controllers, and the first may be this node's own.
+      const candidates = await Promise.all(addresses.map(each => candidatesOf(runtime.network, each)));
+      const peers = await Promise.all(candidates.flat().map(stateOf));
+      for (const { kind, address } of peers) if (kind !== 'silent') seen.add(address);
       const hasHistory = acceptsAnyHistory && peers.some(({ kind }) => kind === 'used');
       const verdict = verdictOf(peers) ?? (hasHistory ? 'known' : undefined);
       // One of the others may be about to begin the quorum alone.
@@ -135,7 +139,7 @@ export async function surveyQuorum(
         return { kind, peers };
       if (
         kind === undefined &&
-        now() - startMs >= (seen.size < addresses.length ? limitMs : limitIfAllSeenMs)
+        now() - startMs >= (peers.every(({ address }) => seen.has(address)) ? limitIfAllSeenMs : limitMs)
       )
         return { kind: 'undecided', peers };
       before = kind;

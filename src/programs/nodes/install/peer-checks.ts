@@ -121,6 +121,7 @@ async function refusalAt(
   const client = new NetworkClient(runtime, silentLogger, {
     clientId: 'odradek-install',
     connectTimeoutMs: CONNECT_MS,
+    waitsForLookUps: true,
     refusalDelayMs: ANSWER_MS,
     maxFrameBytes: FRAME_BYTES_MAX,
     tls: tls && (() => tls),

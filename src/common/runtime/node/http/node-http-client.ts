@@ -1,14 +1,16 @@
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { type ConnectionOptions, checkServerIdentity, TLSSocket } from 'node:tls';
-import type { HttpAnswer, HttpClient, HttpRequest, TlsSettings } from '../../runtime.ts';
+import type { ConnectProgress, HttpAnswer, HttpClient, HttpRequest, TlsSettings } from '../../runtime.ts';
 import { freeBuffer } from './free-buffer.ts';
-import { sharedLookup } from '../network/shared-lookup.ts';
+import { keepAliveMs } from '../network/keep-alive.ts';
+import { LOOKUP_MAX_MS } from '../network/name-lookups.ts';
+import { type AgentRequestOptions, PlainAgent, SecureAgent } from './agents.ts';
 import { contextOptions, TlsContext } from '../network/tls-context.ts';
 import { askProxy, TunnelAgent, type TunnelOptions } from './proxy-tunnel.ts';
 import { StallTimer } from './stall-timer.ts';
 import { TransferTurns, TURN_BYTES } from './transfer-turns.ts';
-import { clearTimeout, setTimeout } from '../real-time.ts';
+import { clearTimeout, setTimeout, type Timeout } from '../real-time.ts';
 
 /** Servers close idle connections after 5 s or more. */
 const IDLE_MS = 4000;
@@ -16,39 +18,52 @@ const TIMEOUT_MAX_MS = 0x7fff_ffff;
 
 /** HTTP over `node:http` and `node:https`. Idle connections do not keep the process alive. */
 export class NodeHttpClient implements HttpClient {
-  private readonly plain = new http.Agent({ keepAlive: true, timeout: IDLE_MS });
-  private readonly secure = new https.Agent({ keepAlive: true, timeout: IDLE_MS });
-  private readonly tunnels = new TunnelAgent({ keepAlive: true, timeout: IDLE_MS });
+  private readonly pooling = { keepAlive: true, keepAliveMsecs: keepAliveMs(), timeout: IDLE_MS };
+  private readonly plain = new PlainAgent(this.pooling);
+  private readonly secure = new SecureAgent(this.pooling);
+  private readonly tunnels = new TunnelAgent(this.pooling);
   private readonly turns = new TransferTurns();
-  private readonly lookup = sharedLookup();
 
   async ask(question: HttpRequest): Promise<HttpAnswer> {
     const { timeoutMs, stallMs = Infinity, unseenMs = 0, signal } = question;
     signal?.throwIfAborted();
     const body = typeof question.body === 'string' ? Buffer.from(question.body) : question.body;
-    const failed = question.proxy && new AbortController();
-    const request = this.open(question, body?.length, failed?.signal);
     let giveUp = (_error: Error): void => {};
     const onAbort = (): void => giveUp(new Error('the request was cancelled'));
-    const timer = setTimeout(
-      () => giveUp(new Error(`ETIMEDOUT: no whole answer within ${timeoutMs} ms`)),
-      Math.min(timeoutMs, TIMEOUT_MAX_MS),
-    );
+    let timer: Timeout | undefined;
     const stall = new StallTimer(stallMs, ms =>
       giveUp(new Error(`ETIMEDOUT: no byte has moved for ${Math.round(ms)} ms`)),
     );
+    /** Starts both limits anew. A look-up comes before all else, and has its own limit and error. */
+    const startLimits = (lookUpMs: number): void => {
+      clearTimeout(timer);
+      timer = setTimeout(
+        () => giveUp(new Error(`ETIMEDOUT: no whole answer within ${timeoutMs} ms`)),
+        Math.min(timeoutMs + lookUpMs, TIMEOUT_MAX_MS),
+      );
+      stall.restart(stallMs + lookUpMs);
+    };
+    const failed = new AbortController();
+    const progress = { onLookUp: () => startLimits(LOOKUP_MAX_MS), onLookedUp: () => startLimits(0) };
+    const opening = {
+      timeoutMs: TIMEOUT_MAX_MS,
+      progress: progress as ConnectProgress | undefined,
+      signal: failed.signal,
+    };
+    startLimits(0);
+    let opened: http.ClientRequest | undefined;
     signal?.addEventListener('abort', onAbort);
     const receiver = new BodyReceiver(question, this.turns, stall);
     try {
+      const request = this.open(question, body?.length, opening);
+      opened = request;
       const answer = await new Promise<HttpAnswer>((resolve, reject) => {
         giveUp = reject;
         request.on('error', reject);
         request.on('socket', socket => {
           if (question.tls !== undefined && socket instanceof TLSSocket && !request.reusedSocket)
             TlsContext.of(question.tls).verifyServerOf(socket);
-          const onOpen = (): void => stall.restart(stallMs + unseenMs);
-          if (socket.connecting) socket.once('connect', onOpen);
-          else onOpen();
+          stall.restart(stallMs + unseenMs);
         });
         request.on('response', response => {
           stall.restart(stallMs);
@@ -60,10 +75,12 @@ export class NodeHttpClient implements HttpClient {
       if (body !== undefined && !request.writableFinished) request.destroy();
       return answer;
     } catch (error) {
-      request.destroy();
-      failed?.abort();
+      opened?.destroy();
+      failed.abort();
       throw error;
     } finally {
+      // An agent keeps the options of a connection's first request. They must not keep the body too.
+      opening.progress = undefined;
       receiver.stop();
       stall.stop();
       clearTimeout(timer);
@@ -74,24 +91,26 @@ export class NodeHttpClient implements HttpClient {
   private open(
     question: HttpRequest,
     bodyBytes: number | undefined,
-    failed: AbortSignal | undefined,
+    opening: AgentRequestOptions['opening'],
   ): http.ClientRequest {
     const { url, method, tls, keepsAlive, proxy } = question;
     const headers =
       bodyBytes === undefined ? question.headers : { ...question.headers, 'content-length': bodyBytes };
     // An agent cannot tell connections with a checked server name from others.
     const isPooled = keepsAlive && tls?.checksServerName !== false;
-    const { lookup } = this;
-    const optionsFor = (hop: string): https.RequestOptions =>
+    const optionsFor = (hop: string, mayShare = keepsAlive): AgentRequestOptions =>
       hop.startsWith('https:')
-        ? { method, headers, lookup, agent: isPooled ? this.secure : false, ...tlsOptions(tls) }
-        : { method, headers, lookup, agent: keepsAlive ? this.plain : false };
+        ? {
+            method,
+            headers,
+            opening,
+            agent: mayShare && isPooled ? this.secure : new SecureAgent(),
+            ...tlsOptions(tls),
+          }
+        : { method, headers, opening, agent: mayShare ? this.plain : new PlainAgent() };
     if (proxy === undefined) return (url.startsWith('https:') ? https : http).request(url, optionsFor(url));
     if (!url.startsWith('https:')) return askProxy(proxy, url, new URL(url).host, optionsFor(proxy.url));
-    const tunnel: TunnelOptions['tunnel'] = {
-      proxy,
-      options: { ...tlsOptions(tls), lookup, signal: failed },
-    };
+    const tunnel: TunnelOptions['tunnel'] = { proxy, options: () => optionsFor(proxy.url, false) };
     const options = { ...optionsFor(url), agent: isPooled ? this.tunnels : new TunnelAgent(), tunnel };
     return https.request(url, options);
   }

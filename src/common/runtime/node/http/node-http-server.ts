@@ -3,6 +3,7 @@ import * as http from 'node:http';
 import type { Socket } from 'node:net';
 import type { HttpAddress, HttpLimits, HttpServer, IncomingRequest, ServerSocket } from '../../runtime.ts';
 import { clearTimeout, setTimeout } from '../real-time.ts';
+import { keepAliveMs } from '../network/keep-alive.ts';
 import { listenOnAll } from '../network/listen-on-all.ts';
 
 /** How often Node looks for requests that are past their time limit. */
@@ -36,7 +37,7 @@ export class NodeHttpServer implements HttpServer {
       const server = secure ? secure.https.createServer(secure.options) : http.createServer(options);
       server.maxConnections = limits.connectionsMax;
       server.on('connection', (socket: Socket) => {
-        sockets.add(socket);
+        sockets.add(socket.setKeepAlive(true, keepAliveMs()));
         socket.once('close', () => sockets.delete(socket));
       });
       server.on('request', (request, response) => {

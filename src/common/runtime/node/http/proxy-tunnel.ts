@@ -1,12 +1,13 @@
 import * as http from 'node:http';
 import * as https from 'node:https';
-import { isIP, isIPv6 } from 'node:net';
+import { isIPv6 } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { HttpProxy } from '../../runtime.ts';
+import { type AgentRequestOptions, SecureAgent } from './agents.ts';
 
-export interface TunnelOptions extends https.RequestOptions {
-  /** `options` are those of the request CONNECT. */
-  readonly tunnel: { readonly proxy: HttpProxy; readonly options: https.RequestOptions };
+export interface TunnelOptions extends AgentRequestOptions {
+  /** `options` returns those of the request CONNECT. */
+  readonly tunnel: { readonly proxy: HttpProxy; readonly options: () => AgentRequestOptions };
 }
 
 /** Starts a request to a proxy. `target` is a whole URL, or host and port for CONNECT. */
@@ -17,13 +18,10 @@ export function askProxy(
   options: https.RequestOptions,
 ): http.ClientRequest {
   const login = authorization === undefined ? {} : { 'proxy-authorization': authorization };
-  const name = new URL(url).hostname.replace(/^\[|\]$/g, '');
   return (url.startsWith('https:') ? https : http).request(url, {
     ...options,
     path: target,
     headers: { ...options.headers, host, ...login },
-    // Node would expect the name of the header Host in the proxy's certificate.
-    servername: isIP(name) ? '' : name,
   });
 }
 
@@ -31,34 +29,31 @@ export function askProxy(
  * Makes TLS connections through a proxy, with CONNECT. Its requests need {@link TunnelOptions}. A refusal of the proxy
  * is an error with the code `EPROXY` and the status, as in `EPROXY407`.
  */
-export class TunnelAgent extends https.Agent {
+export class TunnelAgent extends SecureAgent {
   override getName(options: TunnelOptions): string {
     const { url, authorization } = options.tunnel.proxy;
     return `${super.getName(options)} ${url} ${authorization}`;
   }
 
-  override createConnection(
-    options: TunnelOptions,
-    done: (error: Error | null, socket: Duplex) => void,
-  ): undefined {
-    const { host, port, tunnel } = options;
+  protected override carrier({ host, port, tunnel, opening }: TunnelOptions): Promise<Duplex> {
     const target = `${isIPv6(host!) ? `[${host}]` : host}:${port}`;
-    const request = askProxy(tunnel.proxy, target, target, {
-      ...tunnel.options,
-      method: 'CONNECT',
-      agent: false,
-      headers: { connection: 'keep-alive' },
+    return new Promise((resolve, reject) => {
+      const request = askProxy(tunnel.proxy, target, target, {
+        ...tunnel.options(),
+        method: 'CONNECT',
+        headers: { connection: 'keep-alive' },
+        signal: opening.signal,
+      });
+      request.on('error', reject);
+      request.on('connect', ({ statusCode = 0 }, socket) => {
+        if (statusCode >= 200 && statusCode < 300) {
+          resolve(socket);
+          return;
+        }
+        socket.destroy();
+        reject(Object.assign(new Error(`the proxy answers ${statusCode}`), { code: `EPROXY${statusCode}` }));
+      });
+      request.end();
     });
-    const fail = (error: Error): void => done(error, undefined as never);
-    request.on('error', fail);
-    request.on('connect', ({ statusCode = 0 }, socket) => {
-      if (statusCode >= 200 && statusCode < 300) {
-        done(null, super.createConnection({ ...options, socket } as https.RequestOptions)!);
-        return;
-      }
-      socket.destroy();
-      fail(Object.assign(new Error(`the proxy answers ${statusCode}`), { code: `EPROXY${statusCode}` }));
-    });
-    request.end();
   }
 }

@@ -1,5 +1,6 @@
 import * as net from 'node:net';
 import { FileSendingSocket } from './file-sending-socket.ts';
+import { keepAliveMs } from './keep-alive.ts';
 import type { NodeSocket } from './node-socket.ts';
 
 /** The part of a listening server that Node does not document. `status` is 0, or an error of `accept`. */
@@ -37,7 +38,7 @@ function socketOf(handle: unknown, buffer: Buffer): NodeSocket {
   };
   const options = { handle, onread: { buffer, callback } };
   const accepted = new FileSendingSocket(
-    new net.Socket(options as net.SocketConstructorOpts).setNoDelay(true),
+    new net.Socket(options as net.SocketConstructorOpts).setNoDelay(true).setKeepAlive(true, keepAliveMs()),
   );
   return accepted;
 }

@@ -6,7 +6,7 @@ import { type AddressInfo, isIP, type ListenOptions, type Server } from 'node:ne
 const NOT_HERE = ['EADDRNOTAVAIL', 'EINVAL', 'EAFNOSUPPORT'];
 const FREE_PORT_ATTEMPTS = 10;
 
-export async function addressesOf(host: string): Promise<string[]> {
+async function addressesOf(host: string): Promise<string[]> {
   return (await lookup(host, { all: true })).map(({ address }) => address);
 }
 

@@ -1,7 +1,7 @@
 import * as net from 'node:net';
-import type { TLSSocket } from 'node:tls';
 import type {
   ConnectOptions,
+  ConnectProgress,
   ListenOptions,
   Network,
   ServerSocket,
@@ -14,9 +14,11 @@ import { acceptHandles } from './accept-handles.ts';
 import { NodeSocket } from './node-socket.ts';
 import type { NodeTls } from './node-tls.ts';
 import { receiveDecrypted } from './receive-decrypted.ts';
-import { clearTimeout, setImmediate, setTimeout } from '../real-time.ts';
-import { addressesOf, listenOnAll } from './listen-on-all.ts';
-import { sharedLookup } from './shared-lookup.ts';
+import { clearTimeout, monotonicMs, setImmediate, setTimeout } from '../real-time.ts';
+import { keepAliveMs } from './keep-alive.ts';
+import { listenOnAll } from './listen-on-all.ts';
+import { nameLookups } from './name-lookups.ts';
+import { openSocket, timeoutOf } from './open-socket.ts';
 
 /** One read takes up to this much. */
 const RECEIVE_BUFFER_BYTES = 256 * 1024;
@@ -28,7 +30,6 @@ export class NodeNetwork implements Network {
   private readonly onAcceptError: (error: Error) => void;
   /** The read buffer shared by all sockets. This is safe because a read and its callback run in one step. */
   private readonly receiveBuffer = Buffer.allocUnsafeSlow(RECEIVE_BUFFER_BYTES);
-  private readonly lookup = sharedLookup();
   private tls: Promise<NodeTls> | undefined;
 
   /**
@@ -39,8 +40,8 @@ export class NodeNetwork implements Network {
     this.onAcceptError = onAcceptError;
   }
 
-  lookUp(host: string): Promise<readonly string[]> {
-    return addressesOf(host);
+  async lookUp(host: string): Promise<readonly string[]> {
+    return (await nameLookups.addressesOf(host)).addresses;
   }
 
   async checkTls(settings: TlsSettings, trial?: TlsTrialOptions): Promise<TlsTrial> {
@@ -57,9 +58,10 @@ export class NodeNetwork implements Network {
         server.emit(ACCEPTED);
         onConnection(socket);
       };
-      server.on('connection', socket =>
-        accept(settings && tls ? tls.accept(socket, receiveBuffer, settings) : readInChunks(socket)),
-      );
+      server.on('connection', socket => {
+        socket.setKeepAlive(true, keepAliveMs());
+        accept(settings && tls ? tls.accept(socket, receiveBuffer, settings) : readInChunks(socket));
+      });
       if (settings === undefined)
         server.once('listening', () => acceptHandles(server, receiveBuffer, accept));
       return server;
@@ -96,53 +98,39 @@ export class NodeNetwork implements Network {
         return true;
       },
     };
-    const { host, port } = options;
-    const socket = net.connect({ host, port, lookup: this.lookup, noDelay: true, onread });
-    return whenReady(socket, 'connect', options, () => {
-      connected = new NodeSocket(socket);
-      return connected;
-    });
+    connected = new NodeSocket(await openSocket({ ...options, onread }));
+    return connected;
   }
 
   private async connectTls(options: ConnectOptions): Promise<Socket> {
-    const socket = (await this.loadTls()).connect(options, this.lookup);
-    return whenReady(socket, 'secureConnect', options, () => {
-      const connected = new NodeSocket(socket);
-      receiveDecrypted(socket, this.receiveBuffer, chunk => connected.receive(chunk));
-      return connected;
+    const secure = (await this.loadTls()).clientOf(options);
+    const { progress: caller, timeoutMs } = options;
+    let begunMs = monotonicMs();
+    const progress: ConnectProgress = {
+      onLookUp: () => caller?.onLookUp(),
+      onLookedUp: () => {
+        begunMs = monotonicMs();
+        caller?.onLookedUp();
+      },
+      onConnected: (address, addresses) => caller?.onConnected?.(address, addresses),
+    };
+    const socket = secure(await openSocket({ ...options, progress }));
+    return new Promise((resolve, reject) => {
+      const leftMs = Math.max(0, begunMs + timeoutMs - monotonicMs());
+      const limit = setTimeout(() => socket.destroy(timeoutOf(options)), leftMs);
+      const fail = (error: Error): void => {
+        clearTimeout(limit);
+        reject(error);
+      };
+      socket.once('error', fail);
+      socket.once('secureConnect', () => {
+        clearTimeout(limit);
+        const connected = new NodeSocket(socket.off('error', fail));
+        receiveDecrypted(socket, this.receiveBuffer, chunk => connected.receive(chunk));
+        resolve(connected);
+      });
     });
   }
-}
-
-/** Resolves with the result of `make` at the event. Rejects if the socket fails first or times out. */
-function whenReady(
-  socket: net.Socket | TLSSocket,
-  event: 'connect' | 'secureConnect',
-  { host, port, timeoutMs }: ConnectOptions,
-  make: () => NodeSocket,
-): Promise<NodeSocket> {
-  return new Promise((resolve, reject) => {
-    const give = setTimeout(() => {
-      const error = new Error(`ETIMEDOUT: no connection to ${host}:${port} within ${timeoutMs} ms`);
-      socket.destroy(Object.assign(error, { code: 'ETIMEDOUT' }));
-    }, timeoutMs);
-    const fail = (error: Error): void => {
-      clearTimeout(give);
-      reject(error instanceof AggregateError ? reasonOf(error) : error);
-    };
-    socket.once('error', fail);
-    socket.once(event, () => {
-      clearTimeout(give);
-      socket.off('error', fail);
-      resolve(make());
-    });
-  });
-}
-
-/** Node joins the errors of a name's addresses in one without a message. */
-function reasonOf(error: AggregateError): Error {
-  error.message ||= error.errors.map((each: Error) => each.message).join(', ');
-  return error;
 }
 
 /** For a Node on which {@link acceptHandles} has no effect: one allocation for each read. */

@@ -1,4 +1,4 @@
-import { isIP, type LookupFunction, type Socket as TcpSocket } from 'node:net';
+import type { Socket as TcpSocket } from 'node:net';
 import * as tls from 'node:tls';
 import { ClosedByPeerError } from '../../closed-by-peer.ts';
 import type {
@@ -12,6 +12,7 @@ import type {
 import { NodeSocket } from './node-socket.ts';
 import { receiveDecrypted } from './receive-decrypted.ts';
 import { type Secured, serverHandshake } from './server-handshake.ts';
+import { serverNameOf } from './server-name.ts';
 import { TlsContext } from './tls-context.ts';
 import { tryHandshake } from './tls-trial.ts';
 import { monotonicMs, setImmediate, setTimeout } from '../real-time.ts';
@@ -38,21 +39,31 @@ export class NodeTls {
     });
   }
 
-  connect({ host, port, tls: settings, serverName }: ConnectOptions, lookup: LookupFunction): tls.TLSSocket {
+  /**
+   * Returns a function that begins a client's handshake on an open connection. Throws if the settings cannot be used,
+   * so that no connection is opened for them.
+   */
+  clientOf(options: ConnectOptions): (opened: TcpSocket) => tls.TLSSocket {
+    const context = TlsContext.of(options.tls!);
+    return opened => this.secure(opened, options, context);
+  }
+
+  private secure(
+    opened: TcpSocket,
+    { host, tls: settings, serverName }: ConnectOptions,
+    context: TlsContext,
+  ): tls.TLSSocket {
     const name = serverName ?? host;
-    const context = TlsContext.of(settings!);
     const socket = tls.connect({
+      socket: opened,
       host,
-      port,
-      lookup,
       secureContext: context.secureContext,
-      // SNI allows host names only. The certificate is checked for IP addresses too.
-      ...(isIP(name) === 0 ? { servername: name } : {}),
+      servername: serverNameOf(name) ?? '',
       checkServerIdentity: (_host, certificate) =>
         settings!.checksServerName ? tls.checkServerIdentity(name, certificate) : undefined,
     });
     context.verifyServerOf(socket);
-    return socket.setNoDelay(true);
+    return socket;
   }
 
   /**

@@ -20,6 +20,7 @@ let attempts: {
   reject(error: unknown): void;
 }[];
 let disconnected: HostAndPort[];
+let doubted: HostAndPort[];
 let channel: BrokerToControllerChannel;
 
 async function settle(): Promise<void> {
@@ -35,6 +36,7 @@ beforeEach(() => {
   leader = at(1);
   attempts = [];
   disconnected = [];
+  doubted = [];
   const client = {
     send: (to: HostAndPort, _api: unknown, _body: unknown, { timeoutMs }: { timeoutMs: number }) =>
       new Promise((resolve, reject) => attempts.push({ to, timeoutMs, resolve, reject })),
@@ -42,6 +44,7 @@ beforeEach(() => {
       disconnected.push(to);
       attempts.at(-1)?.reject(new KafkaError(Errors.NETWORK_EXCEPTION, 'disconnected'));
     },
+    doubt: (to: HostAndPort) => doubted.push(to),
     close: () => attempts.at(-1)?.reject(new KafkaError(Errors.NETWORK_EXCEPTION, 'closed')),
   } as unknown as NetworkClient;
   const quorum = {
@@ -70,10 +73,11 @@ describe('BrokerToControllerChannel', () => {
     ['NOT_CONTROLLER', () => attempts.at(-1)!.resolve({ errorCode: Errors.NOT_CONTROLLER })],
     ['a lost connection', () => attempts.at(-1)!.reject(new KafkaError(Errors.NETWORK_EXCEPTION))],
     ['no answer', () => attempts.at(-1)!.reject(new KafkaError(Errors.REQUEST_TIMED_OUT))],
-  ])('asks again after %s, whoever leads then', async (_what, fail) => {
+  ])('asks again after %s, whoever leads then', async (what, fail) => {
     const answer = send();
     fail();
     await settle();
+    expect(doubted.map(({ host }) => host)).toEqual(what === 'NOT_CONTROLLER' ? ['c1'] : []);
     leader = at(2);
     expect(attempts).toHaveLength(1);
     runtime.advance(50);

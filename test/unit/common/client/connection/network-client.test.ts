@@ -140,7 +140,7 @@ describe('a connection of NetworkClient', () => {
     const [first, second] = [harness.heartbeat(), harness.heartbeat()];
     await turns();
     expect(harness.client.versionsOf(ADDRESS)).toBeUndefined();
-    expect(harness.connects).toEqual([{ ...ADDRESS, timeoutMs: 1000 }]);
+    expect(harness.connects).toMatchObject([{ ...ADDRESS, timeoutMs: 1000 }]);
     expect(harness.socket.writes.map(headerOf)).toMatchObject([
       { apiKey: 18, version: ApiVersionsRequest.maxVersion },
     ]);
