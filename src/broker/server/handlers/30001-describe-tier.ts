@@ -60,6 +60,7 @@ export const describeTier = defineHandler({
       readProblem: shown(tier.readerStats.lastError),
       isReadOnly: tier.isReadOnly,
       ownerProblem: shown(tier.ownership.problem),
+      isWatchingOwner: tier.ownership.isWatching,
       ...(seesCluster ? { ownerChain: tier.ownership.chain ?? null, incarnationId: tier.incarnationId } : {}),
       ...(backup.state === 'on'
         ? {

@@ -10,6 +10,11 @@ import { TOKEN_INTERVAL_MAX_MS, TokenChain, tokenIntervalMs } from './token-chai
 const WAIT_AFTER_CRASH = 2;
 /** A broker with a new disk watches longer. One more token proves nothing there: it may be a late request. */
 const WAIT_OF_NEW_DISK = 3;
+/**
+ * A broker has been away if another one has written this many tokens since its last. Its own tokens then cannot tell
+ * it from a copy, because its original may still be down. So it watches the other brokers as long as a new disk does.
+ */
+const TOKENS_OF_ABSENCE = 30;
 /** Older tokens are removed. A list of a directory is not atomic, and must find a token while they change. */
 const KEPT_TOKENS = 3;
 
@@ -30,8 +35,8 @@ export interface StoreOwnershipOptions {
   readonly catalogId: () => string | undefined;
   /** The ids of the cluster's topics, and of the deleted topics that still have remote segments. */
   readonly topicIds: () => Iterable<string>;
-  /** The incarnation with which a broker is registered in this cluster. */
-  readonly incarnationOf: (brokerId: number) => string | undefined;
+  /** The registration of a broker in this cluster. */
+  readonly registrationOf: (brokerId: number) => { incarnationId: string; fenced: boolean } | undefined;
 }
 
 /** A process that holds the chain of another broker, and that this cluster does not know. */
@@ -55,7 +60,7 @@ export class StoreOwnership {
   private readonly options: StoreOwnershipOptions;
   private readonly tokens: TokenChain;
   private marks: OwnerMarks = { claims: [], chains: new Map() };
-  private strangers = new Map<string, Stranger>();
+  private strangers = new Map<number, Stranger>();
   /** The findings of the latest look, as sentences. */
   private found: Partial<Record<'claim' | 'token' | 'stranger' | 'corruption', string | undefined>> = {};
   private hasOwnClaim = false;
@@ -65,6 +70,8 @@ export class StoreOwnership {
   private waitUntilMs: number | undefined;
   /** Whether the watch has ended, and the broker has looked again after its first token. */
   private isSettled = false;
+  /** Whether the broker has been away, and has not settled since. */
+  private isReturning = false;
   private looking: Promise<void> | undefined;
   private readonly waiting: (() => void)[] = [];
   /** Set between two rounds. */
@@ -95,6 +102,11 @@ export class StoreOwnership {
   /** Whether no other owner is known that could delete the remote copies of local segments. */
   get trustsCopies(): boolean {
     return this.isSettled && this.problem === undefined && !this.options.isReadOnly();
+  }
+
+  /** Whether the broker has yet to find out if a copy of it or of its cluster uses the store. */
+  get isWatching(): boolean {
+    return this.hasWork && !this.isSettled;
   }
 
   /** The name of this broker's tokens; `undefined` while the cluster has no catalog. */
@@ -153,7 +165,7 @@ export class StoreOwnership {
         throw error;
       }
       if (this.fence !== undefined) throw refusal('denied', this.fence);
-      if (this.isSettled || !this.hasWork) break;
+      if (!this.isWatching) break;
       if (!this.isClosed) await new Promise<void>(resolve => this.waiting.push(resolve));
     }
     if (change === 'write') return;
@@ -192,11 +204,13 @@ export class StoreOwnership {
     // If two copies of a disk start at once, at least one sees the other's token in this look.
     await this.lookAnew();
     this.isSettled = mayAdvance();
+    if (this.isSettled) this.isReturning = false;
   }
 
   private async advance(): Promise<void> {
     const { records } = this.options;
     const chain = this.chain!;
+    this.tokens.peers = new Map(this.peers().map(({ brokerId, top }) => [brokerId, top.number]));
     const token = this.isClosed ? undefined : await this.tokens.next();
     if (token === undefined || this.isClosed) return;
     await records.putToken(chain, token);
@@ -254,7 +268,13 @@ export class StoreOwnership {
     const nowMs = runtime.clock.monotonicMs();
     const isNewDisk = tokens.family === undefined;
     tokens.family ??= this.options.catalogId();
-    this.noteStrangers(chain, nowMs);
+    const isFirstLook = this.waitUntilMs === undefined;
+    this.isReturning ||=
+      isFirstLook &&
+      this.peers().some(
+        ({ brokerId, top }) => top.number - (tokens.peers.get(brokerId) ?? top.number) >= TOKENS_OF_ABSENCE,
+      );
+    const hasStrangerAdvanced = this.noteStrangers(nowMs);
     const top = this.marks.chains.get(chain)?.[0];
     const verdict = top && tokens.accept(top);
     const after = (intervals: number): number => nowMs + intervals * tokenIntervalMs(config());
@@ -264,6 +284,8 @@ export class StoreOwnership {
       // A copy that finds the original running then stays fenced after its restart.
       void tokens.save();
     }
+    // A stranger may appear late in the watch, and needs two more tokens to count as alive.
+    if (this.isReturning && (isFirstLook || hasStrangerAdvanced)) this.waitUntilMs = after(WAIT_OF_NEW_DISK);
     this.waitUntilMs ??=
       top === undefined || tokens.wasStopped ? Number.NEGATIVE_INFINITY : after(WAIT_AFTER_CRASH);
     // A take-over has written this token.
@@ -282,19 +304,32 @@ export class StoreOwnership {
     };
   }
 
-  private noteStrangers(ownChain: string, nowMs: number): void {
-    const { hasSession, incarnationOf } = this.options;
-    const strangers = new Map<string, Stranger>();
-    // Without a session the registrations may be old.
-    for (const [chain, [top]] of hasSession() ? this.marks.chains : []) {
+  /** The highest token of each other broker of this cluster, or of its copies. */
+  private peers(): { brokerId: number; top: Mark }[] {
+    return [...this.marks.chains].flatMap(([chain, [top]]) => {
       const [family, brokerId] = chain.split('/');
-      if (family !== this.tokens.family || chain === ownChain) continue;
-      if (top!.holder === incarnationOf(Number(brokerId))) continue;
-      const known = this.strangers.get(chain);
-      const first = known?.first.holder === top!.holder ? known.first : top!;
-      const seenMs = known?.latest.number === top!.number ? known.seenMs : nowMs;
-      strangers.set(chain, { first, latest: top!, seenMs });
+      const isPeer = family === this.tokens.family && chain !== this.chain;
+      return isPeer ? [{ brokerId: Number(brokerId), top: top! }] : [];
+    });
+  }
+
+  /** Returns whether a known stranger has written another token. */
+  private noteStrangers(nowMs: number): boolean {
+    const { hasSession, registrationOf } = this.options;
+    const strangers = new Map<number, Stranger>();
+    let hasAdvanced = false;
+    // Without a session the registrations may be old.
+    for (const { brokerId, top } of hasSession() ? this.peers() : []) {
+      const registration = registrationOf(brokerId);
+      // The metadata of a copy has the registrations of the originals, fenced, until their copies have started.
+      if (top.holder === registration?.incarnationId && !(this.isReturning && registration.fenced)) continue;
+      const known = this.strangers.get(brokerId);
+      const first = known?.first.holder === top.holder ? known.first : top;
+      const isSeen = known?.latest.number === top.number;
+      hasAdvanced ||= !isSeen && first !== top;
+      strangers.set(brokerId, { first, latest: top, seenMs: isSeen ? known.seenMs : nowMs });
     }
     this.strangers = strangers;
+    return hasAdvanced;
   }
 }

@@ -11,6 +11,8 @@ export const OWNER_FILE = 'tiered-owner-checkpoint';
 export const TOKEN_INTERVAL_MAX_MS = 10_000;
 const TOKEN_INTERVAL_MIN_MS = 200;
 const STOPPED = 'stopped';
+/** A line with the id of another broker, and the number of its highest token. */
+const PEER_LINE = /^peer (\d+) (\d+)$/;
 
 /** The time between two tokens of a broker. */
 export function tokenIntervalMs(config: KafkaConfig): number {
@@ -27,6 +29,8 @@ export class TokenChain {
   family: string | undefined;
   /** Whether the previous process has said that it writes no more tokens. */
   readonly wasStopped: boolean;
+  /** The number of each other broker's highest token when this disk made its last one, by broker id. */
+  peers: ReadonlyMap<number, number>;
   /** The highest token that was seen in the store, and then the tokens that may have been sent since. */
   private known: readonly Mark[];
   private readonly incarnationId: string;
@@ -47,6 +51,8 @@ export class TokenChain {
     this.family = /^[\w-]+$/.exec(lines[0] ?? '')?.[0];
     this.wasStopped = lines.includes(STOPPED);
     this.known = lines.flatMap(line => parseMark(line) ?? []);
+    const peers = lines.map(line => PEER_LINE.exec(line)).filter(match => match !== null);
+    this.peers = new Map(peers.map(([, id, number]) => [Number(id), Number(number)]));
   }
 
   /**
@@ -91,6 +97,7 @@ export class TokenChain {
   }
 
   private content(...more: string[]): Buffer {
-    return CheckpointFile.format([this.family!, ...this.known.map(markName), ...more]);
+    const peers = Array.from(this.peers, ([id, number]) => `peer ${id} ${number}`);
+    return CheckpointFile.format([this.family!, ...this.known.map(markName), ...peers, ...more]);
   }
 }

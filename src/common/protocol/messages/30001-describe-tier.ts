@@ -90,6 +90,8 @@ export const DescribeTierResponse = message(
     /** The name of the broker's tokens in the store, and the id of its process. A take-over needs both. */
     ownerChain: f('string', '0+', { nullable: '0+', default: null, tag: 11, tagged: '0+' }),
     incarnationId: f('uuid', '0+', { tag: 12, tagged: '0+' }),
+    /** The broker has yet to find out whether a copy uses the store, so a missing `ownerProblem` confirms nothing. */
+    isWatchingOwner: f('bool', '0+', { tag: 13, tagged: '0+' }),
     /** The topics whose restore is not complete, if all topics are asked for. A name that ACLs hide is empty. */
     restoringTopics: f(array('string'), '0+', { nullable: '0+', default: null, tag: 31, tagged: '0+' }),
   },

@@ -100,7 +100,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       directory,
       isReadOnly: () => this.isReadOnly,
       catalogId: () => metadata().topics.topic(InternalTopic.REMOTE_LOG_METADATA)?.id,
-      incarnationOf: id => metadata().cluster.broker(id)?.incarnationId,
+      registrationOf: id => metadata().cluster.broker(id),
       *topicIds() {
         for (const { id } of metadata().topics.topics()) yield id;
         for (const { topicId } of catalog.partitions()) yield topicId;

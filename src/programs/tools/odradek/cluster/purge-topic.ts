@@ -1,3 +1,5 @@
+import { TOKEN_INTERVAL_MAX_MS } from '../../../../broker/tiered/owner/token-chain.ts';
+import { RetryTimer } from '../../../../common/client/cluster/retry-timer.ts';
 import {
   BackupFolder,
   type BackupObject,
@@ -28,6 +30,9 @@ import { parseMark } from '../../../restore/topic/restore-mark.ts';
 
 /** The pins, the owner and the restores are checked again after this many objects. */
 const DELETIONS_AT_ONCE = 1_000;
+/** The time for which the command waits while a broker watches the store's owner, and the pause between two looks. */
+const WATCH_MAX_MS = 6 * TOKEN_INTERVAL_MAX_MS;
+const POLL_MS = 200;
 const NO_BROKER = 'no broker is serving. Run this again when one is';
 
 export interface PurgeArguments extends AdminArguments {
@@ -44,7 +49,7 @@ export interface PurgeArguments extends AdminArguments {
 export async function purgeTopic(context: ToolContext, args: PurgeArguments): Promise<number> {
   const { topic } = args;
   const purge = async (client: ClusterClient, store: BackupStore): Promise<void> => {
-    requireOwner(await describeTier(client));
+    await confirmOwner(context, client);
     const folder = new BackupFolder(store.segments.objects, store.root, await backupNameOf(client));
     context.complain(`Reading the manifests of ${folder.name}`);
     const { partitionCounts, knownAt, users } = await readUses(store, folder, topic);
@@ -59,9 +64,7 @@ export async function purgeTopic(context: ToolContext, args: PurgeArguments): Pr
     const harmlessPins = new Set<string>();
     const refuseNeeded = async (): Promise<void> => {
       for (const backup of backups) await refusePinned(store, backup, ids, harmlessPins);
-      const reports = await describeTier(client);
-      requireOwner(reports);
-      await refuseRestoring(client, reports, topic);
+      await refuseRestoring(client, await confirmOwner(context, client), topic);
     };
     await refuseNeeded();
     const isPurged = (id: Uuid): boolean => ids.includes(id);
@@ -101,6 +104,27 @@ export async function purgeTopic(context: ToolContext, args: PurgeArguments): Pr
 
 function amountOf(objects: readonly BackupObject[]): string {
   return `${objects.length} objects (${bytesText(objects.reduce((sum, each) => sum + each.sizeInBytes, 0))})`;
+}
+
+/**
+ * Resolves with the brokers' reports once each has confirmed that this cluster owns the store. A copy that has just
+ * started does not know yet that its original runs.
+ */
+async function confirmOwner(context: ToolContext, client: ClusterClient): Promise<BrokerTierReport[]> {
+  const retry = new RetryTimer(client.runtime, WATCH_MAX_MS, POLL_MS);
+  for (let isFirst = true; ; isFirst = false) {
+    const reports = await describeTier(client);
+    requireOwner(reports);
+    const broker = reports.find(({ state }) => state!.isWatchingOwner)?.broker;
+    if (broker === undefined) return reports;
+    if (retry.isExpired)
+      throw new ToolError(
+        `broker ${broker} has not found out whether this cluster owns the store. 'odradek why tier' names the problems of the store`,
+      );
+    if (isFirst)
+      context.complain(`Waiting while broker ${broker} watches whether a copy of it uses the store`);
+    await retry.pause();
+  }
 }
 
 /** A cluster that was restored from this one, or its original, may still have the topic. */

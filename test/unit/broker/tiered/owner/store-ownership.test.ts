@@ -36,7 +36,7 @@ function newDisk(): MemoryDisk {
 
 /** The metadata of a cluster. The first topic is the catalog. */
 function clusterOf(clusterId: string, ...topicIds: string[]) {
-  return { clusterId, topicIds, registered: new Map<number, string>() };
+  return { clusterId, topicIds, registered: new Map<number, { incarnationId: string; fenced: boolean }>() };
 }
 
 function start(cluster = clusterOf('original', 'catalog', 'orders'), disk = newDisk(), brokerId = 1) {
@@ -44,7 +44,7 @@ function start(cluster = clusterOf('original', 'catalog', 'orders'), disk = newD
   const link = bucket.connect();
   const logger = new MemoryLogger();
   const state = { hasSession: true };
-  cluster.registered.set(brokerId, incarnationId);
+  cluster.registered.set(brokerId, { incarnationId, fenced: false });
   const ownership = new StoreOwnership({
     ...{ logger, brokerId, incarnationId, clusterId: cluster.clusterId, directory: '/data' },
     runtime: { ...runtime, disk },
@@ -54,7 +54,7 @@ function start(cluster = clusterOf('original', 'catalog', 'orders'), disk = newD
     hasSession: () => state.hasSession,
     catalogId: () => cluster.topicIds[0],
     topicIds: () => cluster.topicIds,
-    incarnationOf: id => cluster.registered.get(id),
+    registrationOf: id => cluster.registered.get(id),
   });
   ownership.start();
   const store = guardedStore(
@@ -301,6 +301,72 @@ describe('a copy of a disk', () => {
     await expectOwner(original);
     await takeOver(clone, added);
     await expectOwner(added);
+  });
+});
+
+describe('a broker that has been away', () => {
+  /** Broker 1 runs, and broker 2 has been down for `intervals`. */
+  async function withAbsentBroker(intervals: number, end: 'stop' | 'crash' = 'stop') {
+    const running = start();
+    const absent = start(running.cluster, newDisk(), 2);
+    await pass(2 * INTERVAL_MS);
+    if (end === 'stop') absent.stop();
+    const disk = end === 'stop' ? absent.disk : absent.crash();
+    await pass(intervals * INTERVAL_MS);
+    return { running, disk };
+  }
+
+  test.each([
+    ['stop', 'fenced', 0.5],
+    ['stop', 'fenced', 1.9],
+    ['stop', 'replaced', 0.5],
+    ['crash', 'fenced', 0.5],
+  ] as const)(
+    'changes nothing in a copy of its cluster (after a %s; its peer is %s there after %d intervals)',
+    async (end, fate, intervals) => {
+      const { running, disk } = await withAbsentBroker(35, end);
+      const copy = copyOf(running);
+      const clone = start(copy, disk.clone(), 2);
+      expect(await clone.write()).toBe('waits');
+      await pass(intervals * INTERVAL_MS);
+      if (fate === 'fenced') copy.registered.set(1, { incarnationId: running.incarnationId, fenced: true });
+      else start(copy, running.disk.clone());
+      await pass(8 * INTERVAL_MS);
+      expect(bucket.keys().filter(key => key === 'object' || key.includes(clone.incarnationId))).toEqual([]);
+      await expectFenced(clone, 'a copy of this cluster');
+      await expectOwner(running);
+
+      const returned = start(running.cluster, disk, 2);
+      await pass(4 * INTERVAL_MS);
+      await expectOwner(returned);
+      expect([...running.logger.messages('error'), ...returned.logger.messages('error')]).toEqual([]);
+    },
+  );
+
+  test('becomes the owner with its copied cluster by a take-over', async () => {
+    const { running, disk } = await withAbsentBroker(35);
+    const first = start(copyOf(running), running.disk.clone());
+    const second = start(first.cluster, disk, 2);
+    await pass(6 * INTERVAL_MS);
+    await takeOver(first, second);
+    await expectOwner(second);
+    await expectFenced(running, 'one of the two disks is a copy');
+  });
+
+  test('goes on after one watch while its peer is down, and at once after its next restart', async () => {
+    const { running, disk } = await withAbsentBroker(35);
+    running.stop();
+    running.cluster.registered.set(1, { incarnationId: running.incarnationId, fenced: true });
+    const returned = start(running.cluster, disk, 2);
+    await pass(3 * INTERVAL_MS);
+    await expectOwner(returned);
+    returned.stop();
+    await expectOwner(start(running.cluster, disk, 2));
+  });
+
+  test('goes on at once if it was only for a reboot', async () => {
+    const { running, disk } = await withAbsentBroker(25);
+    await expectOwner(start(running.cluster, disk, 2));
   });
 });
 

@@ -25,6 +25,7 @@ const WELL: DescribeTierResponse = {
   readProblem: null,
   isReadOnly: false,
   ownerProblem: null,
+  isWatchingOwner: false,
   ownerChain: null,
   incarnationId: 'id',
   backupAgeMs: 30_000,

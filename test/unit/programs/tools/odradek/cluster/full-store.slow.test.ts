@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { endTopicRestore, restoreMarks } from '../../../../../../src/common/client/admin/configs.ts';
 import { awaitPropagation } from '../../../../../../src/common/client/admin/metadata-propagation.ts';
@@ -146,6 +148,34 @@ test('a purge frees a topic of small partitions, and keeps the objects that anot
   await untilBackedUp();
   expect(await restoredOrders(`--until ${before}`)).toEqual(['a']);
 });
+
+test('a copy of the machine that has just started beside its original purges nothing', async () => {
+  await start('server.properties', ['server.properties']);
+  await ask('topic create clicks -p 1');
+  const producer = new RecordProducer(site.connect(address), 'clicks');
+  await producer.send([{ key: null, value: randomBytes(600_000), timestamp: Date.now() }]);
+  await untilBackedUp();
+  // The original's next token is held, so that the copy finds no token that its disk lacks.
+  const release = await new Promise<(value?: unknown) => void>(onHeld => {
+    s3.fault = ({ operation, key }) =>
+      operation === 'PutObject' && key.includes('/tokens/') ? new Promise(onHeld) : undefined;
+  });
+  s3.fault = () => undefined;
+  const filter = (path: string) => !/\.(lock|tmp)/.test(path);
+  cpSync(join(site.root, 'data'), join(site.root, 'copy'), { recursive: true, filter });
+  const store = Object.entries(s3.properties).map(entry => entry.join('='));
+  const properties = [...store, `backup.key=${BACKUP_KEY}`, 'remote.log.manager.task.interval.ms=10000'];
+  address = await site.configure(['copy.properties'], 'copy', properties);
+  useStaticQuorum(join(site.root, 'copy.properties'));
+  await site.start('copy.properties');
+  expect(await ask('topic delete clicks')).toMatchObject({ exitCode: 0 });
+
+  const purge = ask('cluster purge-topic clicks copy.properties --execute');
+  await Promise.race([purge, sleep(2_000)]);
+  release();
+  expect(await purge).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('is a copy') });
+  expect(usedBytes()).toBeGreaterThan(600_000);
+}, 60_000);
 
 test('where a purge frees nothing, the backup starts anew after the removal of its folder', async () => {
   await fillStore(20_000, 'backup.history.ms=12000');
