@@ -291,8 +291,8 @@ export class KafkaMetadataLog implements ReplicatedLog {
     return this.snapshots.latest;
   }
 
-  createSnapshot(id: OffsetAndEpoch): RawSnapshotWriter | undefined {
-    return this.snapshots.create(id);
+  createSnapshot(id: OffsetAndEpoch, replaces = false): RawSnapshotWriter | undefined {
+    return this.snapshots.has(id) && !replaces ? undefined : this.snapshots.create(id);
   }
 
   readSnapshot(id: OffsetAndEpoch): RawSnapshotReader | undefined {

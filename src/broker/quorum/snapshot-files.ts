@@ -82,15 +82,11 @@ export class SnapshotFiles {
     return this.disk.statSync(this.pathOf(id))?.size ?? 0;
   }
 
-  /**
-   * Starts to write a snapshot. Returns `undefined` if it exists already. If the log start passes it while it is being
-   * written, it is deleted at the end.
-   */
-  create(id: OffsetAndEpoch): RawSnapshotWriter | undefined {
-    if (this.has(id)) return undefined;
+  /** Starts to write a snapshot. If the log start passes it while it is being written, it is deleted at the end. */
+  create(id: OffsetAndEpoch): RawSnapshotWriter {
     return new FileSnapshotWriter(this.disk, id, this.pathOf(id), () => {
       this.disk.syncDirectorySync(this.directory);
-      this.snapshots.push(id);
+      if (!this.has(id)) this.snapshots.push(id);
       this.sort();
       this.deleteBelow(this.floor);
     });

@@ -94,8 +94,8 @@ export interface RaftClient {
    */
   scheduleAppend(epoch: LeaderEpoch, records: readonly Buffer[]): Offset;
   /**
-   * Starts a snapshot of the committed prefix below `id.offset`. `undefined` if there is one with that id, or
-   * a newer one. Throws `RangeError` for an id that is not below the high watermark or not one of this log.
+   * Starts a snapshot of the committed prefix below `id.offset`. `undefined` if there is an intact one with that
+   * id, or a newer one. Throws `RangeError` for an id that is not below the high watermark or not one of this log.
    */
   createSnapshot(id: OffsetAndEpoch, lastContainedLogTimestamp: Timestamp): SnapshotWriter | undefined;
   latestSnapshotId(): OffsetAndEpoch | undefined;

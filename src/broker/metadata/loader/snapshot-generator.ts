@@ -33,6 +33,7 @@ export class SnapshotGenerator implements MetadataPublisher {
   private bytesSince = 0;
   private lastMs: number;
   private writer: SnapshotWriter | undefined;
+  private image: MetadataImage | undefined;
   private closed = false;
 
   constructor(
@@ -55,11 +56,11 @@ export class SnapshotGenerator implements MetadataPublisher {
       this.lastMs = now;
     }
     this.bytesSince += manifest.source === 'log' ? manifest.sizeInBytes : 0;
-    if (this.closed || this.writer !== undefined || image.highestOffset < 0) return;
+    this.image = image;
     const { maxBytesBetweenSnapshots, maxIntervalMs } = this.options;
     const large = this.bytesSince >= maxBytesBetweenSnapshots;
     const old = maxIntervalMs > 0 && now - this.lastMs >= maxIntervalMs;
-    if (large || old) this.start(image, now);
+    if (large || old) this.write();
   }
 
   close(): void {
@@ -68,10 +69,13 @@ export class SnapshotGenerator implements MetadataPublisher {
     this.writer = undefined;
   }
 
-  private start(image: MetadataImage, now: number): void {
+  /** Starts a snapshot of the latest image, unless one is being written. */
+  write(): void {
+    const { image } = this;
+    if (this.closed || this.writer !== undefined || image === undefined || image.highestOffset < 0) return;
     const { lastContainedOffset, lastContainedEpoch, lastContainedLogTimeMs } = image.provenance;
     this.bytesSince = 0;
-    this.lastMs = now;
+    this.lastMs = this.runtime.clock.monotonicMs();
     const id = { offset: add64(lastContainedOffset, 1), epoch: lastContainedEpoch };
     let writer: SnapshotWriter | undefined;
     try {

@@ -160,8 +160,9 @@ export class LeaderReplication {
    * histories, or its disk is full.
    */
   private shortcutFor({ replica, fetchOffset }: FetchRequest): OffsetAndEpoch | undefined {
-    const { latestSnapshotId: id, latestSnapshotBytes } = this.replica.log;
-    if (id === undefined || replica.id < 0 || id.offset <= fetchOffset) return undefined;
+    const { latestSnapshotId: id, latestSnapshotBytes, corruptSnapshotOffset } = this.replica.log;
+    if (id === undefined || replica.id < 0 || id.offset <= fetchOffset || id.offset === corruptSnapshotOffset)
+      return undefined;
     const { snapshotLeadMin = DEFAULT_SNAPSHOT_LEAD_MIN } = this.options;
     const lead = diff64(id.offset, fetchOffset);
     const isFarBehind = lead >= snapshotLeadMin && lead * RECORD_COST_BYTES >= latestSnapshotBytes;

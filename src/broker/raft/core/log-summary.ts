@@ -69,6 +69,8 @@ export class LogSummary {
   truncations = 0;
   latestSnapshotId: OffsetAndEpoch | undefined;
   latestSnapshotBytes: number;
+  /** The end of a snapshot whose file is corrupt. */
+  corruptSnapshotOffset: Offset | undefined;
   private epochs: EpochStart[];
   private voterSets: VoterSetAtOffset[];
 

@@ -254,6 +254,9 @@ export class RaftCore {
       case 'snapshotCreated':
         replica.snapshotCreated(event.id, event.sizeInBytes);
         return undefined;
+      case 'snapshotCorrupt':
+        replica.log.corruptSnapshotOffset = event.id.offset;
+        return undefined;
       case 'logStartAdvanced':
         replica.logStartAdvanced(event.startOffset);
         return undefined;

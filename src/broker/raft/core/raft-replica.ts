@@ -130,6 +130,7 @@ export class RaftReplica {
   /** This node has written the snapshot `id` of its own log. */
   snapshotCreated(id: OffsetAndEpoch, sizeInBytes: number): void {
     invariant(id.offset <= (this.committed ?? -1), 'M8', 'a snapshot above the high watermark');
+    if (id.offset === this.log.corruptSnapshotOffset) this.log.corruptSnapshotOffset = undefined;
     // A newer snapshot may have come from the leader while this one was written.
     if (id.offset <= (this.log.latestSnapshotId?.offset ?? -1)) return;
     this.log.latestSnapshotId = id;

@@ -75,6 +75,8 @@ export type RaftEvent =
   | { readonly type: 'flushed'; readonly endOffset: Offset; readonly truncations: number }
   /** This node has written the snapshot `id` of its own log. */
   | { readonly type: 'snapshotCreated'; readonly id: OffsetAndEpoch; readonly sizeInBytes: number }
+  /** The file of the snapshot `id` is corrupt. */
+  | { readonly type: 'snapshotCorrupt'; readonly id: OffsetAndEpoch }
   /** The records below `startOffset` were deleted; a snapshot holds their content. */
   | { readonly type: 'logStartAdvanced'; readonly startOffset: Offset }
   /** The fetched snapshot is on disk and has replaced the log. `voters`: the voter set in it, if it has one. */

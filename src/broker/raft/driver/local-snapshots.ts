@@ -5,10 +5,12 @@ import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { VoterSetAtOffset } from '../core/log-summary.ts';
 import type { OffsetAndEpoch, SnapshotWriter } from '../raft-client.ts';
 import type { RaftEvent } from '../core/ready.ts';
-import type { ReplicatedLog } from '../storage/replicated-log.ts';
-import { RecordsSnapshotWriter, snapshotProblem } from '../storage/snapshot-file.ts';
+import type { RawSnapshotReader, ReplicatedLog } from '../storage/replicated-log.ts';
+import { RecordsSnapshotWriter, snapshotBatches, snapshotProblem } from '../storage/snapshot-file.ts';
 
 const DEFAULT_CLEAN_INTERVAL_MS = 60_000;
+/** The check of a snapshot counts for this long after its end, because it may take longer than a fetch can wait. */
+const CHECK_VALID_MS = 10_000;
 
 /** The driver, as {@link LocalSnapshots} uses it. */
 export interface SnapshottedQuorum {
@@ -26,12 +28,16 @@ export interface SnapshottedQuorum {
  * `SnapshotInstaller` writes the snapshots that come from the leader.
  */
 export class LocalSnapshots {
+  /** Is called when the latest snapshot is corrupt, so that the owner of the metadata writes a new one. */
+  onCorrupt: () => void = () => {};
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly log: ReplicatedLog;
   private readonly quorum: SnapshottedQuorum;
   private readonly cleanIntervalMs: number;
   private timer: Timer | undefined;
+  private check: { offset: Offset; isIntact: Promise<boolean>; endMs?: number } | undefined;
+  private corruptOffset: Offset | undefined;
 
   constructor(
     runtime: Runtime,
@@ -54,12 +60,13 @@ export class LocalSnapshots {
       throw new RangeError(`a snapshot at ${id.offset} is past the high watermark ${highWatermark}`);
     }
     const latest = this.log.latestSnapshotId();
-    if (latest !== undefined && latest.offset >= id.offset) return undefined;
+    const replaces = id.offset === this.corruptOffset && id.offset === latest?.offset;
+    if (latest !== undefined && latest.offset >= id.offset && !replaces) return undefined;
     const end = this.log.endOffsetForEpoch(id.epoch);
-    if (end.epoch !== id.epoch || end.offset < id.offset) {
+    if (!replaces && (end.epoch !== id.epoch || end.offset < id.offset)) {
       throw new RangeError(`offset ${id.offset} was not written in epoch ${id.epoch}`);
     }
-    const raw = this.log.createSnapshot(id);
+    const raw = this.log.createSnapshot(id, replaces);
     if (raw === undefined) return undefined;
     const { voters, kraftVersion } = this.quorum.votersBelow(id.offset);
     const header = { lastContainedLogTimestamp, kraftVersion, voters };
@@ -69,10 +76,48 @@ export class LocalSnapshots {
       header,
       () => clock.wallMs(),
       () => {
+        this.check = this.corruptOffset = undefined;
         this.quorum.dispatch({ type: 'snapshotCreated', id, sizeInBytes: raw.sizeInBytes });
         this.clean();
       },
     );
+  }
+
+  /**
+   * Resolves with whether the snapshot may be offered to another node. A follower of Apache Kafka gives up its log for
+   * the snapshot before it reads it.
+   */
+  mayOffer(id: OffsetAndEpoch): Promise<boolean> {
+    const { clock } = this.runtime;
+    const ageMs = clock.monotonicMs() - (this.check?.endMs ?? Number.POSITIVE_INFINITY);
+    if (this.check?.offset === id.offset && ageMs < CHECK_VALID_MS) return this.check.isIntact;
+    const check = { offset: id.offset, isIntact: this.readWhole(id) };
+    this.check = check;
+    return check.isIntact.finally(() => Object.assign(check, { endMs: clock.monotonicMs() }));
+  }
+
+  private async readWhole(id: OffsetAndEpoch): Promise<boolean> {
+    let reader: RawSnapshotReader | undefined;
+    try {
+      reader = this.log.readSnapshot(id);
+      if (reader === undefined) return false;
+      for (const _ of snapshotBatches(reader)) await this.runtime.turns.background.pause();
+      return true;
+    } catch (error) {
+      this.logger.error(
+        'a metadata snapshot is corrupt: it is not sent to other nodes, and a new one is written',
+        {
+          ...id,
+          problem: String(error),
+        },
+      );
+    } finally {
+      reader?.close();
+    }
+    this.corruptOffset = id.offset;
+    this.quorum.dispatch({ type: 'snapshotCorrupt', id });
+    if (this.quorum.isRunning()) this.onCorrupt();
+    return false;
   }
 
   /**

@@ -35,6 +35,16 @@ export class MessageSender {
   }
 
   private sendRecords(response: FetchResponse): void {
+    const { snapshotId, ...withoutOffer } = response;
+    if (snapshotId !== undefined) {
+      // Without an error, the replica would take its log for a prefix of this one.
+      const refusal = { ...withoutOffer, error: Errors.SNAPSHOT_NOT_FOUND };
+      this.snapshots
+        .mayOffer(snapshotId)
+        .then(isIntact => this.transport.send(isIntact ? response : refusal, undefined))
+        .catch(this.fail);
+      return;
+    }
     const { readFrom, maxBytes = FETCH_MAX_BYTES } = response;
     if (readFrom === undefined) {
       this.transport.send(response, undefined);

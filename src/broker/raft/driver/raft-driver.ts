@@ -300,6 +300,11 @@ export class RaftDriver implements RaftClient {
     this.leaderListener = listener;
   }
 
+  /** Calls `listener` when the latest snapshot turns out to be corrupt. It should create a new one. */
+  watchCorruptSnapshot(listener: () => void): void {
+    this.snapshots.onCorrupt = listener;
+  }
+
   register(listener: RaftListener): void {
     this.listeners.register(listener);
   }

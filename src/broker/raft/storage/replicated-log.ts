@@ -43,8 +43,8 @@ export interface ReplicatedLog {
   /** Ascending. */
   snapshotIds(): readonly OffsetAndEpoch[];
   latestSnapshotId(): OffsetAndEpoch | undefined;
-  /** Returns `undefined` if the snapshot exists already. */
-  createSnapshot(id: OffsetAndEpoch): RawSnapshotWriter | undefined;
+  /** Returns `undefined` if the snapshot exists already, unless the new one `replaces` it. */
+  createSnapshot(id: OffsetAndEpoch, replaces?: boolean): RawSnapshotWriter | undefined;
   readSnapshot(id: OffsetAndEpoch): RawSnapshotReader | undefined;
   /** Deletes the records and the snapshots before the snapshot `id`. Returns whether there were any. */
   deleteBeforeSnapshot(id: OffsetAndEpoch): boolean;

@@ -151,12 +151,12 @@ export class SharedServer {
       });
       this.loader.addPublisher(this.topicHistory);
     }
-    this.loader.addPublisher(
-      new SnapshotGenerator(runtime, logger, this.raft, {
-        maxBytesBetweenSnapshots: config.long('metadata.log.max.record.bytes.between.snapshots'),
-        maxIntervalMs: config.long('metadata.log.max.snapshot.interval.ms'),
-      }),
-    );
+    const snapshots = new SnapshotGenerator(runtime, logger, this.raft, {
+      maxBytesBetweenSnapshots: config.long('metadata.log.max.record.bytes.between.snapshots'),
+      maxIntervalMs: config.long('metadata.log.max.snapshot.interval.ms'),
+    });
+    this.loader.addPublisher(snapshots);
+    this.raft.watchCorruptSnapshot(() => snapshots.write());
   }
 
   /**

@@ -53,6 +53,40 @@ describe('a controller with corrupt files', () => {
     await broker.restart();
     expect(readdirSync(folder).some(name => name.endsWith('.damaged'))).toBe(true);
   });
+
+  test.each([
+    ['has the records', '-1'],
+    ['has deleted the records', '1'],
+  ])('lets a new broker join past a corrupt snapshot if it %s', { timeout: 60_000 }, async (_, retention) => {
+    const properties = {
+      'metadata.log.max.record.bytes.between.snapshots': '1',
+      'metadata.max.idle.interval.ms': '0',
+      'metadata.max.retention.bytes': retention,
+    };
+    const cluster = await TestCluster.create({ roles: ['controller', 'broker'], properties });
+    open.push(() => cluster.close());
+    const { server, directory, logger } = cluster.node(1);
+    await server.start();
+    const folder = join(directory, '__cluster_metadata-0');
+    const newest = () =>
+      readdirSync(folder)
+        .filter(name => name.endsWith('.checkpoint'))
+        .sort()
+        .at(-1)!;
+    // Nothing else is committed before the broker has the metadata, so the new snapshot must replace this one.
+    await expect
+      .poll(
+        () =>
+          server.sharedServer!.loader.image().highestOffset > 1 &&
+          Number.parseInt(newest(), 10) === server.sharedServer!.raft.logEndOffset(),
+      )
+      .toBe(true);
+    corrupt(join(folder, newest()));
+    const count = (start: string) => logger.entries.filter(({ message }) => message.startsWith(start)).length;
+    await cluster.node(2).server.start();
+    expect(count('a metadata snapshot is corrupt')).toBe(1);
+    expect(cluster.node(2).logger.entries.filter(({ level }) => level === 'error')).toEqual([]);
+  });
 });
 
 describe('storage that was formatted before Kafka 4.4', () => {

@@ -694,6 +694,46 @@ describe('RaftDriver among three voters', () => {
     return { harness, sent, answer, fetch };
   }
 
+  it.each([
+    ['sends records if it has them', false],
+    ['refuses a replica behind its start', true],
+  ])('offers no snapshot that has become corrupt, asks for a new one, and meanwhile %s', async (_, isCut) => {
+    const { harness, sent, fetch } = await leading();
+    const { driver, log, clock } = harness;
+    const end = Number(driver.logEndOffset());
+    fetch(end);
+    const id = { offset: end, epoch: 1 };
+    log.maybeClean = () => isCut && log.deleteBeforeSnapshot(id);
+    await driver.createSnapshot(id, 0)!.freeze();
+    let alarms = 0;
+    driver.watchCorruptSnapshot(() => alarms++);
+    const ask = async (): Promise<RaftMessage | undefined> => {
+      fetch(0, 7);
+      await harness.settle();
+      return sent.findLast(({ to }) => to === 7);
+    };
+    expect(await ask()).toMatchObject({ error: Errors.NONE, snapshotId: id });
+    log.snapshots.pop();
+    log.snapshots.push({ id, bytes: Buffer.from('no snapshot') });
+    for (let seconds = 0; seconds < 11; seconds++) {
+      clock.advance(1_000);
+      fetch(end);
+    }
+    const refusal = await ask();
+    expect(refusal).toMatchObject({ error: Errors.SNAPSHOT_NOT_FOUND });
+    expect(refusal).not.toHaveProperty('snapshotId');
+    expect(await ask()).toMatchObject(
+      isCut ? { error: Errors.SNAPSHOT_NOT_FOUND } : { error: Errors.NONE, readFrom: 0 },
+    );
+    expect(alarms).toBe(1);
+    // Without the replica nothing more may be committed, so the new snapshot can have the same id.
+    const writer = driver.createSnapshot(id, 0)!;
+    log.snapshots.pop();
+    await writer.freeze();
+    expect(await ask()).toMatchObject({ error: Errors.NONE, snapshotId: id });
+    expect(harness.fatal).toEqual([]);
+  });
+
   /** What became of a promise so far. */
   function outcomeOf(promise: Promise<unknown>): { value: unknown } {
     const outcome: { value: unknown } = { value: 'pending' };
