@@ -34,7 +34,8 @@ export function* searchDue(log: UnifiedLog, from: Offset, to: Offset, latestMs: 
       if (offset >= segment.baseOffset) offset = end;
     } else if ((yield* maxTimestampOf(segment)).timestamp <= latestMs) offset = end;
     else {
-      const indexed = yield* segment.indexes.timeUntil(latestMs);
+      // Due records can be deleted, so the entry is confirmed.
+      const indexed = yield* segment.indexes.timeUntil(latestMs, true);
       if (indexed.timestamp >= 0) offset = max64(offset, min64(add64(indexed.offset, 1), end));
       const found = yield* searchSegment(log, segment, offset, end, latestMs);
       if (found.timestamp !== undefined) return found;

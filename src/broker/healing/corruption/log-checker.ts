@@ -7,7 +7,7 @@ import { offsetFields, reportHealing } from '../../log/segment/deletion-report.t
 import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import { type CorruptRange, type CorruptionFinder, isSameRange } from '../../log/segment/corrupt-range.ts';
 import type { Corruption, LogSegment } from '../../log/segment/log-segment.ts';
-import { runNow } from '../../log/segment/read-steps.ts';
+import { runInTurns, runNow } from '../../log/segment/read-steps.ts';
 import { type CorruptionChecker, type LogCorruption, mayBeTorn } from '../../log/state/log-corruption.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { CorruptionWatch } from './corruption-watch.ts';
@@ -143,10 +143,28 @@ export class LogChecker implements CorruptionChecker {
     let place: CheckPlace = { position: 0, offset: inspection.segment.baseOffset };
     do {
       const slice = await this.checkSlice(inspection, place, place.position + SLICE_BYTES, foundBy);
+      if (slice?.ranges.length === 0 && pace !== undefined) await this.checkTimeIndex(inspection, slice);
       if (slice === undefined || (await pace?.(slice.next.position - place.position)) === false) return false;
       place = slice.next;
     } while (place.position < inspection.end);
     return true;
+  }
+
+  /** Look-ups trust the time index, so only the scrubber finds wrong entries that are in order. */
+  private async checkTimeIndex(inspection: SegmentInspection, { peaks }: Judgement): Promise<void> {
+    const { indexes } = inspection.segment;
+    const { logger } = this.environment;
+    const { path } = indexes.times.file;
+    try {
+      if (
+        peaks.length > 0 &&
+        (await runInTurns(indexes.rebuildIfMisleading(peaks))) &&
+        !inspection.isOutdated
+      )
+        logger.warn('a time index contradicted its records, and was rebuilt', { path });
+    } catch (error) {
+      if (!inspection.isOutdated) logger.error('a time index cannot be checked', { path, error });
+    }
   }
 
   private async checkSlice(

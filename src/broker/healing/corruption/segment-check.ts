@@ -7,6 +7,7 @@ import { WINDOW_BYTES } from '../../log/segment/file-window.ts';
 import type { ReadSteps } from '../../log/segment/read-steps.ts';
 import { hasOddEpoch } from '../../log/segment/batch-check.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
+import type { TimestampOffset } from '../../log/segment/time-index.ts';
 import type { OffsetCheck } from './offset-check.ts';
 
 /** A .log, or the part of it that was written when the check began. */
@@ -34,11 +35,14 @@ export interface Judgement {
   readonly next: CheckPlace;
   /** Several batches in a row contradict the recorded leader epochs. So those are wrong, and not the batches. */
   readonly hasOddEpochs: boolean;
+  /** The last offset and the timestamp of each batch that has a higher timestamp than those before it in this read. */
+  readonly peaks: readonly TimestampOffset[];
 }
 
 /** As `readBatches`, and also compares the leader epochs with the recorded ones. Throws every `DiskError` but EIO. */
 export function* judgeSteps(log: CheckedLog, from: CheckPlace, until: number): ReadSteps<Judgement> {
   const ranges: CorruptRange[] = [];
+  const peaks: TimestampOffset[] = [];
   let { oddEpoch } = from;
   let hasOddEpochs = false;
   const { position, offset } = yield* readBatches(log.file, {
@@ -62,13 +66,14 @@ export function* judgeSteps(log: CheckedLog, from: CheckPlace, until: number): R
         evidence: `the batch at offset ${batch.baseOffset} has the leader epoch ${epochs}`,
       };
     },
-    take() {
+    take({ maxTimestamp: timestamp, lastOffset }) {
+      if (timestamp > (peaks.at(-1)?.timestamp ?? -1)) peaks.push({ timestamp, offset: lastOffset });
       hasOddEpochs ||= oddEpoch !== undefined;
       return true;
     },
     passes: range => ranges.push(range) > 0,
   });
-  return { ranges, next: { position, offset, oddEpoch }, hasOddEpochs };
+  return { ranges, next: { position, offset, oddEpoch }, hasOddEpochs, peaks };
 }
 
 /** As {@link hasOddEpoch}, for the unchecked header behind a batch in its buffer. */

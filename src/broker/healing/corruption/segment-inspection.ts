@@ -108,7 +108,7 @@ export class SegmentInspection {
     if (this.isOutdated) return undefined;
     const { end, endOffset, log, offsets } = this;
     // An empty segment may have no file, and must not get one.
-    if (end === 0) return { ranges: [], next: from, hasOddEpochs: false };
+    if (end === 0) return { ranges: [], next: from, hasOddEpochs: false, peaks: [] };
     const { log: logFile, movedRange } = this.segment;
     const epochAt = (offset: Offset) => log.epochs.epochForOffset(offset);
     const isOnlyCopy = !this.log.environment.corruption!.hasCopies(log.topicPartition);

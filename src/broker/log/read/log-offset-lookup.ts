@@ -1,7 +1,6 @@
 import { INT64_MAX, max64, min64, type Offset, sub64, type Timestamp } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { BatchRead } from '../segment/batch-reader.ts';
-import type { TimePlace } from '../segment/index-search.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
@@ -105,19 +104,17 @@ export function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset>
 
 /** The search throws CORRUPT_MESSAGE at corruption that may hold the record. */
 function searchOf(log: LogState, segment: LogSegment): TimeSearch {
-  let indexed: TimePlace | undefined;
   return new TimeSearch({
     identity: segment,
     version: segment.truncations,
     unreadable: log.unreadable,
     *offsetBefore(target) {
-      // A corrupt entry with the target itself could name a later batch that has it too, and would pass as confirmed.
-      indexed = yield* segment.indexes.timeUntil(sub64(max64(target, 0), 1));
+      const indexed = yield* segment.indexes.timeUntil(target);
       // A rebuilt index can have the corrupt offset of the segment's last batch.
       return min64(indexed.offset, sub64(log.segments.endOf(segment, log.logEndOffset), 1));
     },
     *scan(from, take) {
-      const floor = from === indexed?.offset ? indexed.position : yield* segment.indexes.floorSteps(from);
+      const floor = yield* segment.indexes.floorSteps(from);
       const { fault, position } = yield* segment.readSteps({
         ...lookUpFrom(log, segment, floor),
         take: batch => batch.lastOffset < from || take(batch),

@@ -1,4 +1,4 @@
-import { add64, min64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
+import { add64, INT64_MAX, min64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
@@ -13,13 +13,7 @@ import { LogFile } from './log-file.ts';
 import { verifyEnds } from './index-ends.ts';
 import { CorruptIndexError, type IndexFile } from './index-file.ts';
 import type { IndexMemory } from './index-memory.ts';
-import {
-  entryBelow,
-  lastTime,
-  type SearchedSegment,
-  type TimePlace,
-  UNINDEXED_BYTES_MAX,
-} from './index-search.ts';
+import { confirmedTime, entryBelow, type SearchedSegment, UNINDEXED_BYTES_MAX } from './index-search.ts';
 import { OFFSET_INDEX_ENTRY_BYTES, OffsetIndex, type OffsetPosition } from './offset-index.ts';
 import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
 import { TIME_INDEX_ENTRY_BYTES, TimeIndex, type TimestampOffset } from './time-index.ts';
@@ -334,10 +328,43 @@ export class SegmentIndexes {
     return this.lookUp(() => entryBelow(this.segment, this.offsets, offset));
   }
 
-  /** A late entry whose timestamp is at most `timestamp`. All batches before the entry's own have lower ones. */
-  timeUntil(timestamp: Timestamp): ReadSteps<TimePlace> {
-    const fits = (entry: TimestampOffset): boolean => entry.timestamp <= timestamp;
-    return this.lookUp(() => lastTime(this.segment, this, this.times.countUntil(timestamp), fits));
+  /**
+   * The last entry whose timestamp is at most `timestamp`. All batches before the entry's own have lower ones. With
+   * `confirms`, the result is (-1, base offset) in place of an entry that the .log contradicts.
+   */
+  timeUntil(timestamp: Timestamp, confirms = false): ReadSteps<TimestampOffset> {
+    return this.lookUp(() => this.findTime(timestamp, confirms));
+  }
+
+  private *findTime(timestamp: Timestamp, confirms: boolean): ReadSteps<TimestampOffset> {
+    const count = yield* this.times.countUntil(timestamp);
+    if (!confirms) return yield* this.times.lastOf(count);
+    return (yield* confirmedTime(this.segment, this, count)) ?? (yield* this.times.lastOf(0));
+  }
+
+  /**
+   * Rebuilds the indexes if the time index would lead a look-up past one of these ascending batches.
+   * Returns whether it has done so.
+   */
+  *rebuildIfMisleading(batches: readonly TimestampOffset[]): ReadSteps<boolean> {
+    if (!(yield* this.lookUp(() => this.misleads(batches)))) return false;
+    this.isCorrupt = true;
+    yield* this.prepareSteps();
+    return true;
+  }
+
+  private *misleads(batches: readonly TimestampOffset[]): ReadSteps<boolean> {
+    const { times } = this;
+    let next: Timestamp = -1;
+    for (const { timestamp, offset } of batches) {
+      if (timestamp > this.maxTimestamp!.timestamp) return true;
+      // Below the next entry's timestamp, a look-up starts where that of an earlier batch does.
+      if (timestamp < next) continue;
+      const count = yield* times.countUntil(timestamp);
+      if ((yield* times.lastOf(count)).offset > offset) return true;
+      next = count < times.entries ? (yield* times.entry(count)).timestamp : INT64_MAX;
+    }
+    return false;
   }
 
   /** The highest timestamp of the written batches below `offset`, with the last offset of its batch. */
@@ -348,12 +375,13 @@ export class SegmentIndexes {
   /** `isCut`: the segment was just cut there, so a batch with a higher offset is corrupt and counts too. */
   private *highestBelow(offset: Offset, isCut: boolean): ReadSteps<TimestampOffset> {
     const { segment, offsets, times } = this;
-    const place = yield* lastTime(segment, this, times.countBelow(offset), entry => entry.offset < offset);
+    // After a truncation, retention goes by the result.
+    const entry = yield* confirmedTime(segment, this, yield* times.countBelow(offset));
     // Both indexes get entries at the same batches, so only batches behind the last entry can have a higher timestamp.
-    const from = (place.isLast ? yield* entryBelow(segment, offsets, offset) : place)?.position ?? 0;
-    if (isCut && !place.isLast && segment.writtenBytes - from > PREPARE_NOW_BYTES)
+    const from = (entry && (yield* entryBelow(segment, offsets, offset)))?.position ?? 0;
+    if (isCut && entry === undefined && segment.writtenBytes > PREPARE_NOW_BYTES)
       throw new CorruptIndexError(times.file.path, 'its last entries do not match their batches');
-    let highest: TimestampOffset = { timestamp: place.timestamp, offset: place.offset };
+    let highest = entry ?? (yield* times.lastOf(0));
     yield* segment.scanSteps(from, segment.writtenBytes, ({ lastOffset, maxTimestamp }) => {
       if (lastOffset >= offset && !isCut) return false;
       if (maxTimestamp > highest.timestamp)

@@ -57,6 +57,11 @@ export class TimeIndex extends IndexFile<TimestampOffset> {
     return this.last ?? { timestamp: -1, offset: this.baseOffset };
   }
 
+  /** The last of the first `count` entries; (-1, base offset) for none. */
+  *lastOf(count: number): ReadSteps<TimestampOffset> {
+    return count === 0 ? { timestamp: -1, offset: this.baseOffset } : yield* this.entry(count - 1);
+  }
+
   /** Adds an entry if its timestamp is higher than that of the last one. */
   maybeAppend({ timestamp, offset }: TimestampOffset): void {
     if (timestamp <= this.highest.timestamp) return;

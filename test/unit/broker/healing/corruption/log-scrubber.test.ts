@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { parseScrubState } from '../../../../../src/broker/log/directories/scrub-checkpoint.ts';
+import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { closeManager, DIRECTORY, LOG_DIR, openLog } from '../../log/log-fixture.ts';
 import { afterKill, filledLog, flip, pass, rangesOf } from './corruption-fixture.ts';
 
@@ -24,6 +25,27 @@ describe('the scrubber', () => {
     expect(manager.corruption.checkedBytes).toBe(5 * size);
     await pass(runtime, 7_000, 1_000);
     expect(rangesOf(log)).toEqual(['checksum 18..20']);
+  });
+
+  test('rebuilds a time index that leads look-ups past their record', async () => {
+    const config = { isEnabled: true, bytesPerSecond: 128 * 1024, intervalMs: HOUR_MS };
+    const options = { scrubConfig: () => config };
+    const filled = await filledLog(10, 10, { indexIntervalBytes: 0 }, options);
+    await closeManager(filled);
+    const { runtime } = filled;
+    const path = fileOf(0).replace('.log', '.timeindex');
+    // The entry of the batch at offset 8 now names the next batch.
+    runtime.disk.corrupt(path, 3 * 12 + 11, Buffer.of(11));
+    const logger = new MemoryLogger();
+    const { log } = await openLog(filled.log.config, runtime, options, logger);
+    log.updateHighWatermark(20);
+    expect(await log.fetchOffsetByTimestamp(1004)).toMatchObject({ offset: 10 });
+    await pass(runtime, 65_000, 1_000);
+    expect(await log.fetchOffsetByTimestamp(1004)).toMatchObject({ offset: 8 });
+    expect(logger.entries.filter(({ level }) => level === 'warn')).toMatchObject([
+      { message: 'a time index contradicted its records, and was rebuilt' },
+    ]);
+    expect(runtime.disk.contentOf(path)).toHaveLength(12);
   });
 
   test('rests until the interval is over, also across a restart', async () => {

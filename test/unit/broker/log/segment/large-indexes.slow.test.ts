@@ -1,12 +1,15 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { checkerOf } from '../../../../../src/broker/healing/corruption/log-checker.ts';
 import { READ_ALLOWANCE_BYTES } from '../../../../../src/broker/log/disk/read-allowance.ts';
 import { MANIFEST } from '../../../../../src/broker/log/format/log-file-names.ts';
+import { ListOffsetsTimestamp } from '../../../../../src/broker/log/read/log-offset-lookup.ts';
 import { runInTurns } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { batchesOf, RECORD_BATCH_OVERHEAD } from '../../../../../src/common/record/record-batch.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
 import type { MemoryDisk } from '../../../../support/memory-disk.ts';
 import { TURN_READ_BYTES_MAX, turnReads } from '../../../../support/turn-reads.ts';
+import * as fixture from '../../healing/corruption/corruption-fixture.ts';
 import {
   batchOf,
   bytesOf,
@@ -88,6 +91,13 @@ async function expectRightAt(opened: OpenedLog, offset: number): Promise<void> {
   }
 }
 
+async function scrub({ log, runtime }: OpenedLog): Promise<void> {
+  await fixture.finished(
+    runtime,
+    checkerOf(log).check(log.segments.first!, 'scrub', async () => true),
+  );
+}
+
 /** Overwrites the middle third of a file. */
 function garble(disk: MemoryDisk, suffix: string): void {
   const third = Math.floor(disk.contentOf(STEM + suffix).length / 3);
@@ -116,6 +126,27 @@ describe('a segment with long indexes', () => {
     expect(bytes).toBeLessThan(10_000);
   });
 
+  it('keeps a sound time index through a scrub', async () => {
+    const opened = await reopen();
+    await scrub(opened);
+    const { times } = opened.log.segments.active.indexes;
+    expect([times.isOpen, times.version]).toEqual([true, 0]);
+  });
+
+  it('takes no wrong entry of its time index for the highest timestamp after a truncation', async () => {
+    const content = Buffer.from(stored.contentOf(`${STEM}.timeindex`));
+    const at = 12 * Math.floor(content.length / 24);
+    const cut = (content.readInt32BE(at + 8) & ~1) + 6;
+    content.writeInt32BE(content.readInt32BE(at + 4) - 9, at + 4);
+    const opened = await reopen(disk => disk.setContent(`${STEM}.timeindex`, content));
+    await finished(opened, runInTurns(opened.log.truncationSteps(cut, () => true)));
+    const { indexes } = opened.log.segments.active;
+    await finished(opened, runInTurns(indexes.prepareSteps()));
+    expect(indexes.maxTimestampSoFar().timestamp).toBe(
+      Math.max(...[2, 4, 6].map(back => timeOf(cut - back))),
+    );
+  });
+
   it('is scanned without reading a byte twice', async () => {
     const { log, runtime } = await reopen();
     let bytes = 0;
@@ -139,7 +170,7 @@ describe('a segment with long indexes', () => {
     expect((await finished(opened, Promise.all(found))).map(each => each?.offset)).toEqual(offsets);
   });
 
-  it('gives right answers with wrong entries that are in order', async () => {
+  it('gives right answers with wrong entries that are in order, those of the time index after a scrub', async () => {
     const fields = [
       ['.index', 0],
       ['.index', 4],
@@ -162,6 +193,7 @@ describe('a segment with long indexes', () => {
         for (let at = first * size + field; at < (first + count) * size; at += size)
           content.writeInt32BE(content.readInt32BE(at) + shift, at);
         const opened = await reopen(disk => disk.setContent(STEM + suffix, content));
+        if (suffix === '.timeindex') await scrub(opened);
         for (let offset = middle - 6; offset <= middle + 6; offset += 2) await expectRightAt(opened, offset);
         expect(opened.log.corruption.suspected).toEqual([]);
       }),
@@ -349,4 +381,17 @@ describe('a shortened time index of a segment that ends with late records', () =
     expect(log.logStartOffset).toBe(0);
     expect(await log.fetchOffsetByTimestamp(6_000)).toMatchObject({ offset: late + 1 });
   });
+});
+
+it('finds the one record behind a load with one timestamp in a few pages', async () => {
+  const filled = await openLog(CONFIG);
+  for (const timestamp of [...Array(300).fill(NOW_MS), NOW_MS + 1])
+    filled.log.appendAsLeader(batchOf({ timestamp, valueBytes: 10_000 }), 0);
+  await closeManager(filled);
+  const opened = await reopen(undefined, filled.runtime.disk);
+  let bytes = 0;
+  opened.runtime.disk.fault = (_operation, _path, length) => void (bytes += length);
+  for (const target of [ListOffsetsTimestamp.MAX_TIMESTAMP, NOW_MS + 1])
+    expect(await finished(opened, opened.log.fetchOffsetByTimestamp(target))).toMatchObject({ offset: 300 });
+  expect(bytes).toBeLessThan(100_000);
 });
