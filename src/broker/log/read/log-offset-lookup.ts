@@ -1,5 +1,6 @@
 import { INT64_MAX, max64, min64, type Offset, sub64, type Timestamp } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { BatchRead } from '../segment/batch-reader.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
@@ -7,7 +8,7 @@ import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import type { TimestampOffset } from '../segment/time-index.ts';
 import type { LogState } from '../state/log-state.ts';
 import type { TimestampAndOffset } from './timestamp-and-offset.ts';
-import { greatestRecord, type SegmentPeak, TimeSearch } from './time-search.ts';
+import { greatestRecord, type SegmentPeak, type TimedSegment, TimeSearch } from './time-search.ts';
 
 export type { TimestampAndOffset } from './timestamp-and-offset.ts';
 
@@ -104,29 +105,43 @@ export function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset>
 
 /** The search throws CORRUPT_MESSAGE at corruption that may hold the record. */
 function searchOf(log: LogState, segment: LogSegment): TimeSearch {
-  return new TimeSearch({
-    identity: segment,
-    version: segment.truncations,
-    unreadable: log.unreadable,
-    *offsetBefore(target) {
-      const indexed = yield* segment.indexes.timeUntil(target);
-      // A rebuilt index can have the corrupt offset of the segment's last batch.
-      return min64(indexed.offset, sub64(log.segments.endOf(segment, log.logEndOffset), 1));
-    },
-    *scan(from, take) {
-      const floor = yield* segment.indexes.floorSteps(from);
-      const { fault, position } = yield* segment.readSteps({
-        ...lookUpFrom(log, segment, floor),
-        take: batch => batch.lastOffset < from || take(batch),
-        passes: ({ firstOffset, endOffset }) => endOffset <= max64(from, firstOffset),
-      });
-      if (fault === undefined) return;
-      log.corruption.suspect(segment, position, 'lookup');
-      if (segment.deleted) throw new SegmentGoneError();
-      const message = `${segment.log.path} is corrupt at position ${position}: ${fault.evidence}`;
-      throw new KafkaError(Errors.CORRUPT_MESSAGE, message);
-    },
-  });
+  return new TimeSearch(new LocalTimedSegment(log, segment));
+}
+
+/** A class, because V8 gives each generator function of an object literal a prototype of its own, which is slow. */
+class LocalTimedSegment implements TimedSegment {
+  readonly identity: LogSegment;
+  readonly version: number;
+  readonly unreadable: LogState['unreadable'];
+  private readonly log: LogState;
+
+  constructor(log: LogState, segment: LogSegment) {
+    this.log = log;
+    this.identity = segment;
+    this.version = segment.truncations;
+    this.unreadable = log.unreadable;
+  }
+
+  *offsetBefore(target: Timestamp): ReadSteps<Offset> {
+    const { log, identity: segment } = this;
+    const { offset } = yield* segment.indexes.timeUntil(target);
+    // A rebuilt index can have the corrupt offset of the segment's last batch.
+    return min64(offset, sub64(log.segments.endOf(segment, log.logEndOffset), 1));
+  }
+
+  *scan(from: Offset, take: (batch: RecordBatch) => boolean): ReadSteps<void> {
+    const { log, identity: segment } = this;
+    const { fault, position } = yield* segment.readSteps({
+      take: batch => batch.lastOffset < from || take(batch),
+      passes: ({ firstOffset, endOffset }) => endOffset <= max64(from, firstOffset),
+      ...lookUpFrom(log, segment, yield* segment.indexes.floorSteps(from)),
+    });
+    if (fault === undefined) return;
+    log.corruption.suspect(segment, position, 'lookup');
+    if (segment.deleted) throw new SegmentGoneError();
+    const message = `${segment.log.path} is corrupt at position ${position}: ${fault.evidence}`;
+    throw new KafkaError(Errors.CORRUPT_MESSAGE, message);
+  }
 }
 
 /** The bounds of a read from an index entry on. Written batches may lie beyond the log end offset. */
