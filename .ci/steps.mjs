@@ -266,6 +266,14 @@ const FULL = [
     ...checks({ paths: ['test/faults/old-clusters/'] }),
   },
   {
+    name: 'costs',
+    summary: 'no counted cost of an everyday operation has grown by more than half since the last release',
+    limitMinutes: 20,
+    needsRoot: INSTALLS,
+    concerns: [...PRODUCT, ...tests('release/costs')],
+    ...checks({ paths: ['test/release/costs/'] }),
+  },
+  {
     name: 'failover',
     summary: 'each kind of failure once, under traffic of every client',
     limitMinutes: 15,

@@ -61,6 +61,11 @@ export const WIDE = [
     paths: inFolder('release/compatibility', 'rolling-upgrade', 'released-mirror'),
   },
   {
+    name: 'costs',
+    summary: 'the counted costs of everyday operations, beside the last release',
+    paths: inFolder('release/costs', 'costs', 'lock-step'),
+  },
+  {
     name: 'programs',
     summary: 'the alerts with Prometheus, the console in a browser, and the registry',
     paths: [

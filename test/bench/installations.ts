@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { BrokerLaunch } from '../support/broker-process.ts';
 import { freshClone } from '../support/fresh-clone.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { preparedFolder } from '../support/prepared-folder.ts';
-import { projectRoot, toolsDirectory } from '../support/project.ts';
-import { builtRelease, releasedOdradek } from '../support/released-odradek.ts';
+import { projectRoot } from '../support/project.ts';
+import { releasedOdradek, releaseWithCodecs } from '../support/released-odradek.ts';
 import { runCommand } from '../support/run-command.ts';
 
 /** The ways to get Odradek, as the tables name them. */
@@ -67,12 +67,5 @@ export async function installed(kind: Installation): Promise<BrokerLaunch> {
 /** An earlier release for a comparison with an installation of this kind: either both have their native codecs, or neither. */
 export async function installedRelease(commit: string, kind: Installation): Promise<BrokerLaunch> {
   if (kind === 'clone') return releasedOdradek(commit);
-  // The codecs go into a copy, because other checks share the built release.
-  const copy = await preparedFolder(join(FOLDER, commit), async folder => {
-    const built = await builtRelease(commit);
-    await run(built, 'cp', '-a', ...readdirSync(built).filter(name => !name.startsWith('.')), folder);
-    symlinkSync(toolsDirectory, join(folder, '.tools'));
-    await run(folder, 'npm', 'run', '--if-present', 'codecs');
-  });
-  return odradek(copy, `odradek-${commit}`);
+  return odradek(await releaseWithCodecs(commit, FOLDER), `odradek-${commit}`);
 }

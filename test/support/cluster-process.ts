@@ -286,7 +286,8 @@ export class ClusterProcess {
   }
 }
 
-function problemIn(metadata: ClusterMetadata, brokers: number): string | undefined {
+/** Says which broker, leader or in-sync replica is missing; `undefined` if none is. */
+export function problemIn(metadata: ClusterMetadata, brokers: number): string | undefined {
   if (metadata.brokers.length !== brokers) return `${metadata.brokers.length} of ${brokers} brokers`;
   for (const topic of metadata.topics) {
     if (topic.errorCode !== 0 || topic.partitions.length === 0) {

@@ -1,4 +1,4 @@
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BrokerLaunch } from './broker-process.ts';
 import { odradek } from './odradek-process.ts';
@@ -65,6 +65,17 @@ export async function builtRelease(commit: string): Promise<string> {
     await runCommand('node', [`${scripts}/ensure-built.mjs`], { cwd: folder, timeoutMs: 300_000 });
   });
   return folder;
+}
+
+/** Copies a built release into `parent` and compiles its addon there, once: other checks share the build without it. */
+export function releaseWithCodecs(commit: string, parent: string): Promise<string> {
+  return preparedFolder(join(parent, commit), async folder => {
+    const built = await builtRelease(commit);
+    const names = readdirSync(built).filter(name => !name.startsWith('.'));
+    await runCommand('cp', ['-a', ...names, folder], { cwd: built, timeoutMs: 300_000 });
+    symlinkSync(toolsDirectory, join(folder, '.tools'));
+    await runCommand('npm', ['run', '--if-present', 'codecs'], { cwd: folder, timeoutMs: 900_000 });
+  });
 }
 
 /** How a release is formatted and started. */

@@ -169,7 +169,8 @@ export abstract class ServerProcess {
 
 const CLOCK_TICKS_PER_SECOND = 100;
 
-function processTree(root: number): number[] {
+/** The id of a process, and those of all its descendants. */
+export function processTree(root: number): number[] {
   const found = [root];
   for (let i = 0; i < found.length; i++) {
     try {
