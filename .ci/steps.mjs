@@ -290,6 +290,14 @@ const FULL = [
     ...checks({ paths: ['test/faults/disks-and-networks/faults.check.ts'], env: { QUICK: '1' } }),
   },
   {
+    name: 'names',
+    summary: 'nodes and commands on a site with name servers that change and fail, and firewalls that forget',
+    limitMinutes: 10,
+    needsRoot: `${INSTALLS}, and ${MOUNTS}`,
+    concerns: [...CORE, ...programs('diagnosis', 'tools'), ...tests('faults/disks-and-networks')],
+    ...checks({ paths: ['test/faults/disks-and-networks/names.check.ts'] }),
+  },
+  {
     name: 'runbooks',
     summary: 'the runbooks of docs/operators/OPERATIONS.md, repairs, and full load without a fault',
     limitMinutes: 20,
@@ -303,7 +311,7 @@ const FULL = [
     ],
     ...checks({
       paths: ['test/faults/disks-and-networks/'],
-      without: ['test/faults/disks-and-networks/faults.check.ts'],
+      without: ['faults', 'names'].map(name => `test/faults/disks-and-networks/${name}.check.ts`),
       env: { QUICK: '1' },
     }),
   },

@@ -24,11 +24,17 @@ export class Sandbox {
 
   /** Fetches and builds all that the cases need: they cannot reach the machine's network. */
   static async prepare(): Promise<Sandbox> {
-    await installSystemPackages('iproute2', 'nftables', 'libfaketime', 'e2fsprogs', 'bindfs');
+    await installSystemPackages('libfaketime', 'e2fsprogs', 'bindfs');
     await launchOf(targetName());
     await fetchKcat();
     for (const client of ['franz-go', ...SECOND_CLIENTS] as const) await commandOf(client);
     await buildFranzGo('numbered');
+    return Sandbox.prepareNetwork();
+  }
+
+  /** As {@link prepare}, for cases without other clients, disks and clocks. */
+  static async prepareNetwork(): Promise<Sandbox> {
+    await installSystemPackages('iproute2', 'nftables');
     // Inside the project, so that the program finds the project's root and its packages.
     const cache = join(projectRoot, 'node_modules/.cache');
     mkdirSync(cache, { recursive: true });
