@@ -141,7 +141,7 @@ async function reusedAddress(site: NamedSite): Promise<void> {
   const connections = () =>
     site.shell(follower, `ss -Htn state established dst ${addressOf(other)}:${CONTROLLER_PORT}`);
   await until('the node connects to the wrong controller', connections, PATIENCE);
-  await sleep(3_000);
+  assert.equal(await Promise.race([starting, sleep(3_000, 'waits')]), 'waits');
   site.zone.set(controllerName(leader), [addressOf(leader)]);
   await starting;
 

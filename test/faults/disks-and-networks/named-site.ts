@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
-import type { NodeProperties, Role } from '../../support/node-properties.ts';
+import type { Role } from '../../support/node-properties.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
@@ -54,9 +54,13 @@ export class NamedSite {
   }
 
   /** A node on the machine with its id. */
-  node(id: number, roles: readonly Role[], properties: NodeProperties = {}): NodeOptions {
+  node(id: number, roles: readonly Role[]): NodeOptions {
     const launch = odradek();
-    const advertised = `PLAINTEXT://${brokerName(id)}:${BROKER_PORT}`;
+    const advertised = roles.map(role =>
+      role === 'broker'
+        ? `PLAINTEXT://${brokerName(id)}:${BROKER_PORT}`
+        : `CONTROLLER://${controllerName(id)}:${CONTROLLER_PORT}`,
+    );
     return {
       id,
       roles,
@@ -64,7 +68,7 @@ export class NamedSite {
       host: addressOf(id),
       port: BROKER_PORT,
       controllerPort: CONTROLLER_PORT,
-      properties: { ...(roles.includes('broker') && { 'advertised.listeners': advertised }), ...properties },
+      properties: { 'advertised.listeners': advertised.join() },
     };
   }
 

@@ -3,6 +3,7 @@ import { sleep } from '../../runtime/waits.ts';
 import { type HostAndPort, NetworkClient, type SendOptions } from '../connection/network-client.ts';
 import { ConnectionError } from '../connection/connection-error.ts';
 import type { ConnectionSecurity } from '../connection/connection-security.ts';
+import { isMisdirected } from './misdirected.ts';
 import { RetryTimer } from './retry-timer.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import type { Api } from '../../protocol/api.ts';
@@ -202,6 +203,7 @@ export class ClusterClient {
         ...options,
       });
       this.hasAnswered = true;
+      if (isMisdirected(api.request.apiKey, answer)) client.doubt(address);
       this.hasChangedMetadata ||= CHANGING_METADATA.has(api.request.apiKey);
       return answer;
     } catch (error) {

@@ -171,6 +171,11 @@ export class ClientConnection {
     return this.peer?.hasOthers ? this.reached : [];
   }
 
+  /** Whether no request waits for an answer. */
+  get isIdle(): boolean {
+    return this.inFlight.length === 0 && this.waiting.length === 0;
+  }
+
   /** The versions that the peer serves, by API key; `undefined` until the connection is ready. */
   get peerVersions(): ReadonlyMap<number, VersionRange> | undefined {
     return this.state === 'ready' || this.state === 'renewing' ? this.versions : undefined;

@@ -133,7 +133,7 @@ export class NetworkClient {
    * Reports that the peer has answered as another node would: it does not have the role that it was asked in. If that
    * goes on, the connection is closed, and the next request looks up the name again and prefers another of its
    * addresses. A reused address may have led to the wrong node, and controllers and older brokers do not check whom a
-   * connection is meant for.
+   * connection is meant for. A connection with pending requests is left open, so a false doubt fails no request.
    */
   doubt(to: HostAndPort): void {
     const key = connectionKey(to);
@@ -142,7 +142,7 @@ export class NetworkClient {
     const nowMs = this.runtime.clock.monotonicMs();
     const forMs = nowMs - (this.doubts.get(connection) ?? Number.NEGATIVE_INFINITY);
     if (forMs > DOUBT_KEPT_MS) this.doubts.set(connection, nowMs);
-    if (forMs < DOUBT_MS || forMs > DOUBT_KEPT_MS) return;
+    if (forMs < DOUBT_MS || forMs > DOUBT_KEPT_MS || !connection.isIdle) return;
     this.skipped.set(key, connection.addressesTried, DOUBT_KEPT_MS);
     connection.close('other', 'keeps answering like another node, and is connected anew');
   }

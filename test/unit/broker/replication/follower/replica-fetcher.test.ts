@@ -13,3 +13,19 @@ test('a follower whose log is replaced during a fetch still learns the high wate
   await cluster.run(3_000);
   expect(log.highWatermark).toBe(1);
 });
+
+test('a follower doubts its connection only if the broker there refuses every partition', async () => {
+  const cluster = new TestCluster([1, 2, 3]);
+  const doubters = new Set<number>();
+  const endPoint = cluster.endPoint.bind(cluster);
+  // The address of the leader leads broker 2 to broker 3.
+  cluster.endPoint = (from, leaderId, life) => ({
+    ...endPoint(from, from.id === 2 ? 3 : leaderId, life),
+    doubt: () => void doubters.add(from.id),
+  });
+  await cluster.start({ replicas: [1, 2, 3] });
+  await cluster.run(1_000);
+  doubters.clear();
+  await cluster.run(3_000);
+  expect([...doubters]).toEqual([2]);
+});

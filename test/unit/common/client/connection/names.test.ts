@@ -4,12 +4,15 @@ import { ByteWriter } from '../../../../../src/common/base/bytes/byte-writer.ts'
 import { CauseJournal } from '../../../../../src/common/base/cause-journal.ts';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { LinkCause, linkSubject } from '../../../../../src/common/base/topic-causes.ts';
+import { ClusterClient } from '../../../../../src/common/client/cluster/cluster-client.ts';
+import { isMisdirected } from '../../../../../src/common/client/cluster/misdirected.ts';
 import { candidatesOf } from '../../../../../src/common/client/connection/name-addresses.ts';
 import {
   DOUBT_MS,
   type HostAndPort,
   NetworkClient,
 } from '../../../../../src/common/client/connection/network-client.ts';
+import { ApiKeys } from '../../../../../src/common/protocol/api-keys.ts';
 import { codecOf } from '../../../../../src/common/protocol/codec.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { HEARTBEAT } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
@@ -27,7 +30,7 @@ const NAME = { host: 'kafka', port: 9092 };
 const CONNECT_MS = 1_000;
 const API_KEYS = [{ apiKey: HEARTBEAT.request.apiKey!, minVersion: 0, maxVersion: 1 }];
 
-/** A connection to the broker `id`. It gives its id as the throttle time of a heartbeat. */
+/** A connection to the broker `id`. It refuses heartbeats, with its id as the throttle time. */
 class BrokerSocket extends FakeSocket {
   private readonly id: number;
 
@@ -47,7 +50,11 @@ class BrokerSocket extends FakeSocket {
       const { nodeId } = codecOf(API_VERSIONS.request, version).decode(reader);
       const errorCode = nodeId === -1 || nodeId === this.id ? Errors.NONE : Errors.REBOOTSTRAP_REQUIRED;
       codecOf(API_VERSIONS.response, version).encode(writer, { errorCode, apiKeys: API_KEYS });
-    } else codecOf(HEARTBEAT.response, version).encode(writer, { throttleTimeMs: this.id });
+    } else
+      codecOf(HEARTBEAT.response, version).encode(writer, {
+        throttleTimeMs: this.id,
+        errorCode: Errors.NOT_COORDINATOR,
+      });
     queueMicrotask(() => this.receive(framed(writer.concat())));
   }
 }
@@ -151,6 +158,36 @@ describe('an address that leads to another node', () => {
       await runtime.pass(DOUBT_MS / 2);
       client.doubt(NAME);
     }
+  });
+
+  test('is kept while a request is pending', async () => {
+    const { runtime, client, ask } = setUp({ '10.0.0.1': 1, '10.0.0.2': 2 });
+    await ask();
+    client.doubt(NAME);
+    await runtime.pass(DOUBT_MS);
+    const pending = ask();
+    client.doubt(NAME);
+    expect(await pending).toBe(1);
+  });
+
+  test('is left by the client of commands and mirrors, if it keeps refusing to coordinate', async () => {
+    const { runtime, client } = setUp({ '10.0.0.1': 1, '10.0.0.2': 2 });
+    const cluster = new ClusterClient(runtime, silentLogger, [NAME], {}, { connect: () => client });
+    const ids: number[] = [];
+    for (let round = 0; round < 3; round++) {
+      ids.push((await cluster.send('beat', NAME, HEARTBEAT, { groupId: 'g', memberId: 'm' })).throttleTimeMs);
+      await runtime.pass(DOUBT_MS);
+    }
+    expect(ids).toEqual([1, 1, 2]);
+  });
+
+  test.for([
+    [[Errors.NOT_LEADER_OR_FOLLOWER, Errors.NOT_LEADER_OR_FOLLOWER], true],
+    [[Errors.NOT_LEADER_OR_FOLLOWER, Errors.NONE], false],
+    [[], false],
+  ] as const)('may have answered a Fetch with the errors %j: %s', ([codes, isSuspect]) => {
+    const responses = codes.map(errorCode => ({ partitions: [{ errorCode }] }));
+    expect(isMisdirected(ApiKeys.FETCH, { responses })).toBe(isSuspect);
   });
 
   test('is kept if the doubts are far apart, as those of two elections are', async () => {

@@ -56,3 +56,12 @@ test('a voter with a history and without a leader keeps two empty ones from begi
   onTestFinished(() => empty.close());
   expect((await survey(c, true)).kind).toBe('undecided');
 });
+
+test('a voter is not alone if it finds itself at the first address of a name for all controllers', async () => {
+  const { config } = (await threeControllers()).node(1);
+  const runtime = new NodeRuntime();
+  runtime.network.lookUp = async () => ['127.0.0.1', '127.0.0.2'];
+  const name = { host: 'localhost', port: config.controllerListeners[0]!.port };
+  const { kind, peers } = await surveyQuorum(runtime, silentLogger, config, [name], { limitMs: 0 });
+  expect([kind, ...peers.map(each => each.kind)]).toEqual(['undecided', 'self', 'silent']);
+});
