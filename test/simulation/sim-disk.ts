@@ -71,6 +71,7 @@ export class SimDisk {
   constructor(random: SimRandom, nowMs: () => number) {
     this.random = random;
     this.storage.nowMs = nowMs;
+    this.storage.machine = random.fork('machine').bytes(8).toString('hex');
     this.mount();
   }
 
@@ -305,6 +306,10 @@ export class MountedDisk implements Disk {
   spaceSync(path: string): DiskSpace {
     const { totalBytes, usableBytes } = this.use(path, false).spaceSync(path);
     return { totalBytes, usableBytes: Math.min(usableBytes, this.disk.faults.bytesLeft) };
+  }
+
+  placeOfSync(directory: string): string {
+    return this.use(directory, false).placeOfSync(directory);
   }
 
   lockSync(path: string): DiskLock {

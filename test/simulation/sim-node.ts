@@ -98,7 +98,7 @@ export class ClusterNode implements SimNode {
     this.world = world;
     this.identity = identity;
     this.events = events;
-    this.properties = propertiesOf(options, world);
+    this.properties = propertiesOf(options, world, process.host);
     const overrides = [...this.properties];
     const input = { file: undefined, overrides, workingDirectory: '/', hostName: process.host };
     this.config = loadKafkaConfig(input).config;
@@ -108,6 +108,13 @@ export class ClusterNode implements SimNode {
 
   get host(): string {
     return this.process.host;
+  }
+
+  /** Whether the node's metadata has the broker registration of its own process. */
+  get isRegistered(): boolean {
+    const { server } = this;
+    const incarnationId = server?.metadata()?.cluster.broker(this.id)?.incarnationId;
+    return incarnationId !== undefined && incarnationId === server?.sharedServer?.identity.incarnationId;
   }
 
   get logDirs(): readonly string[] {
@@ -215,23 +222,25 @@ export class ClusterNode implements SimNode {
   }
 }
 
-function propertiesOf(node: NodeOptions, world: WorldOptions): Map<string, string> {
+function propertiesOf(node: NodeOptions, world: WorldOptions, host: string): Map<string, string> {
   const properties = new Map(world.properties);
   for (const [key, value] of world.nodeProperties?.get(node.id) ?? []) {
     if (value === undefined) properties.delete(key);
     else properties.set(key, value);
   }
-  const host = hostOfNode(node.id, world);
   const roles = [...(node.isBroker ? ['broker'] : []), ...(node.isController ? ['controller'] : [])];
-  const listeners = [
-    ...(node.isBroker ? [`PLAINTEXT://${host}:${BROKER_PORT}`] : []),
-    ...(node.isController ? [`CONTROLLER://${host}:${CONTROLLER_PORT}`] : []),
-  ];
+  const listenersAt = (at: string): string =>
+    [
+      ...(node.isBroker ? [`PLAINTEXT://${at}:${BROKER_PORT}`] : []),
+      ...(node.isController ? [`CONTROLLER://${at}:${CONTROLLER_PORT}`] : []),
+    ].join(',');
   const controllers = world.nodes.filter(each => each.isController);
   const address = ({ id }: NodeOptions): string => `${hostOfNode(id, world)}:${CONTROLLER_PORT}`;
   properties.set('process.roles', roles.join(','));
   properties.set('node.id', String(node.id));
-  properties.set('listeners', listeners.join(','));
+  properties.set('listeners', listenersAt(host));
+  if (node.advertisesOriginal === true)
+    properties.set('advertised.listeners', listenersAt(hostOfNode(node.id, world)));
   properties.set('controller.listener.names', 'CONTROLLER');
   if (world.quorum === 'static')
     properties.set(

@@ -97,6 +97,8 @@ export interface WorldView {
   readonly nowMs: number;
   readonly nodes: readonly SimNode[];
   node(id: number): SimNode;
+  /** Whether a process runs, or has run, on a copy of a node's machine. */
+  isOfCopy(incarnationId: string): boolean;
   /** `node-1`, `client-3`. */
   process(name: string): SimProcess;
   disk(nodeId: number): SimDisk;

@@ -88,6 +88,8 @@ export interface NodeOptions {
   readonly rack: string | undefined;
   /** The host name that the broker advertises, and shares with others. Its process keeps an address of its own. */
   readonly machine?: string;
+  /** The node is a copy that has kept the advertised addresses of its original. */
+  readonly advertisesOriginal?: boolean;
   readonly clockRate: number;
   readonly wallOffsetMs: number;
 }
@@ -126,6 +128,8 @@ export interface WorldOptions {
    * consumers read files, also those of a leader that has not restarted.
    */
   readonly tailCacheBytes: number | undefined;
+  /** Copies of the nodes' machines run beside them: see `copied-machines.ts`. */
+  readonly hasCopies?: boolean;
   /** `ulimit -n` of each node; undefined for no limit. */
   readonly descriptorLimit?: number | undefined;
   /** The level of the feature `transaction.version`. */

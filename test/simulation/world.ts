@@ -1,10 +1,18 @@
 import { randomUuid, type Uuid } from '../../src/common/base/uuid.ts';
 import type { HostAndPort } from '../../src/common/config/listeners.ts';
+import { hasRunAt } from '../../src/broker/membership/incarnation-id.ts';
 import type { MetadataImage } from '../../src/broker/metadata/image/metadata-image.ts';
 import type { Runtime } from '../../src/common/runtime/runtime.ts';
 import { SimDisk } from './sim-disk.ts';
 import { SimNetwork } from './sim-network.ts';
-import { BROKER_PORT, type ClusterIdentity, ClusterNode, hostOfNode, type NodeStore } from './sim-node.ts';
+import {
+  BROKER_PORT,
+  type ClusterIdentity,
+  ClusterNode,
+  hostOfNode,
+  type NodeEvents,
+  type NodeStore,
+} from './sim-node.ts';
 import { SimProcess } from './sim-process.ts';
 import { SimRandom } from '../support/sim-random.ts';
 import { SimScheduler } from './sim-scheduler.ts';
@@ -49,6 +57,7 @@ export class World implements WorldView {
   /** Called when a process has ended by itself; it starts again if this gives a delay in ms. */
   restartDelayMs: (node: ClusterNode) => number | undefined = () => 0;
   private readonly random: SimRandom;
+  private readonly copyPlaces: string[] = [];
   private readonly processes = new Map<string, SimProcess>();
   private readonly runtimes = new Map<string, Runtime>();
   private readonly tickListeners: ((process: SimProcess | undefined) => void)[] = [];
@@ -78,7 +87,13 @@ export class World implements WorldView {
       clusterId: uuid(),
       directoryIds: new Map(this.options.nodes.map(node => [node.id, uuid()])),
     };
-    this.nodes = this.options.nodes.map(node => this.createNode(node, site?.prefix ?? ''));
+    this.nodes = this.options.nodes.map(each => {
+      const machine = {
+        name: `${site?.prefix ?? ''}node-${each.id}`,
+        host: hostOfNode(each.id, this.options),
+      };
+      return this.createNode(each, machine, (node, why) => this.onExit(node, why));
+    });
     const { afterEvent: ofOthers } = this.scheduler;
     this.scheduler.afterEvent = () => {
       ofOthers?.();
@@ -87,16 +102,44 @@ export class World implements WorldView {
     };
   }
 
-  private createNode(options: NodeOptions, prefix: string): ClusterNode {
-    const name = `${prefix}node-${options.id}`;
-    const disk = new SimDisk(this.random.fork(`${name} disk`), () => FILE_TIME_MS + Math.floor(this.nowMs));
-    const process = this.createProcess(
-      name,
-      hostOfNode(options.id, this.options),
-      disk,
-      options.clockRate,
-      options.wallOffsetMs,
+  /**
+   * Takes a snapshot of a node's machine. The copy has another address, is none of {@link nodes}, and has not started. If
+   * it ends by itself, it stays off.
+   */
+  copyOf(original: ClusterNode, { advertisesItself }: { readonly advertisesItself: boolean }): ClusterNode {
+    const number = this.processes.size;
+    const name = `copy-${number}-of-${original.id}`;
+    this.note(`${name} is a snapshot of ${original.process.name}`);
+    const options = this.options.nodes.find(({ id }) => id === original.id)!;
+    const machine = { name, host: `10.${this.options.subnet ?? 0}.3.${number}` };
+    const copy = this.createNode(
+      { ...options, advertisesOriginal: !advertisesItself },
+      machine,
+      (node, why) => {
+        this.note(`${name} ended: ${why}`);
+        node.kill();
+      },
     );
+    const { storage } = copy.disk;
+    for (const path of original.disk.paths()) {
+      storage.makeDirectorySync(path.slice(0, path.lastIndexOf('/')));
+      storage.replaceFileSync(path, original.disk.contentOf(path));
+    }
+    this.copyPlaces.push(storage.placeOfSync(copy.config.metadataLogDir));
+    return copy;
+  }
+
+  isOfCopy(incarnationId: Uuid): boolean {
+    return this.copyPlaces.some(place => hasRunAt(place, incarnationId));
+  }
+
+  private createNode(
+    options: NodeOptions,
+    { name, host }: { readonly name: string; readonly host: string },
+    onExit: NodeEvents['onExit'],
+  ): ClusterNode {
+    const disk = new SimDisk(this.random.fork(`${name} disk`), () => FILE_TIME_MS + Math.floor(this.nowMs));
+    const process = this.createProcess(name, host, disk, options.clockRate, options.wallOffsetMs);
     process.descriptorLimit = this.options.descriptorLimit;
     process.onNoDescriptor = path =>
       this.violation({ invariant: 'descriptors', message: `${name} has no descriptor left to open ${path}` });
@@ -106,7 +149,7 @@ export class World implements WorldView {
         this.note(`${name} is up after start ${node.process.incarnation}`);
         node.diedUnnoticed = false;
       },
-      onExit: (node, why) => this.onExit(node, why),
+      onExit,
     });
   }
 

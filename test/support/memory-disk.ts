@@ -284,6 +284,9 @@ function nameOf(path: string): string {
  * after a sync of their directory. {@link crash} and {@link fault} make it fail.
  */
 export class MemoryDisk implements Disk {
+  /** Tells the places of this disk's directories from those of another disk. */
+  machine = 'machine';
+  private boots = 0;
   /** Whether files check batches themselves and offer ranges for sockets, as on Linux with the addon. */
   sendsFiles = false;
   readonly parallelOperations = 4;
@@ -536,13 +539,19 @@ export class MemoryDisk implements Disk {
     return { release: () => this.locks.delete(path) };
   }
 
+  placeOfSync(directory: string): string {
+    return `${this.machine} ${this.boots} ${directory}`;
+  }
+
   /** The disk as the next process finds it. Handles of this one must not be used any more. */
   crash(mode: CrashMode): void {
     this.crashes++;
     this.locks.clear();
     this.fault = undefined;
     this.openHandles = 0;
-    if (mode !== 'keep') this.root.crash(mode === 'lose' ? undefined : mode);
+    if (mode === 'keep') return;
+    this.boots++;
+    this.root.crash(mode === 'lose' ? undefined : mode);
   }
 
   // For tests that look at files or corruption them.

@@ -96,6 +96,8 @@ export interface QuorumControllerOptions {
   /** Returns `config` with the cluster's dynamic values. */
   readonly currentConfig?: () => KafkaConfig;
   readonly clusterId: Uuid;
+  /** The incarnation id of this process. */
+  readonly incarnationId: Uuid;
   /** Reads the bootstrap records. Called when this controller becomes active and there is no metadata yet. */
   readonly bootstrapRecords: () => readonly MetadataRecord[];
   /** Left out where the level of `kraft.version` cannot change while the quorum runs. */
@@ -192,8 +194,7 @@ export class QuorumController implements MetadataPublisher {
       voterIds: options.voterIds ?? (() => []),
       replicaIds: options.replicaIds,
     });
-    const identity = { nodeId: log.nodeId, clusterId: options.clusterId };
-    this.cluster = new ClusterControlManager(identity, this.heartbeats, this.replication);
+    this.cluster = new ClusterControlManager(options, this.heartbeats, this.replication);
     this.brokerStates = new BrokerStateControlManager(this.heartbeats, this.replication);
     const topicOptions = {
       defaultPartitions: config.int('num.partitions'),
@@ -363,6 +364,11 @@ export class QuorumController implements MetadataPublisher {
         this.refusals.warn('registration', 'a broker cannot register', { broker: request.brokerId, reason });
     });
     return registered;
+  }
+
+  /** When the registered process of a broker was last heard from by this controller. Monotonic clock, ms. */
+  brokerHeardMs(brokerId: number): number | undefined {
+    return this.heartbeats.heardMs(brokerId, this.image().cluster.broker(brokerId)?.epoch ?? -1);
   }
 
   processBrokerHeartbeat(request: BrokerHeartbeatRequest & LogsHeartbeat): Promise<BrokerHeartbeatReply> {

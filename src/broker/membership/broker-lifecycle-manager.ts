@@ -18,7 +18,9 @@ import {
 import { RegistrationWithLogs } from '../../common/protocol/moved-replicas.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from '../channels/controller/broker-to-controller-channel.ts';
+import { MetaPropertiesError } from '../log/directories/meta-properties.ts';
 import { PredecessorSession } from './predecessor-session.ts';
+import { expulsionText, isCopyOf, refusalText } from './registration-texts.ts';
 
 const BROKER_REGISTRATION = { request: RegistrationWithLogs, response: BrokerRegistrationResponse };
 const BROKER_HEARTBEAT = { request: HeartbeatWithReport, response: HeartbeatWithAdvice };
@@ -26,6 +28,10 @@ const BROKER_HEARTBEAT = { request: HeartbeatWithReport, response: HeartbeatWith
 export interface BrokerLifecycleOptions {
   readonly brokerId: number;
   readonly clusterId: string;
+  /** The place of the metadata directory that this process has locked: see `Disk.placeOfSync`. */
+  readonly place: string;
+  /** The broker does not ask to be registered while this returns false. */
+  readonly mayRegister?: () => boolean;
   /** Returns the registration request. Called for each attempt. */
   readonly registration: () => RegistrationWithLogs;
   /** Returns the ids of the log directories that get no new partitions at present. */
@@ -90,6 +96,7 @@ const FATAL_REGISTRATION_ERRORS: ReadonlySet<number> = new Set([
  * CONTROLLED_SHUTDOWN sends heartbeats that ask for permission to stop                   -> STOPPED
  * EXPELLED            the registration was removed or replaced by that of another process: no heartbeats.
  *                     The process keeps running for inspection, and needs no permission to stop.
+ *                     `RegistrationGate` has ended its roles.
  * ```
  */
 export class BrokerLifecycleManager implements MetadataPublisher {
@@ -112,8 +119,10 @@ export class BrokerLifecycleManager implements MetadataPublisher {
   private isAmending = false;
   private amendmentTimer: Timer | undefined;
   private readonly predecessor: PredecessorSession;
-  /** When the controller first refused the registration. Monotonic clock, ms. */
+  /** When the active controller first refused the registration. Monotonic clock, ms. */
   private refusedSinceMs: number | undefined;
+  /** Set when the process has lost its registration. `text` says what to do. */
+  expulsion: { readonly isReplaced: boolean; readonly text: string } | undefined;
   private warnedMs = Number.NEGATIVE_INFINITY;
   /** When a controller last answered a heartbeat. Monotonic clock, ms. */
   private answeredMs = 0;
@@ -132,7 +141,7 @@ export class BrokerLifecycleManager implements MetadataPublisher {
     this.logger = logger.child('broker-lifecycle');
     this.channel = channel;
     this.options = options;
-    this.predecessor = new PredecessorSession(this.logger, channel, options.sessionTimeoutMs);
+    this.predecessor = new PredecessorSession(this.logger, channel, options.sessionTimeoutMs, options.place);
   }
 
   /** The epoch of this registration; -1 before the broker is registered. */
@@ -178,6 +187,11 @@ export class BrokerLifecycleManager implements MetadataPublisher {
   onMetadataUpdate(_delta: MetadataDelta, image: MetadataImage): void {
     this.image = image;
     this.advance();
+  }
+
+  /** A new controller gives each registered broker a whole session, also one whose process has ended. */
+  onControllerChange(): void {
+    this.refusedSinceMs = undefined;
   }
 
   /** Sends a heartbeat now if the cordoned log directories have changed. */
@@ -256,7 +270,11 @@ export class BrokerLifecycleManager implements MetadataPublisher {
 
   private register(): void {
     if (this.state !== 'STARTING') return;
-    const { registration, sessionTimeoutMs } = this.options;
+    const { registration, sessionTimeoutMs, mayRegister } = this.options;
+    if (mayRegister?.() === false) {
+      this.registerLater(REFUSED_RETRY_MS);
+      return;
+    }
     this.channel.send(BROKER_REGISTRATION, registration(), { timeoutMs: sessionTimeoutMs }).then(
       ({ errorCode, brokerEpoch }) => {
         if (errorCode !== Errors.NONE) {
@@ -277,21 +295,27 @@ export class BrokerLifecycleManager implements MetadataPublisher {
 
   /** Handles a refused registration: ends the session of an earlier process, tries again, or gives up. */
   private refused(errorCode: number): void {
-    const { brokerId, registration, registrationTimeoutMs } = this.options;
-    const holder = this.image.cluster.broker(brokerId);
-    if (errorCode === Errors.DUPLICATE_BROKER_REGISTRATION && holder !== undefined) {
-      const ended = this.predecessor.end(holder, registration(), this.image.highestOffset);
-      if (ended !== undefined) {
-        const again = (): void => this.register();
-        ended.then(again, again);
-        return;
-      }
+    const { brokerId, registration, registrationTimeoutMs, sessionTimeoutMs } = this.options;
+    const own = registration();
+    const isDuplicate = errorCode === Errors.DUPLICATE_BROKER_REGISTRATION;
+    const holder = isDuplicate ? this.image.cluster.broker(brokerId) : undefined;
+    const ended = holder && this.predecessor.end(holder, own, this.image.highestOffset);
+    if (ended !== undefined) {
+      const again = (): void => this.register();
+      ended.then(again, again);
+      return;
     }
     const now = this.runtime.clock.monotonicMs();
     this.refusedSinceMs ??= now;
-    const text = this.refusalText(errorCode);
-    if (FATAL_REGISTRATION_ERRORS.has(errorCode) || now - this.refusedSinceMs >= registrationTimeoutMs) {
-      this.fail(new KafkaError(errorCode, text));
+    const refusedMs = now - this.refusedSinceMs;
+    const mayBeCopy =
+      holder !== undefined && isCopyOf(own, holder) && !this.predecessor.hasEnded(holder, own);
+    const text = refusalText(errorCode, { ...this.options, holder, mayBeCopy });
+    if (FATAL_REGISTRATION_ERRORS.has(errorCode) || refusedMs >= registrationTimeoutMs) {
+      // A session that has outlasted its timeout has a running process. A service must not restart the copy,
+      // which would get the id at the next restart of the original.
+      const isCopy = mayBeCopy && refusedMs > 2 * sessionTimeoutMs;
+      this.fail(isCopy ? new MetaPropertiesError(text) : new KafkaError(errorCode, text));
       return;
     }
     if (now - this.warnedMs >= WARN_PERIOD_MS) {
@@ -302,41 +326,6 @@ export class BrokerLifecycleManager implements MetadataPublisher {
       });
     }
     this.registerLater(REFUSED_RETRY_MS);
-  }
-
-  private refusalText(errorCode: number): string {
-    const { brokerId, clusterId, sessionTimeoutMs } = this.options;
-    switch (errorCode) {
-      case Errors.INCONSISTENT_CLUSTER_ID:
-        return (
-          `the controller is of another cluster than this node, whose directories are of ${clusterId}: ` +
-          'check controller.quorum.voters or controller.quorum.bootstrap.servers, and log.dirs. Do not change ' +
-          'cluster.id in meta.properties: the other cluster would set all logs of this node aside'
-        );
-      case Errors.DUPLICATE_BROKER_REGISTRATION: {
-        const holder = this.image.cluster.broker(brokerId);
-        const where =
-          holder === undefined
-            ? ''
-            : ` (incarnation ${holder.incarnationId}, at ` +
-              `${[...holder.listeners.values()].map(({ host, port }) => `${host}:${port}`).join(', ')})`;
-        return (
-          `another process is registered as broker ${brokerId}${where}. If it is this node's last one, its session ` +
-          `ends ${sessionTimeoutMs} ms after its last heartbeat; if it runs, one of the two needs another node.id`
-        );
-      }
-      case Errors.INVALID_REGISTRATION:
-        return 'the controller does not take the listeners or directories of this broker; its log says which';
-      case Errors.CLUSTER_AUTHORIZATION_FAILED:
-        return (
-          'the controller does not let this broker in: name the principal of the broker in super.users of the ' +
-          'controllers, or allow it ClusterAction on the cluster'
-        );
-      case Errors.UNSUPPORTED_VERSION:
-        return 'this program does not support the feature levels that the cluster runs at: it needs a newer version';
-      default:
-        return `the controller answered ${errorName(errorCode)}`;
-    }
   }
 
   /**
@@ -385,7 +374,8 @@ export class BrokerLifecycleManager implements MetadataPublisher {
     const registration = this.image.cluster.broker(this.options.brokerId);
     if (this.epoch === -1) return;
     if (registration?.epoch !== this.epoch) {
-      if (this.state !== 'STARTING') this.expelled(registration !== undefined);
+      const isOvertaken = registration !== undefined && registration.epoch > this.epoch;
+      if (this.state !== 'STARTING' || isOvertaken) this.expelled(registration !== undefined);
       return;
     }
     if (this.state === 'STARTING') {
@@ -415,14 +405,9 @@ export class BrokerLifecycleManager implements MetadataPublisher {
    */
   private expelled(isReplaced: boolean): void {
     if (this.state === 'EXPELLED' || this.state === 'STOPPED') return;
-    const { brokerId } = this.options;
-    const text = isReplaced
-      ? `another process has registered as broker ${brokerId} since: this one leads nothing any more and its clients ` +
-        'are sent elsewhere. Stop it; if both should run, one needs another node.id and log directories of its own'
-      : `broker ${brokerId} was unregistered from the cluster (odradek cluster decommission, or UnregisterBroker): it ` +
-        'leads nothing any more, follows nobody and is in no answer to clients. Stop it if that was the intent; if ' +
-        'not, start it again: it registers anew and catches up with the replicas that are still assigned to it';
+    const text = expulsionText(this.options.brokerId, isReplaced);
     this.logger.error(text, { epoch: this.epoch });
+    this.expulsion = { isReplaced, text };
     this.state = 'EXPELLED';
     this.options.health?.onAdvice(null);
     this.timer?.cancel();

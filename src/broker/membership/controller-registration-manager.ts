@@ -24,6 +24,7 @@ export class ControllerRegistrationManager implements MetadataPublisher {
   private readonly logger: Logger;
   private readonly channel: BrokerToControllerChannel;
   private readonly registration: ControllerRegistrationRequest;
+  private readonly mayRegister: () => boolean;
   private wanted = false;
   private inFlight = false;
   private timer: Timer | undefined;
@@ -34,11 +35,13 @@ export class ControllerRegistrationManager implements MetadataPublisher {
     logger: Logger,
     channel: BrokerToControllerChannel,
     registration: ControllerRegistrationRequest,
+    mayRegister = (): boolean => true,
   ) {
     this.runtime = runtime;
     this.logger = logger.child('controller-registration');
     this.channel = channel;
     this.registration = registration;
+    this.mayRegister = mayRegister;
   }
 
   onMetadataUpdate(_delta: MetadataDelta, { cluster, features }: MetadataImage): void {
@@ -56,8 +59,12 @@ export class ControllerRegistrationManager implements MetadataPublisher {
 
   private send(): void {
     if (!this.wanted || this.inFlight || this.closed) return;
-    this.inFlight = true;
     this.timer?.cancel();
+    if (!this.mayRegister()) {
+      this.sent();
+      return;
+    }
+    this.inFlight = true;
     this.channel.send(CONTROLLER_REGISTRATION, this.registration, { timeoutMs: SEND_TIMEOUT_MS }).then(
       ({ errorCode, errorMessage }) => {
         if (errorCode === Errors.NONE) this.logger.debug('registered this controller');

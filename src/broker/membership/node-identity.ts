@@ -12,6 +12,7 @@ import type { Disk, Runtime } from '../../common/runtime/runtime.ts';
 import { shellWord } from '../../common/runtime/shell-word.ts';
 import { isDiskError } from '../log/disk/log-directory-state.ts';
 import { METADATA_DIRECTORY } from '../quorum/metadata-log-names.ts';
+import { incarnationIdAt } from './incarnation-id.ts';
 import { describeUnownedData, findUnownedData, registeredNodes } from './unowned-data.ts';
 
 /** The file beside the metadata log that lists the other log directories that the node has used, one path per line. */
@@ -26,7 +27,9 @@ export interface NodeIdentity {
   readonly directoryIds: ReadonlyMap<string, Uuid>;
   /** Log directories whose disk fails or is missing at the start, with the error. */
   readonly unreadable: ReadonlyMap<string, Error>;
-  /** A random id that distinguishes this process from earlier ones of the same node. */
+  /** The place of the metadata log's directory: see `Disk.placeOfSync`. */
+  readonly place: string;
+  /** Distinguishes this process from others of the same node. It is random, and has a mark of {@link place}. */
   readonly incarnationId: Uuid;
 }
 
@@ -92,8 +95,15 @@ export function loadIdentity(runtime: Runtime, logger: Logger, config: KafkaConf
   }
   const added = [...directoryIds.keys(), ...lost].filter(path => path !== metadataLogDir && !used.has(path));
   if (added.length > 0) writeUsedLogDirs(disk, logger, metadataLogDir, [...used, ...added]);
-  const incarnationId = newId();
-  return { nodeId, clusterId, directoryIds, unreadable, incarnationId };
+  const place = disk.placeOfSync(metadataLogDir);
+  return {
+    nodeId,
+    clusterId,
+    directoryIds,
+    unreadable,
+    place,
+    incarnationId: incarnationIdAt(place, newId()),
+  };
 }
 
 /**

@@ -1,15 +1,21 @@
 import type { BrokerEpoch, Offset } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import type { BrokerRegistration } from '../metadata/image/broker-registration.ts';
+import { Errors } from '../../common/protocol/errors.ts';
 import type { BrokerRegistrationRequest } from '../../common/protocol/messages/62-broker-registration.ts';
 import { BROKER_HEARTBEAT } from '../../common/protocol/messages/63-broker-heartbeat.ts';
 import { UNREGISTER_BROKER } from '../../common/protocol/messages/64-unregister-broker.ts';
 import type { BrokerToControllerChannel } from '../channels/controller/broker-to-controller-channel.ts';
+import { hasRunAt } from './incarnation-id.ts';
 
 /**
  * Ends the session of this broker's previous process. Without this, a broker that restarts at once is refused
  * (DUPLICATE_BROKER_REGISTRATION) until that session has timed out. A session outlives a process that was killed, and
- * with a controller of Apache Kafka 4 also one that stopped cleanly. There are two steps:
+ * with a controller of Apache Kafka 4 also one that stopped cleanly.
+ *
+ * A session is ended only on evidence that its process has ended (R16): the process has recorded its clean stop, or it
+ * had locked the very directory that this process has locked now. Equal names and directory ids are no evidence,
+ * because a copy of the machine has them too. Each refusal leads to one of two steps:
  *
  * 1. Send a heartbeat on behalf of that process that asks to be fenced. Its leaderships move, and the session ends on
  *    controllers of this program and of Apache Kafka up to 3.9.
@@ -21,38 +27,49 @@ export class PredecessorSession {
   private readonly logger: Logger;
   private readonly channel: BrokerToControllerChannel;
   private readonly timeoutMs: number;
+  private readonly place: string;
   /** The broker epoch of the last process that each step was applied to. */
   private fencedEpoch: BrokerEpoch = -1;
   private unregisteredEpoch: BrokerEpoch = -1;
 
-  constructor(logger: Logger, channel: BrokerToControllerChannel, timeoutMs: number) {
+  /** `place`: the place of the metadata directory that this process has locked. */
+  constructor(logger: Logger, channel: BrokerToControllerChannel, timeoutMs: number, place: string) {
     this.logger = logger;
     this.channel = channel;
     this.timeoutMs = timeoutMs;
+    this.place = place;
+  }
+
+  /** Whether there is evidence that the process of the registration `holder` has ended. */
+  hasEnded(holder: BrokerRegistration, own: BrokerRegistrationRequest): boolean {
+    return own.previousBrokerEpoch === holder.epoch || hasRunAt(this.place, holder.incarnationId);
   }
 
   /**
-   * Runs the next step against `holder`, the current registration of this broker's id. The promise settles when the
-   * controller has answered or the request has failed. Returns `undefined` if no step is left, or if `holder` may be a
-   * running process.
+   * Runs the next step against `holder`, the registration of this broker's id in the local metadata. The promise settles
+   * when the controller has answered or a request has failed. Returns `undefined` if no step is left, or if `holder`
+   * may be a running process.
    */
   end(
     holder: BrokerRegistration,
     own: BrokerRegistrationRequest,
     currentMetadataOffset: Offset,
   ): Promise<unknown> | undefined {
-    const { id: brokerId, epoch: brokerEpoch } = holder;
-    if (brokerEpoch === this.unregisteredEpoch || !isPredecessor(holder, own)) return undefined;
-    const { channel, timeoutMs } = this;
+    const brokerEpoch = holder.epoch;
+    if (brokerEpoch === this.unregisteredEpoch || !this.hasEnded(holder, own)) return undefined;
     const hasStoppedCleanly = own.previousBrokerEpoch === brokerEpoch;
     if (brokerEpoch === this.fencedEpoch) {
       if (hasStoppedCleanly) return undefined;
       this.unregisteredEpoch = brokerEpoch;
-      return channel.send(UNREGISTER_BROKER, { brokerId }, { timeoutMs });
+      return this.unregister(holder, currentMetadataOffset);
     }
     this.fencedEpoch = brokerEpoch;
     const ending = hasStoppedCleanly ? 'stopped cleanly' : 'left no record of a clean stop';
     this.logger.info(`ending the session of the previous process, which ${ending}`, { brokerEpoch });
+    return this.fence(holder, currentMetadataOffset);
+  }
+
+  private fence({ id: brokerId, epoch: brokerEpoch }: BrokerRegistration, currentMetadataOffset: Offset) {
     const request = {
       brokerId,
       brokerEpoch,
@@ -62,22 +79,16 @@ export class PredecessorSession {
       offlineLogDirs: [],
       cordonedLogDirs: null,
     };
-    return channel.send(BROKER_HEARTBEAT, request, { timeoutMs });
+    return this.channel.send(BROKER_HEARTBEAT, request, { timeoutMs: this.timeoutMs });
   }
-}
 
-/**
- * Whether a registration belongs to the previous process of this broker. That process must have ended, since this one
- * has locked its log directories and listens at its addresses. The directories alone are not enough, because they may
- * be copies of those of a broker that runs elsewhere.
- */
-function isPredecessor(
-  { directories, listeners }: BrokerRegistration,
-  own: BrokerRegistrationRequest,
-): boolean {
-  const hasSameAddresses = own.listeners.every(({ name, host, port }) => {
-    const listener = listeners.get(name);
-    return listener?.host === host && listener.port === port;
-  });
-  return hasSameAddresses && own.logDirs.some(id => directories.includes(id));
+  /**
+   * UnregisterBroker names no broker epoch, and the local metadata may be old. So another heartbeat first shows that
+   * `holder` is still the registered process, and renews its session, which keeps other processes out meanwhile.
+   */
+  private async unregister(holder: BrokerRegistration, currentMetadataOffset: Offset): Promise<void> {
+    const { errorCode } = await this.fence(holder, currentMetadataOffset);
+    if (errorCode !== Errors.NONE) return;
+    await this.channel.send(UNREGISTER_BROKER, { brokerId: holder.id }, { timeoutMs: this.timeoutMs / 3 });
+  }
 }

@@ -10,6 +10,8 @@ export const METADATA_DIRECTORY = logDirectoryName(METADATA_PARTITION);
 export const QUORUM_STATE_FILE = 'quorum-state';
 /** A file in the metadata log's directory with the directory id under which the node has been a voter. */
 export const VOTER_MARKER = 'has-been-voter';
+/** A file in the metadata log's directory with the place at which the controller was last confirmed. */
+export const VOTER_PLACE_FILE = 'voter-place';
 /** A file in `metadata.log.dir` that exists while `odradek quorum recover` changes the node. */
 export const RECOVERY_MARKER = 'quorum-recovery-unfinished';
 /** A file in `metadata.log.dir` that exists while `odradek cluster restore` builds the node. */

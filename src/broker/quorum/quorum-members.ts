@@ -2,6 +2,7 @@ import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import type { HostAndPort } from '../../common/config/listeners.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import type { Clock } from '../../common/runtime/runtime.ts';
 import type { LeaderAndEpoch } from '../raft/raft-client.ts';
 import type { RaftDriver } from '../raft/driver/raft-driver.ts';
 import type { QuorumStatus } from '../raft/core/ready.ts';
@@ -31,6 +32,12 @@ export class QuorumMembers implements QuorumAccess {
   /** The nodes that did not answer the last request, and have not fetched since. */
   readonly unreachable = new Set<number>();
 
+  /** When a leader has last served a fetch of this node. Monotonic clock, ms. */
+  followedMs = Number.NEGATIVE_INFINITY;
+
+  private readonly clock: Clock;
+  /** See {@link heardMs}. */
+  private readonly heard = new Map<number, number>();
   private attached: RaftDriver | undefined;
   private endpoints: readonly VoterEndpoint[] = [];
   private readonly learned = new Map<number, HostAndPort>();
@@ -38,7 +45,12 @@ export class QuorumMembers implements QuorumAccess {
   private leaderAt: (ControllerEndpoint & { readonly epoch: number }) | undefined;
   private readonly leaderListeners = new Set<() => void>();
 
-  constructor(config: KafkaConfig, ids: { readonly clusterId: Uuid; readonly directoryId: Uuid }) {
+  constructor(
+    clock: Clock,
+    config: KafkaConfig,
+    ids: { readonly clusterId: Uuid; readonly directoryId: Uuid },
+  ) {
+    this.clock = clock;
     this.clusterId = ids.clusterId;
     this.self = { id: config.nodeId, directoryId: ids.directoryId };
     this.listenerName = config.controllerListenerNames[0] ?? '';
@@ -80,6 +92,26 @@ export class QuorumMembers implements QuorumAccess {
       Errors.INCONSISTENT_CLUSTER_ID,
       `this node belongs to the cluster ${this.clusterId}`,
     );
+  }
+
+  // Signs of life.
+
+  /** A node has fetched from this one under its id. */
+  onFetchedBy(id: number): void {
+    // A leader sends nothing to a voter that fetches, so no answer would show that the voter is back.
+    this.unreachable.delete(id);
+    if (this.voters.get(id) !== undefined) this.heard.set(id, this.clock.monotonicMs());
+  }
+
+  /** A leader has served a fetch of this node. */
+  onServedBy(leaderId: number): void {
+    this.followedMs = this.clock.monotonicMs();
+    if (this.voters.get(leaderId) !== undefined) this.heard.set(leaderId, this.followedMs);
+  }
+
+  /** When a process has last acted as this voter towards this node, as its follower or leader. Monotonic clock, ms. */
+  heardMs(voterId: number): number | undefined {
+    return this.heard.get(voterId);
   }
 
   // Implementation of QuorumAccess.
@@ -160,6 +192,12 @@ export class QuorumMembers implements QuorumAccess {
   /** The endpoint at which other members of the quorum reach this node. */
   get ownEndpoint(): VoterEndpoint | undefined {
     return this.listenerOf(this.endpoints);
+  }
+
+  /** The endpoint of this node in the voter set of the log; `undefined` if the voters are configuration. */
+  get listedEndpoint(): VoterEndpoint | undefined {
+    const listed = this.voters.get(this.self.id);
+    return listed?.directoryId === this.self.directoryId ? this.listenerOf(listed.endpoints) : undefined;
   }
 
   /** This node as an entry of the voter set, with its endpoints and supported versions. */

@@ -151,6 +151,8 @@ export class QuorumMembership {
     const { self, ownVoter } = this.members;
     const leads = leaderId === self.id;
     const listed = driver.voters.get(self.id);
+    // A copy of the voter must not give the voter its own address.
+    if (driver.isVoter && !driver.isConfirmed) return undefined;
     if (driver.kraftVersion < KRAFT_VERSION_WITH_VOTERS) {
       if (!driver.isVoter || this.reportedEpoch === epoch || leads) return undefined;
       return () => this.reportOwnVoter(epoch);

@@ -101,8 +101,7 @@ export class QuorumRequests {
         else resolve(reply as ReplyTo<Request>);
       });
       context.onClose(() => this.pending.delete(correlationId));
-      // A leader sends nothing to a voter that fetches, so no answer would show that the voter is back.
-      if (request.type === 'fetch') this.members.unreachable.delete(request.from);
+      if (request.type === 'fetch') this.members.onFetchedBy(request.from);
       driver.receive({ ...request, to: this.members.self.id, correlationId } as RaftRequest, undefined);
     });
   }

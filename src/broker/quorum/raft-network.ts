@@ -100,7 +100,7 @@ export class RaftNetwork implements RaftTransport {
     };
     this.client = new NetworkClient(runtime, log, options);
     this.fetchClient = new NetworkClient(runtime, log, options);
-    this.members = new QuorumMembers(config, ids);
+    this.members = new QuorumMembers(runtime.clock, config, ids);
     this.bootstrap = new BootstrapServers(runtime, config.quorumBootstrapServers);
     this.search = new VoterSearch(this.bootstrap);
     this.requests = new QuorumRequests(this.members, this.logger);
@@ -165,7 +165,10 @@ export class RaftNetwork implements RaftTransport {
       .then(response => {
         const { error } = response.message;
         if (error === Errors.INVALID_VOTER_KEY) miss(true);
-        else if (request.type === 'fetch' && error === Errors.NONE) search.end();
+        else if (request.type === 'fetch' && error === Errors.NONE) {
+          search.end();
+          members.onServedBy(response.message.leaderId ?? request.to);
+        }
         if (mayBeOtherNode(response.message)) this.clientFor(request).doubt(to);
         this.received(request, response);
         this.noteCommitPoint(response.message, sentMs);

@@ -559,6 +559,16 @@ export class ReplicaManager {
     void this.deletions.done?.then(() => this.logManager.forgetDeletions());
   }
 
+  /** Closes all replicas, and keeps their logs. Waiting requests get NOT_LEADER_OR_FOLLOWER. Returns the partitions. */
+  closeAll(): TopicPartition[] {
+    const partitions = [...this.partitions()];
+    this.creations.cancelAll();
+    this.withoutRoom.clear();
+    this.topics.clear();
+    for (const partition of partitions) this.closePartition(partition);
+    return partitions.map(({ topicPartition }) => topicPartition);
+  }
+
   /** Rechecks the partitions after brokers have registered, left or been fenced: followers may now join ISRs. */
   onBrokersChanged(): void {
     this.checkEach(partition => partition.onBrokersChanged());

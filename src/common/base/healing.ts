@@ -1,7 +1,15 @@
 import { type LogFields, type Logger, logCause, type Subject } from './logger.ts';
 
 /** The kinds of healing. They are the values of the metrics' label `act`. */
-export const HEALING_ACTS = ['handover', 'damage', 'repair', 'resync', 'replacement', 'election'] as const;
+export const HEALING_ACTS = [
+  'handover',
+  'damage',
+  'repair',
+  'resync',
+  'replacement',
+  'election',
+  'identity',
+] as const;
 
 export type HealingAct = (typeof HEALING_ACTS)[number];
 

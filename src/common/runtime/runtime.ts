@@ -213,6 +213,11 @@ export interface Disk {
    * released when the process ends, even by a crash.
    */
   lockSync(path: string): DiskLock;
+  /**
+   * Names this very directory on this running system. A copy of the directory has another place, on this machine or on
+   * one that has booted from a snapshot. After a reboot, the directory itself has another place too.
+   */
+  placeOfSync(directory: string): string;
 }
 
 /** Another process holds the lock of a directory. */

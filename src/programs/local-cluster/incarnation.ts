@@ -438,6 +438,10 @@ class MortalDisk implements Disk {
     return this.disk.spaceSync(path);
   }
 
+  placeOfSync(directory: string): string {
+    return this.disk.placeOfSync(directory);
+  }
+
   lockSync(path: string): DiskLock {
     const { life } = this;
     if (!life.alive) return { release() {} };

@@ -9,6 +9,8 @@ export interface ReplicaSnapshot {
   readonly incarnation: number;
   /** Changes when the disk may have lost something: power failures and wipes so far. */
   readonly losses: number;
+  /** The log is still recovering from a power loss, which has torn its unsynced records from this offset on (S4). */
+  readonly lostFrom?: Offset | undefined;
   /** Tells the log object from an earlier one of the same partition in the same process. */
   readonly log: number;
   readonly partition: PartitionKey;
@@ -204,7 +206,9 @@ export class ClusterInvariants {
     const sameProcess = before?.incarnation === replica.incarnation;
     const sameLog = before !== undefined && (sameProcess ? before.log === replica.log : true);
     if (before !== undefined && sameLog && before.losses === replica.losses && !this.mayLose) {
-      if (logEndOffset < before.highWatermark && !startsInBatch && replica.mayBeEmptied !== true) {
+      const isKept =
+        logEndOffset >= before.highWatermark || logEndOffset >= (before.lostFrom ?? Number.POSITIVE_INFINITY);
+      if (!isKept && !startsInBatch && replica.mayBeEmptied !== true) {
         findings.add(
           'R8',
           atMs,

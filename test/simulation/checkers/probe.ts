@@ -27,7 +27,7 @@ import { type ControlledPartition, PartitionChanges } from './partition-changes.
 
 /** How often the cluster is looked at, virtual ms. */
 const PERIOD_MS = 20;
-/** Tiered and replacement seeds must be cheap, and the plain ones cover these invariants. */
+/** Tiered and replacement seeds, and those with copies, must be cheap, and the plain ones cover these invariants. */
 const CHEAP_PERIOD_MS = 200;
 
 /** Of a log, when its leader's claims were looked at last. */
@@ -55,6 +55,8 @@ export class Probe {
   private readonly losesUnsynced: boolean;
   /** The newest metadata that any node has, and its partitions. */
   private newest: { offset: Offset; partitions: ReadonlyMap<PartitionKey, ControlledPartition> } | undefined;
+  /** The brokers whose registration in that metadata belongs to a copy of their machine. */
+  private copied = new Set<number>();
   private readonly lookedAt = new WeakMap<object, LookedAt>();
   /** By node, topic id and partition; without those that a fault of the disk may have changed. */
   private readonly lastEnds = new Map<string, Offset>();
@@ -89,10 +91,9 @@ export class Probe {
         this.forgetEnds(node.id);
       this.look();
     });
-    const { isTiered, isReplacing } = world.options;
-    world.onPeriod(isTiered === true || isReplacing === true ? CHEAP_PERIOD_MS : PERIOD_MS, () =>
-      this.look(),
-    );
+    const { isTiered, isReplacing, hasCopies } = world.options;
+    const isCheap = isTiered === true || isReplacing === true || hasCopies === true;
+    world.onPeriod(isCheap ? CHEAP_PERIOD_MS : PERIOD_MS, () => this.look());
     world.onTick(process => this.tick(process));
   }
 
@@ -136,7 +137,10 @@ export class Probe {
       offset: image.highestOffset,
       partitions: new Map(partitions.map(partition => [partition.partition, partition])),
     };
-    const brokers = [...image.cluster.brokers.values()].map(({ id, epoch }) => ({
+    const registrations = [...image.cluster.brokers.values()];
+    const ofCopies = registrations.filter(each => this.world.isOfCopy(each.incarnationId));
+    this.copied = new Set(ofCopies.map(({ id }) => id));
+    const brokers = registrations.map(({ id, epoch }) => ({
       id,
       epoch,
       endedUncleanly: this.world.node(id).endedUncleanly,
@@ -208,6 +212,7 @@ export class Probe {
   /** The log end of a replica on a node that was let in since its process started, or is down and has lost nothing. */
   private endOf(id: number, topicId: Uuid, { topic, partition }: TopicPartition): Offset | undefined {
     const node = this.world.node(id);
+    if (this.copied.has(id)) return undefined;
     if (!node.process.isAlive) return this.lastEnds.get(`${id} ${topicId} ${partition}`);
     if (!node.isUp) return undefined;
     const replica = node.server?.services?.replicaManager.partition(topic, partition);
@@ -260,7 +265,7 @@ export class Probe {
     for (const node of this.world.nodes) {
       if (node.isController) this.addVote(node, votes);
       if (node.server === undefined) continue;
-      this.addReplicas(node, replicas);
+      if (!this.copied.has(node.id)) this.addReplicas(node, replicas);
       this.addQuorum(node, quorum, images);
     }
     const voters = this.world.nodes
@@ -306,6 +311,7 @@ export class Probe {
         incarnation,
         // Under the fsync policy nothing counts that a loss of power could take.
         losses: (this.losesUnsynced ? powerLosses : 0) + wipes + corruptions,
+        lostFrom: this.losesUnsynced && powerLosses > 0 ? log.corruption.unsyncedFrom : undefined,
         log: this.numberOf(log),
         partition: key,
         name: `${topicPartition.topic}-${topicPartition.partition}`,

@@ -65,7 +65,7 @@ const meetsCorruption = ({ options }: WorldView): boolean => options.faults.has(
 
 /** Whether the seed has only a few slow clients. */
 const isSmall = ({ options }: WorldView): boolean =>
-  options.isReplacing === true || options.isRoutine === true;
+  options.isReplacing === true || options.isRoutine === true || options.hasCopies === true;
 
 /** Makes a client by its name, of the data topics if no others are named. */
 type ClientMaker = (name: string, topics?: readonly string[]) => ClusterClient;
@@ -167,7 +167,7 @@ function drawPlans(world: WorldView, tier: TierPlan | undefined) {
     };
   }
   const absence = drawAbsence(world.randomFor('absence'), options);
-  if (options.isRoutine === true) {
+  if (options.isRoutine === true || options.hasCopies === true) {
     const producers = transactions?.producers.map(each => ({ ...each, thinkMs: ROUTINE_THINK_MS })) ?? [];
     return { absence, keyed: absence?.keyed, transactions: transactions && { ...transactions, producers } };
   }

@@ -17,10 +17,9 @@ import { tierMutants } from './tier-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 
 /*
- * Two defects have no mutant, because no seed could show them:
- * - An append is acknowledged though the ISR became too small. The high watermark stands still then, so its records are
- *   on enough replicas.
- * - A broker registers while an earlier process with its id has a session. The simulator runs one process for each id.
+ * One defect has no mutant, because no seed could show it: an append is acknowledged though the ISR became too small. The
+ * high watermark stands still then, so its records are on enough replicas. The defects that need two processes with one
+ * id are in `copied-machines.slow.test.ts`.
  */
 const list: readonly Mutant[] = [
   ...replicationMutants,

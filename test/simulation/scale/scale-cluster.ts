@@ -1,5 +1,5 @@
 import { silentLogger } from '../../../src/common/base/logger.ts';
-import { randomUuid, type Uuid } from '../../../src/common/base/uuid.ts';
+import { randomUuid, type Uuid, ZERO_UUID } from '../../../src/common/base/uuid.ts';
 import { loadKafkaConfig } from '../../../src/common/config/loader/config-loader.ts';
 import { createHealer } from '../../../src/broker/healing/create-healer.ts';
 import { QuorumController } from '../../../src/broker/controller/quorum-controller.ts';
@@ -75,6 +75,7 @@ export class ScaleCluster {
     this.controller = new QuorumController(clock, silentLogger, this.quorum, this.loader, {
       config,
       createHealer,
+      incarnationId: ZERO_UUID,
       clusterId: this.clusterId,
       bootstrapRecords: () => defaultBootstrapRecords(METADATA_VERSION_LATEST),
     });

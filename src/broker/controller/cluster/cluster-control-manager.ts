@@ -25,7 +25,8 @@ import type { ChangeProgress, ReplicationControlManager } from '../partitions/re
 import { drainRecords } from '../../metadata/drain-marks.ts';
 
 export interface ClusterControlOptions {
-  readonly nodeId: number;
+  /** The incarnation id of this process, which its broker shares. */
+  readonly incarnationId: Uuid;
   readonly clusterId: string;
 }
 
@@ -169,10 +170,10 @@ export class ClusterControlManager {
 
   private checkDuplicate(existing: BrokerRegistration | undefined, incarnationId: Uuid, nowMs: number): void {
     if (existing === undefined || existing.incarnationId === incarnationId) return;
-    // The log directories of this node are locked. If its broker has sent nothing since this controller became active,
-    // the registration is that of the previous process, and a restart need not wait until its session ends.
-    const isOwnNode = existing.id === this.options.nodeId;
-    if (isOwnNode && !this.heartbeats.wasHeard(existing.id, existing.epoch)) return;
+    // The quorum has elected this process as the node with that id. If the registered broker has sent nothing since, it
+    // was an earlier process of the node, and a restart need not wait until its session ends.
+    const isOwnProcess = incarnationId === this.options.incarnationId;
+    if (isOwnProcess && this.heartbeats.heardMs(existing.id, existing.epoch) === undefined) return;
     if (!this.heartbeats.hasValidSession(existing.id, existing.epoch, nowMs)) return;
     const text = `broker ${existing.id} is registered by another process, whose session has not ended`;
     throw new KafkaError(Errors.DUPLICATE_BROKER_REGISTRATION, text);

@@ -209,6 +209,10 @@ export class DirectoryLanes implements Disk {
     return this.laneOf(path).run(() => this.disk.space(path), 'space');
   }
 
+  placeOfSync(directory: string): string {
+    return this.disk.placeOfSync(directory);
+  }
+
   lockSync(path: string): DiskLock {
     return this.disk.lockSync(path);
   }

@@ -68,7 +68,7 @@ export class Elections {
       else replica.becomeFollower(replica.epoch, leaderId);
       return true;
     }
-    if (!state.votes.isWon(voters)) return false;
+    if (!state.votes.isWon(voters) || !replica.isConfirmed) return false;
     replica.becomeCandidate(state.retries);
     return true;
   }
@@ -147,6 +147,7 @@ export class Elections {
     const { epoch, candidate, preVote } = request;
     const refuse = (error: number): void =>
       this.step.respond(request, { type: 'voteResponse', ...replica.response(error), voteGranted: false });
+    this.confirmBy(request);
     if (epoch < replica.epoch) {
       refuse(Errors.FENCED_LEADER_EPOCH);
       return;
@@ -189,6 +190,7 @@ export class Elections {
       const type = begins ? 'beginQuorumEpochResponse' : 'endQuorumEpochResponse';
       this.step.respond(request, { type, ...replica.response(error) });
     };
+    if (begins) this.confirmBy(request);
     if (epoch < replica.epoch) {
       respond(Errors.FENCED_LEADER_EPOCH);
       return;
@@ -205,6 +207,12 @@ export class Elections {
     }
     respond(Errors.NONE);
     this.succeed(request);
+  }
+
+  /** A request that another voter has sent to the address of this voter shows that this process is at that address. */
+  private confirmBy({ from, voter }: VoteRequest | BeginQuorumEpochRequest): void {
+    const { replica } = this;
+    if (from !== replica.self.id && sameReplica(voter, replica.self)) replica.confirm();
   }
 
   /**

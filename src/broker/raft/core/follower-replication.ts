@@ -89,8 +89,8 @@ export class FollowerReplication {
    * for a leader, because the asked node may be the leader. A reader's fetch states nothing.
    */
   private get fetcher(): ReplicaKey {
-    const { hasRoom, self } = this.replica;
-    return hasRoom && !this.awaitsFsync ? self : READER;
+    const { hasRoom, self, isVoter, isConfirmed } = this.replica;
+    return hasRoom && !this.awaitsFsync && (isConfirmed || !isVoter) ? self : READER;
   }
 
   private requestRecords(to: number): void {

@@ -15,7 +15,7 @@ import { type ReplicaKey, sameReplica, type VoterSet } from '../voter-set.ts';
  * | Unattached  | learns the leader of its epoch                                | Follower                |
  * | Unattached  | election timeout, as a voter                                  | Prospective             |
  * | Prospective | grants a vote, if it has not voted and knows no leader        | Prospective (Voted)     |
- * | Prospective | a majority grants its pre-vote                                | Candidate, epoch + 1    |
+ * | Prospective | a majority grants its pre-vote, and it is confirmed           | Candidate, epoch + 1    |
  * | Prospective | a majority refuses, or election timeout; leader known         | Follower                |
  * | Prospective | a majority refuses, or election timeout; leader unknown       | Unattached              |
  * | Prospective | learns the leader of its epoch                                | Follower                |

@@ -96,6 +96,11 @@ export class RaftCore {
     return this.replica.isVoter;
   }
 
+  /** See `RaftReplica.isConfirmed`. */
+  get isConfirmed(): boolean {
+    return this.replica.isConfirmed;
+  }
+
   /** False while this replica has resigned as leader and a voter has not acknowledged that yet. */
   get hasHandedOver(): boolean {
     const { state, self, voters } = this.replica;
@@ -234,6 +239,9 @@ export class RaftCore {
         return undefined;
       case 'resign':
         if (replica.isLeader && event.epoch === replica.epoch) replica.becomeResigned(event.lastChoices);
+        return undefined;
+      case 'confirm':
+        replica.confirm();
         return undefined;
       case 'room':
         if (event.hasRoom) replica.hasRoom = true;

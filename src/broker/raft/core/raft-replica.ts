@@ -32,6 +32,7 @@ export class RaftReplica {
    * for leader, and fetches as a reader without an id, which no leader counts.
    */
   hasRoom = true;
+  private hasConfirmation: boolean;
   private readonly options: RaftCoreOptions;
   private readonly step: CurrentStep;
   private currentEpoch: LeaderEpoch;
@@ -42,6 +43,7 @@ export class RaftReplica {
     this.options = options;
     this.step = step;
     this.self = options.self;
+    this.hasConfirmation = options.isUnconfirmed !== true;
     this.log = new LogSummary(init.log);
     this.currentEpoch = Math.max(init.election.epoch, this.log.lastEpoch);
     const snapshotOffset = init.log.latestSnapshotId?.offset ?? 0;
@@ -81,6 +83,19 @@ export class RaftReplica {
 
   get isVoter(): boolean {
     return this.voters.has(this.self);
+  }
+
+  /**
+   * False while this process may be a copy of the voter with its key (M13). Other voters send their requests to the
+   * voter's address, and only one process is there, so such a request confirms it. Until then a voter fetches as a reader
+   * without an id, and does not go beyond the pre-vote, which confirms the others when all voters start together.
+   */
+  get isConfirmed(): boolean {
+    return this.hasConfirmation || this.voters.isOnly(this.self);
+  }
+
+  confirm(): void {
+    this.hasConfirmation = true;
   }
 
   get mayRun(): boolean {
@@ -159,7 +174,8 @@ export class RaftReplica {
         acknowledged: new Set(this.voters.ids),
       };
     }
-    if (election.votedKey !== undefined && sameReplica(election.votedKey, this.self) && this.isVoter) {
+    const wasCandidate = election.votedKey !== undefined && sameReplica(election.votedKey, this.self);
+    if (wasCandidate && this.isVoter && this.isConfirmed) {
       return {
         name: 'candidate',
         votes: this.ownVote(),
@@ -254,6 +270,9 @@ export class RaftReplica {
   becomeCandidate(retries: number): void {
     invariant(this.isVoter, 'M9', 'an observer runs for leader');
     invariant(this.hasRoom, 'M2', 'a replica that cannot store its vote runs for leader');
+    invariant(this.isConfirmed, 'M13', 'a replica that may be a copy runs for leader');
+    // A sole voter stays confirmed when it adds other voters.
+    this.confirm();
     const votes = this.ownVote();
     this.enter(this.currentEpoch + 1, {
       name: 'candidate',

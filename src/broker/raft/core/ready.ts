@@ -9,6 +9,8 @@ export interface RaftCoreOptions {
   readonly self: ReplicaKey;
   /** The node has no controller, so it cannot become a voter. */
   readonly isBrokerOnly?: boolean;
+  /** Whether the replica starts without a confirmation: see `RaftReplica.isConfirmed`. */
+  readonly isUnconfirmed?: boolean;
   /**
    * Nodes that may know the leader, in addition to the voters. A negative id stands for an address whose node id is not
    * known; voters ask these addresses too.
@@ -90,6 +92,8 @@ export type RaftEvent =
   | { readonly type: 'snapshotRefused' }
   /** The disk is full, or all that the core has ordered is written again. See `RaftReplica.hasRoom`. */
   | { readonly type: 'room'; readonly hasRoom: boolean }
+  /** No other process acts as this replica. See `RaftReplica.isConfirmed`. */
+  | { readonly type: 'confirm' }
   /**
    * Gives up leadership of `epoch`. No effect if this replica does not lead in it. `lastChoices` are the voters that
    * should succeed only if no other can.

@@ -285,6 +285,16 @@ export class RaftDriver implements RaftClient {
     return this.core.isVoter;
   }
 
+  /** See `RaftReplica.isConfirmed`. */
+  get isConfirmed(): boolean {
+    return this.core.isConfirmed;
+  }
+
+  /** Lets the replica act as a voter. The caller has evidence that no other process does so under its key. */
+  confirm(): void {
+    this.dispatch({ type: 'confirm' });
+  }
+
   /** Whether a committed voter set that the log still has names the replica. */
   hasCommittedVoter(replica: ReplicaKey): boolean {
     return this.core.log.hadVoterBelow(replica, this.core.highWatermark ?? 0);

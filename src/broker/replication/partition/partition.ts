@@ -535,7 +535,7 @@ export class Partition implements LogOffsetsListener {
 
   /**
    * Records a follower's fetch, which shows that it has all records below the fetch offset. This may expand the ISR and
-   * advance the high watermark. Throws NOT_LEADER_OR_FOLLOWER for a stale broker epoch (R10) or an unknown replica. An
+   * advance the high watermark. Throws NOT_LEADER_OR_FOLLOWER for another broker epoch (R10) or an unknown replica. An
    * unknown replica that sends a leader epoch gets UNKNOWN_LEADER_EPOCH, since its metadata may be newer.
    */
   updateFollowerFetchState(brokerId: number, fetch: FollowerFetch): void {
@@ -547,7 +547,13 @@ export class Partition implements LogOffsetsListener {
       );
     }
     const registered = this.context.cluster().broker(brokerId)?.epoch;
-    if (fetch.brokerEpoch !== -1 && registered !== undefined && fetch.brokerEpoch < registered) {
+    // A later epoch is usually news to this leader's metadata. But the copy of a sole controller gives out epochs too, and
+    // the log of its broker must not stand for that of a member of the ISR.
+    const isStranger =
+      registered !== undefined &&
+      fetch.brokerEpoch !== registered &&
+      (fetch.brokerEpoch < registered || this.isr.state.maximalIsr.includes(brokerId));
+    if (fetch.brokerEpoch !== -1 && isStranger) {
       throw new KafkaError(
         Errors.NOT_LEADER_OR_FOLLOWER,
         `broker ${brokerId} fetches with broker epoch ${fetch.brokerEpoch}, it is registered with ${registered}`,

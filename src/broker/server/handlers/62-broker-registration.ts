@@ -1,3 +1,4 @@
+import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import { BrokerRegistrationResponse } from '../../../common/protocol/messages/62-broker-registration.ts';
 import { RegistrationWithLogs } from '../../../common/protocol/moved-replicas.ts';
 import { defineControllerHandler } from './handler.ts';
@@ -10,7 +11,16 @@ export const brokerRegistration = defineControllerHandler({
   request: RegistrationWithLogs,
   response: BrokerRegistrationResponse,
   authorize: ['ClusterAction Cluster'],
-  async handle(_context, request, { controller }) {
-    return { brokerEpoch: await controller.registerBroker(request) };
+  async handle({ clientAddress: address }, request, { controller, rivals }) {
+    const { brokerId: nodeId, incarnationId } = request;
+    try {
+      const brokerEpoch = await controller.registerBroker(request);
+      rivals.end(incarnationId);
+      return { brokerEpoch };
+    } catch (error) {
+      if (errorCodeOf(error) === Errors.DUPLICATE_BROKER_REGISTRATION)
+        rivals.note({ nodeId, incarnationId, address }, controller.brokerHeardMs(nodeId));
+      throw error;
+    }
   },
 });

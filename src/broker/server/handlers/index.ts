@@ -110,6 +110,7 @@ import { checkMirror } from './30009-check-mirror.ts';
 import { updateMirror } from './30010-update-mirror.ts';
 import { commitMirrorOffsets } from './30011-commit-mirror-offsets.ts';
 import { drainNodes } from './30012-drain-nodes.ts';
+import { claimVoter } from './30013-claim-voter.ts';
 import { restorePartition } from './30003-restore-partition.ts';
 
 /** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
@@ -234,6 +235,7 @@ export const ownControllerHandlers: readonly Handler<ControllerServices>[] = [
   alterMirror,
   updateMirror,
   drainNodes,
+  claimVoter,
 ];
 
 /** The APIs that work on controller listeners, except Envelope. */

@@ -1,6 +1,8 @@
 import type { CauseJournal } from '../../../common/base/cause-journal.ts';
 import type { QuorumController } from '../../controller/quorum-controller.ts';
 import type { NodeServices } from './node-services.ts';
+import type { RivalClaims } from '../../membership/rival-claims.ts';
+import type { QuorumMembers } from '../../quorum/quorum-members.ts';
 import type { QuorumMembership } from '../../quorum/quorum-membership.ts';
 import type { QuorumRequests } from '../../quorum/quorum-requests.ts';
 
@@ -14,4 +16,7 @@ export interface ControllerServices extends NodeServices {
   readonly raft: QuorumRequests;
   /** Handles requests for the membership of the quorum. */
   readonly membership: QuorumMembership;
+  readonly members: QuorumMembers;
+  /** The processes that ask for a node id that is in use. */
+  readonly rivals: RivalClaims;
 }

@@ -6,6 +6,7 @@ import type { GrownTopic } from '../../coordinator/group/classic/topic-arrivals.
 import type { ShareCoordinator } from '../../coordinator/share-coordinator.ts';
 import type { TransactionCoordinator } from '../../coordinator/transaction-coordinator.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
+import { WHOLE_LOG } from '../../log/state/holds.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataDelta } from '../../metadata/image/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
@@ -61,6 +62,19 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
     }
     if (switched.length > 0 && !isFirst) this.targets.replicaManager.applyTopics(switched, []);
     if (delta.cluster !== undefined) this.targets.replicaManager.onBrokersChanged();
+  }
+
+  /** Ends all roles for good. The logs stay as they are, because no later change of their configuration arrives. */
+  resignAll(): void {
+    const { logManager, replicaManager } = this.targets;
+    logManager.holds.push({
+      stops: ['retention', 'deletedSegments', 'files', 'localCopies', 'compaction', 'tombstones'],
+      reason: 'This process is no longer registered as a broker. Its log says what to do.',
+      from: () => WHOLE_LOG,
+    });
+    const { coordinators } = this;
+    for (const { topic, partition } of replicaManager.closeAll())
+      coordinators.get(topic)?.onResignation(partition);
   }
 
   /**

@@ -10,6 +10,7 @@ import { readCleanStop, writeCleanStop } from '../../log/directories/clean-stop-
 import { BatchOffloader } from '../../log/append/batch-offloader.ts';
 import { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { ALTER_PARTITION } from '../../../common/protocol/messages/56-alter-partition.ts';
 import { retentionPauseHold } from '../../metadata/retention-pause.ts';
 import { RemoteLeaderEndPoint } from '../../replication/follower/leader-end-point.ts';
@@ -21,6 +22,8 @@ import { AssignmentsManager } from '../../membership/assignments-manager.ts';
 import { AutoTopicCreator } from '../../auto-topics/auto-topic-creator.ts';
 import { FoundLogs } from '../../membership/found-logs.ts';
 import { BrokerLifecycleManager } from '../../membership/broker-lifecycle-manager.ts';
+import { RegistrationGate } from '../../membership/registration-gate.ts';
+import { replacedProcess } from '../../membership/registration-texts.ts';
 import { applyDynamicConfig } from './apply-dynamic-config.ts';
 import { keptPolicyOf } from './kept-policy.ts';
 import { BrokerMetadataPublisher } from './broker-metadata-publisher.ts';
@@ -131,6 +134,8 @@ export class BrokerServer {
   /** `undefined` until the logs are loaded. */
   private found: FoundLogs | undefined;
   private stopping = false;
+  /** Set when the features have begun to stop. */
+  private featuresStopped: Promise<unknown> | undefined;
 
   constructor(
     runtime: Runtime,
@@ -149,6 +154,9 @@ export class BrokerServer {
     this.options = options;
     this.features = createFeatures(this.context, options.causes);
     this.logManager = this.createLogManager();
+    options.causes.healing.addSource(() =>
+      this.parts?.lifecycle.expulsion?.isReplaced === true ? [replacedProcess(identity.nodeId)] : [],
+    );
   }
 
   /** The services for request handlers; `undefined` until the broker is created and after its stop. */
@@ -170,6 +178,11 @@ export class BrokerServer {
   get logState(): 'closed' | 'loading' | 'loaded' {
     if (this.parts !== undefined) return 'loaded';
     return this.loading === undefined ? 'closed' : 'loading';
+  }
+
+  /** Says what to do if this process has lost its registration; else `undefined`. */
+  get expulsion(): string | undefined {
+    return this.parts?.lifecycle.expulsion?.text;
   }
 
   /** The reasons why this started broker is not ready. Tracked only on a node with metrics. */
@@ -205,11 +218,11 @@ export class BrokerServer {
     this.createdParts = parts;
     const { services, lifecycle, assignments, socketServer, listeners, metrics } = parts;
     for (const feature of features) feature.attach?.(parts);
+    const roles = new BrokerMetadataPublisher(logger, dynamicConfig, services);
     const publishers = [
       assignments,
-      services.quotas,
       ...features.flatMap(feature => feature.publisherBeforeReplicas ?? []),
-      new BrokerMetadataPublisher(logger, dynamicConfig, services),
+      roles,
       new InternalTopicGrowth(runtime, logger, services.controllerChannel, staticConfig, nodeId),
       ...features.flatMap(feature => feature.publisherAfterReplicas ?? []),
     ];
@@ -220,9 +233,16 @@ export class BrokerServer {
     // they have applied the image by then.
     shared.loader.addPublisher(lifecycle, controllerServer?.lastPublisher);
     await lifecycle.start(() => {
-      for (const publisher of publishers) shared.loader.addPublisher(publisher, lifecycle);
+      const gate = new RegistrationGate(nodeId, lifecycle.brokerEpoch, publishers, () => {
+        roles.resignAll();
+        this.stopFeatures().catch(this.options.onFatal);
+      });
+      shared.loader.addPublisher(services.quotas, lifecycle);
+      shared.loader.addPublisher(gate, lifecycle);
     });
     if (this.stopping) return;
+    if (lifecycle.expulsion !== undefined)
+      throw new KafkaError(Errors.STALE_BROKER_EPOCH, lifecycle.expulsion.text);
     services.replicaManager.startup();
     this.logManager.startCleanup();
     this.logManager.startExpiry(keptPolicyOf(this.context, shared.topicHistory!));
@@ -250,7 +270,7 @@ export class BrokerServer {
     if (parts === undefined) return;
     const { services, lifecycle, assignments, socketServer } = parts;
     const features = this.features.all.toReversed();
-    for (const feature of features) feature.beginStop?.();
+    if (this.featuresStopped === undefined) for (const feature of features) feature.beginStop?.();
     // From now on, clients that bootstrap reach the other brokers of the machine.
     await parts.bootstrapListeners.close();
     if (this.context.staticConfig.boolean('controlled.shutdown.enable')) {
@@ -266,11 +286,16 @@ export class BrokerServer {
     assignments.close();
     await parts.listeners.close();
     await socketServer.stop(STOP_GRACE_MS);
-    await Promise.all(features.map(feature => feature.stop?.()));
+    await this.stopFeatures();
     for (const feature of features) feature.close?.();
     parts.coordinators.close();
     await services.replicaManager.shutdown();
     for (const channel of Object.values(parts.channels)) channel.close();
+  }
+
+  private stopFeatures(): Promise<unknown> {
+    this.featuresStopped ??= Promise.all(this.features.all.toReversed().map(feature => feature.stop?.()));
+    return this.featuresStopped;
   }
 
   /** Closes the logs and releases the locks of their directories. The last step of a stop. */
@@ -351,7 +376,7 @@ export class BrokerServer {
       queries: shared.controllerChannel(`broker-${nodeId}-queries`),
       heartbeat: shared.controllerChannel(`broker-${nodeId}-heartbeat`),
     };
-    const lifecycle = this.createLifecycle(channels.heartbeat);
+    const lifecycle = this.createLifecycle(channels.heartbeat, controllerServer);
     const assignments = new AssignmentsManager(runtime, logger, controllerChannel, nodeId, brokerEpoch);
     const transactionChannels = new TransactionChannels(context);
     const pendingChanges = new PendingChanges(shared.raft, shared.loader);
@@ -509,13 +534,19 @@ export class BrokerServer {
     return { socketServer, listeners, bootstrapListeners, metrics };
   }
 
-  private createLifecycle(channel: BrokerToControllerChannel): BrokerLifecycleManager {
+  private createLifecycle(
+    channel: BrokerToControllerChannel,
+    controllerServer: ControllerServer | undefined,
+  ): BrokerLifecycleManager {
     const { runtime, logger, staticConfig: config } = this.context;
-    const { nodeId, clusterId, directoryIds, incarnationId } = this.context.identity;
+    const { nodeId, clusterId, directoryIds, incarnationId, place } = this.context.identity;
     return new BrokerLifecycleManager(runtime, logger, channel, {
       ...this.features.healing.heartbeatOptions(),
       brokerId: nodeId,
       clusterId,
+      place,
+      // A copy of a voter must not take the id of its broker when the original restarts.
+      mayRegister: () => controllerServer?.refusal === undefined,
       // Called after the listeners are bound, when the ports are known.
       registration: () => ({
         brokerId: nodeId,

@@ -14,6 +14,8 @@ import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { applyDynamicConfig } from './apply-dynamic-config.ts';
 import type { BrokerToControllerChannel } from '../../channels/controller/broker-to-controller-channel.ts';
 import { ControllerRegistrationManager } from '../../membership/controller-registration-manager.ts';
+import { RivalClaims } from '../../membership/rival-claims.ts';
+import { VoterClaim } from '../../membership/voter-claim.ts';
 import type { ControllerServices } from '../services/controller-services.ts';
 import { HandlerTable } from '../network/handler-table.ts';
 import { controllerHandlers, ownControllerHandlers } from '../handlers/index.ts';
@@ -65,6 +67,7 @@ export class ControllerServer {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private channel: BrokerToControllerChannel | undefined;
+  private claim: VoterClaim | undefined;
   private caughtUp: () => void = () => {};
   /** Resolves when this node has read all committed metadata. */
   readonly whenCaughtUp = new Promise<void>(resolve => {
@@ -97,6 +100,7 @@ export class ControllerServer {
       config,
       currentConfig: () => dynamicConfig.current,
       clusterId,
+      incarnationId: identity.incarnationId,
       diskIgnoresCase: [config.metadataLogDir, ...config.logDirs].some(each =>
         ignoresCase(runtime.disk, each),
       ),
@@ -135,6 +139,8 @@ export class ControllerServer {
       controller,
       raft: network.requests,
       membership: network.membership,
+      members: network.members,
+      rivals: new RivalClaims(runtime.clock, { logger: logger.child('controller'), healing: causes.healing }),
     };
     const limitedLogger = new LimitedLogger(
       logger.child('requests'),
@@ -222,18 +228,46 @@ export class ControllerServer {
     };
   }
 
-  /** Starts to serve requests, and registers this controller as soon as there is a quorum. */
-  serve(): void {
+  /** Says what to do if another process is the voter with this node's id; else `undefined`. */
+  get refusal(): string | undefined {
+    return this.claim?.refusal;
+  }
+
+  /**
+   * Starts to serve requests, and registers this controller as soon as there is a quorum. `onRefused` is called if
+   * another process remains the voter with this node's id.
+   */
+  serve(onRefused: (error: Error) => void): void {
     const { runtime, logger, shared } = this;
-    const { nodeId, incarnationId } = shared.identity;
+    const { identity, raft, unconfirmedPlace } = shared;
+    const { nodeId, incarnationId } = identity;
+    if (unconfirmedPlace !== undefined) {
+      this.claim = new VoterClaim(runtime, logger, shared.controllerChannel(`controller-${nodeId}-claim`), {
+        identity,
+        members: shared.network.members,
+        fetchTimeoutMs: this.config.int('controller.quorum.fetch.timeout.ms'),
+        patienceMs: this.config.int('initial.broker.registration.timeout.ms'),
+        onConfirmed: () => unconfirmedPlace.store(),
+        onRefused,
+      });
+      this.claim.start();
+    }
     this.channel = shared.controllerChannel(`controller-${nodeId}-registration`);
-    const registration = new ControllerRegistrationManager(runtime, logger, this.channel, {
+    const request = {
       controllerId: nodeId,
       incarnationId,
       zkMigrationReady: false,
       listeners: this.registeredListeners(),
       features: supportedFeatures(),
-    });
+    };
+    const mayRegister = (): boolean => raft.isConfirmed || !raft.isVoter;
+    const registration = new ControllerRegistrationManager(
+      runtime,
+      logger,
+      this.channel,
+      request,
+      mayRegister,
+    );
     shared.loader.addPublisher(registration, this.controller);
     shared.loader.addPublisher(
       { name: 'controller-start', onMetadataUpdate: () => this.caughtUp() },
@@ -245,6 +279,7 @@ export class ControllerServer {
   /** Closes the listeners. Call it after the node has left the quorum. */
   async stop(): Promise<void> {
     this.channel?.close();
+    this.claim?.close();
     this.controller.close();
     await this.socketServer.stop(STOP_GRACE_MS);
   }

@@ -153,6 +153,7 @@ export class KafkaRaftServer {
 
   status(): NodeStatus {
     if (this.phase === 'stopping') return { phase: 'stopping', text: `stopping the ${this.stoppingPart}` };
+    if (this.exclusion !== undefined) return { phase: 'up', text: `not serving: ${this.exclusion}` };
     const obstacle = this.watch?.obstacle;
     if (this.phase === 'started') return { phase: 'up', text: obstacle ?? this.servingText() };
     const { brokerServer } = this;
@@ -164,6 +165,11 @@ export class KafkaRaftServer {
       phase: isOpen || this.hasWaited ? 'up' : 'starting',
       text: obstacle === undefined ? `starting: ${step}` : `waiting: ${obstacle}`,
     };
+  }
+
+  /** Says what to do if the cluster does not count this process as the node with its id; else `undefined`. */
+  private get exclusion(): string | undefined {
+    return this.controllerServer?.refusal ?? this.brokerServer?.expulsion;
   }
 
   private servingText(): string {
@@ -261,7 +267,7 @@ export class KafkaRaftServer {
     if (this.isStopping()) return;
     await shared.start(controllerServer?.endpoints() ?? [], controllerServer?.ownAddress());
     if (this.isStopping()) return;
-    controllerServer?.serve();
+    controllerServer?.serve(error => this.rejectStart(error));
     this.watch = new StartupWatch(runtime, logger, config, shared, {
       waitsFor: () => brokerServer?.waitsFor,
       isLoadingLogs: () => brokerServer?.logState === 'loading',
@@ -299,6 +305,7 @@ export class KafkaRaftServer {
   /** The reasons why the node is not ready; empty if it is ready. */
   private readinessProblems(kind: Readiness = 'usual'): string[] {
     if (this.phase === 'stopping') return ['the node stops'];
+    if (this.exclusion !== undefined) return [this.exclusion];
     if (this.phase !== 'started') return [this.brokerServer?.waitsFor ?? 'the node starts'];
     return this.brokerServer?.readinessProblems(kind) ?? [];
   }

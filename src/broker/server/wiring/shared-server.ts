@@ -27,6 +27,7 @@ import {
 } from '../../quorum/metadata-log-names.ts';
 import type { QuorumAccess } from '../../quorum/quorum-access.ts';
 import { RaftNetwork } from '../../quorum/raft-network.ts';
+import { VoterPlace } from '../../quorum/voter-place.ts';
 import type { SecurityModules } from '../../access/modules/security-modules.ts';
 import type { TlsStores } from '../network/tls-stores.ts';
 import type { NodeIdentity } from '../../membership/node-identity.ts';
@@ -74,6 +75,8 @@ export class SharedServer {
   private readonly config: KafkaConfig;
   /** Whether the metadata log of this node has never had any records. */
   readonly hasEmptyLog: boolean;
+  /** Set if this controller must be confirmed before it acts as a voter (M13). */
+  readonly unconfirmedPlace: VoterPlace | undefined;
   private readonly lock: DiskLock | undefined;
   private ownAddress: HostAndPort | undefined;
   private phase: 'open' | 'running' | 'stopped' = 'open';
@@ -101,6 +104,9 @@ export class SharedServer {
     try {
       const log = openMetadataLog(runtime, logger, config, healing);
       this.hasEmptyLog = log.endOffset === 0;
+      const isBrokerOnly = !config.processRoles.has('controller');
+      const place = new VoterPlace(runtime.disk, logger, metadataLogDir, identity.place);
+      this.unconfirmedPlace = isBrokerOnly || place.adopt() ? undefined : place;
       const directoryId = identity.directoryIds.get(metadataLogDir) ?? ZERO_UUID;
       this.network = new RaftNetwork(
         runtime,
@@ -114,7 +120,8 @@ export class SharedServer {
         logger,
         {
           self: { id: identity.nodeId, directoryId },
-          isBrokerOnly: !config.processRoles.has('controller'),
+          isBrokerOnly,
+          isUnconfirmed: this.unconfirmedPlace !== undefined,
           staticVoters: this.network.members.staticVoters,
           bootstrapIds: this.network.members.bootstrapIds,
           electionTimeoutMs: config.int('controller.quorum.election.timeout.ms'),

@@ -31,6 +31,7 @@ export const PROBLEM_KINDS = {
   'catalog-late': ['critical', 'KafkaTierCatalogLate'],
   'tier-reads-failing': ['critical', 'KafkaTierReadsFailing'],
   'backup-old': ['critical', 'KafkaBackupTooOld'],
+  'duplicate-id': ['warning', 'KafkaHealingBlocked'],
   'spare-node-down': ['warning', 'KafkaNodeDown'],
   'under-replicated': ['warning', 'KafkaUnderReplicated'],
   drained: ['warning', null],

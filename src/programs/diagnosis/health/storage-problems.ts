@@ -8,6 +8,7 @@ import type { Suggest } from '../suggest.ts';
 import type { ToldHealing } from '../why/explanation.ts';
 import { healingText, toldHealing } from '../why/why-healing.ts';
 import { BACKUP_AGE_MAX_MS } from '../why/why-tier.ts';
+import { identityProblems } from './identity-problems.ts';
 import { type Problem, type ProblemKind, problem } from './problem.ts';
 import { type BrokerReport, given, type Survey } from './survey.ts';
 
@@ -59,14 +60,16 @@ export function* healingProblems({ reports }: Survey, suggest: Suggest): Iterabl
     answers.filter(each => each.errorCode === Errors.NONE).map(each => [each.nodeId, each]),
   );
   const groups = new Map<string, { kind: keyof typeof HEALING_EFFECTS; first: ToldHealing; more: number }>();
-  for (const { nodeId, entries } of nodes.values()) {
-    for (const told of entries.map(entry => toldHealing(nodeId, entry))) {
-      const kind = kindOfHealing(told);
-      if (kind === undefined) continue;
-      const group = groups.get(kind + told.message);
-      if (group === undefined) groups.set(kind + told.message, { kind, first: told, more: 0 });
-      else group.more++;
-    }
+  const all = [...nodes.values()].flatMap(({ nodeId, entries }) =>
+    entries.map(entry => toldHealing(nodeId, entry)),
+  );
+  yield* identityProblems(all);
+  for (const told of all) {
+    const kind = kindOfHealing(told);
+    if (kind === undefined) continue;
+    const group = groups.get(kind + told.message);
+    if (group === undefined) groups.set(kind + told.message, { kind, first: told, more: 0 });
+    else group.more++;
   }
   for (const { kind, first, more } of groups.values()) {
     const message = healingText(first) + (more > 0 ? ` And ${more} more of this kind` : '');
@@ -88,7 +91,7 @@ const HEALING_EFFECTS = {
 
 /** Routine healing, such as a resync, is no problem of its own: its partitions show as under-replicated. */
 function kindOfHealing({ act, state, details }: ToldHealing): keyof typeof HEALING_EFFECTS | undefined {
-  if (state === 'done') return undefined;
+  if (state === 'done' || act === 'identity') return undefined;
   const isCorruption = act === 'repair' || act === 'damage';
   // A repair has reasons once an attempt has failed.
   if (isCorruption && (state === 'blocked' || 'reasons' in details)) return 'corruption';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { PARTITIONS_PER_STEP } from '../../../../src/broker/controller/controller-result.ts';
 import type { PartitionRegistration } from '../../../../src/broker/metadata/image/partition-registration.ts';
-import { ControllerHarness, heartbeat } from './support/controller-harness.ts';
+import { ControllerHarness, heartbeat, OWN_INCARNATION_ID } from './support/controller-harness.ts';
 import { epochOf, errorOf, partitionOf, withReplicas } from './support/topics.ts';
 
 const PARTITIONS = 2 * PARTITIONS_PER_STEP + 200;
@@ -186,7 +186,9 @@ describe('operations on many partitions', () => {
     // The controller's own node, which it has not heard of yet, may come back at once.
     harness.restartController();
     while (steps.length > 0) steps.shift()!();
-    const registered = harness.controller.registerBroker(harness.registration(1));
+    const registered = harness.controller.registerBroker(
+      harness.registration(1, { incarnationId: OWN_INCARNATION_ID }),
+    );
     const [states, epoch] = await finish(registered, () => inSync(1));
     expect(states).toEqual([700, 200, 0]);
     expect(epoch).toBe(harness.quorum.logEndOffset() - 201);

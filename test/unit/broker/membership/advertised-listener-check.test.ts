@@ -17,6 +17,7 @@ async function check(port: number, nodeId = 1): Promise<MemoryLogger> {
     clusterId,
     directoryIds: new Map(),
     unreadable: new Map(),
+    place: 'here',
     incarnationId: clusterId,
   };
   const logger = new MemoryLogger();

@@ -8,12 +8,19 @@ import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { RegistrationWithLogs } from '../../../../src/common/protocol/moved-replicas.ts';
 import type { BrokerHeartbeatRequest } from '../../../../src/common/protocol/messages/63-broker-heartbeat.ts';
 import { BrokerLifecycleManager } from '../../../../src/broker/membership/broker-lifecycle-manager.ts';
+import { incarnationIdAt } from '../../../../src/broker/membership/incarnation-id.ts';
+import { MetaPropertiesError } from '../../../../src/broker/log/directories/meta-properties.ts';
 import type { BrokerToControllerChannel } from '../../../../src/broker/channels/controller/broker-to-controller-channel.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { broker } from '../server/handlers/cluster-image.ts';
 import { imageOf } from '../server/handlers/handler-harness.ts';
 
+const PLACE = 'this directory in this boot';
+/** The id of an earlier process that had the same directory locked. */
+const PREDECESSOR = incarnationIdAt(PLACE, ZERO_UUID);
+
 let runtime: ManualRuntime;
+let mayRegister = true;
 let registrations: {
   resolve(epoch: number): void;
   refuse(code: number): void;
@@ -21,7 +28,6 @@ let registrations: {
 }[];
 let cordoned: string[] = [];
 let logDirs: string[] = [];
-let port = 9001;
 let previousBrokerEpoch = -1;
 let controllerKnowsCordoning = true;
 let heartbeats: {
@@ -35,7 +41,7 @@ let caughtUp: number[];
 let lifecycle: BrokerLifecycleManager;
 
 async function settle(): Promise<void> {
-  for (let i = 0; i < 5; i++) await Promise.resolve();
+  for (let i = 0; i < 10; i++) await Promise.resolve();
 }
 
 function publish(image: MetadataImage): void {
@@ -60,7 +66,7 @@ beforeEach(() => {
   heartbeats = [];
   cordoned = [];
   logDirs = [];
-  port = 9001;
+  mayRegister = true;
   previousBrokerEpoch = -1;
   controllerKnowsCordoning = true;
   caughtUp = [];
@@ -87,11 +93,13 @@ beforeEach(() => {
   lifecycle = new BrokerLifecycleManager(runtime, logger, channel as unknown as BrokerToControllerChannel, {
     brokerId: 1,
     clusterId: 'c',
+    place: PLACE,
+    mayRegister: () => mayRegister,
     registration: () => ({
       brokerId: 1,
       clusterId: 'c',
       incarnationId: ZERO_UUID,
-      listeners: [{ name: 'PLAINTEXT', host: 'host1', port, securityProtocol: 0 }],
+      listeners: [{ name: 'PLAINTEXT', host: 'host1', port: 9001, securityProtocol: 0 }],
       features: [],
       rack: null,
       isMigratingZkBroker: false,
@@ -203,7 +211,7 @@ describe('BrokerLifecycleManager', () => {
   test('ends the session of the process before it, and registers again at once', async () => {
     logDirs = [ZERO_UUID];
     const started = lifecycle.start(() => caughtUp.push(heartbeats.length));
-    publish(imageOf(broker(1, { logDirs })));
+    publish(imageOf(broker(1, { logDirs, incarnationId: PREDECESSOR })));
     registrations[0]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
     await settle();
     expect(heartbeats).toHaveLength(1);
@@ -214,14 +222,29 @@ describe('BrokerLifecycleManager', () => {
     // A controller of Apache Kafka 4 keeps the session of a fenced broker: the registration itself has to go.
     registrations[1]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
     await settle();
-    expect(heartbeats[1]!.request).toEqual({ brokerId: 1 });
+    expect(heartbeats[1]!.request).toMatchObject({ brokerEpoch: 1, wantFence: true });
     heartbeats[1]!.reply(false);
+    await settle();
+    expect(heartbeats[2]!.request).toEqual({ brokerId: 1 });
+    heartbeats[2]!.reply(false);
     await settle();
     registrations[2]!.resolve(2);
     await settle();
     publish(imageOf(broker(1, { epoch: 2 })));
     await started;
     expect(logger.messages('warn')).toEqual([]);
+  });
+
+  test('does not unregister a process that has replaced its predecessor, and that its metadata lacks', async () => {
+    lifecycle.start(() => {}).catch(() => undefined);
+    publish(imageOf(broker(1, { incarnationId: PREDECESSOR })));
+    for (const attempt of [0, 1, 2]) {
+      registrations[attempt]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
+      await settle();
+      heartbeats[attempt]?.reply(false, Errors.STALE_BROKER_EPOCH);
+      await settle();
+    }
+    expect(heartbeats.map(({ request }) => request.brokerEpoch)).toEqual([1, 1]);
   });
 
   test('stays registered after a clean stop, so that it remains an eligible leader', async () => {
@@ -245,7 +268,7 @@ describe('BrokerLifecycleManager', () => {
     logDirs = [ZERO_UUID];
     previousBrokerEpoch = epoch;
     lifecycle.start(() => {}).catch(() => undefined);
-    publish(imageOf(broker(1, { logDirs })));
+    publish(imageOf(broker(1, { logDirs, incarnationId: PREDECESSOR })));
     registrations[0]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
     await settle();
     expect(logger.messages('info')).toContain(`ending the session of the previous process, ${words}`);
@@ -253,11 +276,11 @@ describe('BrokerLifecycleManager', () => {
 
   test.each([
     ['other directories', () => (logDirs = ['b3JkZXJzb3JkZXJzb3JkZQ'])],
-    ['a copy of its directories at another address', () => (port = 9005)],
+    ['the same addresses and directory ids, but on another machine', () => {}],
     ['no known directories, as before metadata.version had them', () => (logDirs = [])],
   ])('waits for the session of a process with %s', async (_, change) => {
     logDirs = [ZERO_UUID];
-    const holder = broker(1, { logDirs });
+    const holder = broker(1, { logDirs, incarnationId: incarnationIdAt('another boot', ZERO_UUID) });
     change();
     const started = lifecycle.start(() => caughtUp.push(heartbeats.length));
     started.catch(() => undefined);
@@ -277,6 +300,54 @@ describe('BrokerLifecycleManager', () => {
     runtime.advance(60_000);
     registrations[1]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
     await expect(started).rejects.toMatchObject({ code: Errors.DUPLICATE_BROKER_REGISTRATION });
+  });
+
+  test('a copy that is refused for a minute fails for good, and names the cause', async () => {
+    logDirs = [ZERO_UUID];
+    const started = lifecycle.start(() => {});
+    publish(imageOf(broker(1, { logDirs })));
+    registrations[0]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
+    await settle();
+    runtime.advance(60_000);
+    registrations[1]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
+    await expect(started).rejects.toThrow(MetaPropertiesError);
+    await expect(started).rejects.toThrow(/same log directory ids\. If one machine is a copy of the other/);
+  });
+
+  test('waits anew under another controller, which gives the ended process a whole session', async () => {
+    logDirs = [ZERO_UUID];
+    const started = lifecycle.start(() => {});
+    publish(imageOf(broker(1, { logDirs })));
+    registrations[0]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
+    await settle();
+    runtime.advance(60_000);
+    lifecycle.onControllerChange();
+    registrations[1]!.refuse(Errors.DUPLICATE_BROKER_REGISTRATION);
+    await settle();
+    runtime.advance(500);
+    registrations[2]!.resolve(2);
+    await settle();
+    publish(imageOf(broker(1, { epoch: 2 })));
+    await started;
+  });
+
+  test('does not ask for its id while its controller is known to be a copy', () => {
+    mayRegister = false;
+    lifecycle.start(() => {}).catch(() => undefined);
+    runtime.advance(5_000);
+    expect(registrations).toEqual([]);
+    mayRegister = true;
+    runtime.advance(500);
+    expect(registrations).toHaveLength(1);
+  });
+
+  test('a start fails if its registration is replaced before the broker has read it', async () => {
+    const started = lifecycle.start(() => caughtUp.push(heartbeats.length));
+    registrations[0]!.resolve(1);
+    await settle();
+    publish(imageOf(broker(1, { epoch: 2 })));
+    await expect(started).rejects.toThrow(/another process has registered as broker 1/);
+    expect(caughtUp).toEqual([]);
   });
 
   test.each([Errors.INCONSISTENT_CLUSTER_ID, Errors.INVALID_REGISTRATION, Errors.UNSUPPORTED_VERSION])(

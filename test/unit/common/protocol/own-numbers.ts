@@ -53,4 +53,5 @@ export const OWN_APIS: Readonly<Record<string, number>> = {
   UpdateMirror: 30_010,
   CommitMirrorOffsets: 30_011,
   DrainNodes: 30_012,
+  ClaimVoter: 30_013,
 };

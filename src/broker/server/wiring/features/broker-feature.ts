@@ -19,7 +19,10 @@ export interface BrokerFeature {
   start?(): void;
   /** The controlled shutdown is about to begin. */
   beginStop?(): void;
-  /** The listeners are closed. Coordinators and replicas run until all features have stopped. */
+  /**
+   * The listeners are closed, and coordinators and replicas run until all features have stopped. Or the process has
+   * lost its registration: it then has no replicas, but still answers requests.
+   */
   stop?(): Promise<void> | void;
   /** All features have stopped. */
   close?(): void;

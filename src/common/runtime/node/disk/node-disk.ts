@@ -13,6 +13,7 @@ import type {
   OpenMode,
 } from '../../runtime.ts';
 import { takeLock } from '../platform/directory-lock.ts';
+import { placeOf } from '../platform/directory-place.ts';
 import { removeFileSync, removeTreeSync } from '../platform/remove-files.ts';
 import { lateFrees } from './late-frees.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
@@ -234,6 +235,10 @@ export class NodeDisk implements Disk {
 
   lockSync(path: string): DiskLock {
     return this.renamer.under(path, takeLock(path));
+  }
+
+  placeOfSync(directory: string): string {
+    return placeOf(directory);
   }
 }
 

@@ -5,6 +5,7 @@ import {
   ControllerHarness,
   errorOf,
   heartbeat,
+  OWN_INCARNATION_ID,
   partitionOf,
   withTopic,
 } from '../support/controller-harness.ts';
@@ -67,7 +68,12 @@ describe('registration', () => {
       'DUPLICATE_BROKER_REGISTRATION',
     );
     harness.restartController();
-    const epoch = Number(await harness.controller.registerBroker(harness.registration(1)));
+    // The new controller has not heard from the broker yet, but a copy of the node must still wait for the session.
+    expect(await errorOf(harness.controller.registerBroker(harness.registration(1)))).toBe(
+      'DUPLICATE_BROKER_REGISTRATION',
+    );
+    const own = harness.registration(1, { incarnationId: OWN_INCARNATION_ID });
+    const epoch = Number(await harness.controller.registerBroker(own));
     expect(partitionOf(harness)).toMatchObject({
       isr: [],
       leader: -1,
@@ -111,7 +117,8 @@ describe('registration', () => {
     const harness = await ControllerHarness.started([1], { bootstrap: defaultBootstrapRecords(21) });
     await withTopic(harness, [1]);
     harness.restartController();
-    const epoch = Number(await harness.controller.registerBroker(harness.registration(1)));
+    const own = harness.registration(1, { incarnationId: OWN_INCARNATION_ID });
+    const epoch = Number(await harness.controller.registerBroker(own));
     expect(partitionOf(harness)).toMatchObject({ isr: [1], leader: -1 });
     await harness.controller.processBrokerHeartbeat(heartbeat(1, epoch));
     expect(partitionOf(harness)).toMatchObject({ isr: [1], leader: 1, leaderRecoveryState: 0 });

@@ -5,7 +5,7 @@ import { defaultBootstrapRecords } from '../../../../../src/broker/metadata/reco
 import { DirectoryId } from '../../../../../src/broker/metadata/directory-id.ts';
 import { errorName } from '../../../../../src/common/protocol/errors.ts';
 import type { AlterPartitionRequest } from '../../../../../src/common/protocol/messages/56-alter-partition.ts';
-import { ControllerHarness, heartbeat } from '../support/controller-harness.ts';
+import { ControllerHarness, heartbeat, OWN_INCARNATION_ID } from '../support/controller-harness.ts';
 import { epochOf, errorOf, partitionOf, withReplicas } from '../support/topics.ts';
 
 const NOBODY = 'zzzzzzzzQzzzzzzzzzzzzA';
@@ -197,7 +197,9 @@ describe('alterPartition', () => {
   it('ends the recovery of a leader that was elected uncleanly when it says so', async () => {
     await harness.controller.processBrokerHeartbeat(heartbeat(2, epochOf(harness, 2), { wantFence: true }));
     harness.restartController();
-    const epoch = Number(await harness.controller.registerBroker(harness.registration(1)));
+    const epoch = Number(
+      await harness.controller.registerBroker(harness.registration(1, { incarnationId: OWN_INCARNATION_ID })),
+    );
     await harness.controller.processBrokerHeartbeat(heartbeat(1, epoch));
     await harness.controller.unregisterBroker(2);
     await harness.controller.processBrokerHeartbeat(heartbeat(1, epoch));

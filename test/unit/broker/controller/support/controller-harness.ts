@@ -17,6 +17,8 @@ import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { FakeQuorum } from './fake-quorum.ts';
 import type { HealingRecorder } from '../../../../../src/common/base/healing.ts';
 
+/** The incarnation id of the process in which the controller runs. */
+export const OWN_INCARNATION_ID = 'b3duLXByb2Nlc3MtaWQtMQ';
 export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg';
 
 /** A combined node with id 1 and `values` over Kafka's defaults. */
@@ -72,6 +74,7 @@ export class ControllerHarness {
         healing: options.healing,
         createHealer,
         clusterId: CLUSTER_ID,
+        incarnationId: OWN_INCARNATION_ID,
         bootstrapRecords: () => options.bootstrap ?? defaultBootstrapRecords(METADATA_VERSION_LATEST),
         policies: options.policies?.(this.clock),
       },

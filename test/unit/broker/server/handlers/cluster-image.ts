@@ -10,6 +10,7 @@ export function broker(
   brokerId: number,
   options: {
     epoch?: number;
+    incarnationId?: Uuid;
     fenced?: boolean;
     listener?: string;
     host?: string;
@@ -21,7 +22,7 @@ export function broker(
   return metadataRecord('RegisterBrokerRecord', {
     brokerId,
     isMigratingZkBroker: false,
-    incarnationId: ZERO_UUID,
+    incarnationId: options.incarnationId ?? ZERO_UUID,
     brokerEpoch: options.epoch ?? brokerId,
     endPoints: [
       {

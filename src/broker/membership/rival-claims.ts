@@ -1,0 +1,89 @@
+import { type HealingOutputs, logHealing, type OpenHealing } from '../../common/base/healing.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import type { Clock } from '../../common/runtime/runtime.ts';
+
+/** A request of a process that has just ended may still arrive within this time, and shows no life. */
+export const LATE_REQUEST_MS = 1_000;
+/** A claim ends when its process has not repeated it for this long. */
+const CLAIM_MS = 10_000;
+const CLAIMS_MAX = 100;
+
+const MESSAGE = 'two processes claim one node id, and the second one is refused';
+
+/** The advice for a machine that was started from a snapshot of another one. */
+export const COPY_ADVICE =
+  'If one machine is a copy of the other, stop Odradek on the copy. To make a new node of the copy, give it a node.id ' +
+  'and names of its own, and empty and format its log directories';
+
+export interface Claimant {
+  readonly nodeId: number;
+  readonly incarnationId: Uuid;
+  /** The IP address from which it asks. */
+  readonly address: string;
+}
+
+export interface Claim extends Claimant {
+  /** When the process has first and last asked. Monotonic clock, ms. */
+  readonly firstMs: number;
+  lastMs: number;
+  /** Whether another process has acted under the id since. */
+  isRival: boolean;
+}
+
+/**
+ * The processes that have asked this controller for a node id that is in use. After a crash, the next process of a node
+ * asks too, so a claim is reported only if the id's holder has been heard from since the claim began.
+ */
+export class RivalClaims {
+  private readonly clock: Clock;
+  private readonly outputs: HealingOutputs;
+  /** By incarnation id, the least recent first. */
+  private readonly claims = new Map<Uuid, Claim>();
+
+  constructor(clock: Clock, outputs: HealingOutputs) {
+    this.clock = clock;
+    this.outputs = outputs;
+    outputs.healing?.addSource(() => this.open());
+  }
+
+  /** `holderHeardMs`: when this controller has last heard from the process that has the id. Monotonic clock, ms. */
+  note(claimant: Claimant, holderHeardMs: number | undefined): Readonly<Claim> {
+    const { claims } = this;
+    const nowMs = this.clock.monotonicMs();
+    const known = claims.get(claimant.incarnationId);
+    const isGoingOn = known !== undefined && nowMs - known.lastMs < CLAIM_MS;
+    const claim = isGoingOn ? known : { ...claimant, firstMs: nowMs, lastMs: nowMs, isRival: false };
+    claim.lastMs = nowMs;
+    claims.delete(claim.incarnationId);
+    if (claims.size >= CLAIMS_MAX) claims.delete(claims.keys().next().value!);
+    claims.set(claim.incarnationId, claim);
+    if (!claim.isRival && holderHeardMs !== undefined && holderHeardMs > claim.firstMs + LATE_REQUEST_MS) {
+      claim.isRival = true;
+      const { act, subject, message, evidence } = healingOf(claim);
+      logHealing(this.outputs, act, subject, message, evidence);
+    }
+    return claim;
+  }
+
+  /** The process has got the id. */
+  end(incarnationId: Uuid): void {
+    this.claims.delete(incarnationId);
+  }
+
+  private *open(): Iterable<OpenHealing> {
+    const nowMs = this.clock.monotonicMs();
+    for (const claim of this.claims.values())
+      if (claim.isRival && nowMs - claim.lastMs < CLAIM_MS) yield healingOf(claim);
+  }
+}
+
+function healingOf({ nodeId, address }: Claimant): OpenHealing {
+  return {
+    act: 'identity',
+    state: 'blocked',
+    subject: { type: 'broker', name: String(nodeId) },
+    message: MESSAGE,
+    evidence: { refusedAddress: address },
+    advice: `Each process needs a node.id of its own. ${COPY_ADVICE}.`,
+  };
+}
