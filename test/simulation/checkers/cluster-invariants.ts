@@ -106,6 +106,7 @@ interface ReplicaMemory {
   producers: ReadonlyMap<Int64, RememberedProducer>;
   incarnation: number;
   losses: number;
+  lostFrom: Offset | undefined;
   log: number;
   leaderEpoch: number;
   isLeader: boolean;
@@ -249,6 +250,7 @@ export class ClusterInvariants {
       producers: new Map(replica.producers.map(producer => [producer.id, producer])),
       incarnation,
       losses,
+      lostFrom: replica.lostFrom,
       log,
       leaderEpoch,
       isLeader,

@@ -14,7 +14,8 @@ export const checkReplicaLogs: Checker = (history, end, options) => {
   const findings = new Findings();
   const byPartition = new Map<PartitionKey, ReplicaAtRest[]>();
   const deletedBelow = history.deletedBelow();
-  for (const replica of end.replicas) {
+  for (const stored of end.replicas) {
+    const replica = afterDeletedGap(stored, deletedBelow.get(stored.partition) ?? 0);
     checkOneLog(replica, end.atMs, findings);
     if (isCompacted(replica)) continue;
     checkSequences(
@@ -40,6 +41,23 @@ export const checkReplicaLogs: Checker = (history, end, options) => {
   checkAcknowledged(history, byPartition, end, options, findings);
   return findings.violations;
 };
+
+/**
+ * A repair copies no records that DeleteRecords has deleted, so it can leave a gap among them. The log then counts from
+ * the end of that gap.
+ */
+function afterDeletedGap(replica: ReplicaAtRest, deletedBelow: Offset): ReplicaAtRest {
+  if (isCompacted(replica)) return replica;
+  const { batches, logStartOffset } = replica;
+  const first = batches.findLastIndex(
+    ({ baseOffset }, index) =>
+      baseOffset <= deletedBelow &&
+      baseOffset > (index === 0 ? logStartOffset : add64(batches[index - 1]!.lastOffset, 1)),
+  );
+  return first < 0
+    ? replica
+    : { ...replica, batches: batches.slice(first), logStartOffset: batches[first]!.baseOffset };
+}
 
 /** S1 and S2 for one log. */
 function checkOneLog(replica: ReplicaAtRest, atMs: number, findings: Findings): void {
