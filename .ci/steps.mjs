@@ -282,6 +282,13 @@ const FULL = [
     ...checks({ paths: ['test/faults/killed-brokers/'], env: { QUICK: '1' } }),
   },
   {
+    name: 'copies',
+    summary: 'copies of brokers and voters beside their originals, and reboots, also beside Apache Kafka',
+    limitMinutes: 15,
+    concerns: [...CORE, ...programs('diagnosis'), ...tests('faults/copied-machines')],
+    ...checks({ paths: ['test/faults/copied-machines/'] }),
+  },
+  {
     name: 'reliability',
     summary: 'each fault of docs/operators/RELIABILITY.md once, in a phase that the seed selects',
     limitMinutes: 20,

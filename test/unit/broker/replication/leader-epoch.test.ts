@@ -86,6 +86,26 @@ describe('a fetch of a follower', () => {
     expect(responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(1000);
     expect(append.result).toMatchObject({ errorCode: Errors.NONE });
   });
+
+  it.each([101, 103])(
+    'with the broker epoch %i does not count for a member of the ISR that has 102',
+    async replicaEpoch => {
+      const cluster = new TestCluster([1, 2]);
+      cluster.isLinked = () => false;
+      await cluster.start({ replicas: [1, 2] });
+      const leader = cluster.broker(1);
+      const append = leader.append(batch(), -1, 0);
+      await cluster.clock.settle();
+      const partitions = [{ partition: 0, fetchOffset: 1, currentLeaderEpoch: 0, partitionMaxBytes: 1000 }];
+      const answer = await leader.fetch({
+        ...{ replicaState: { replicaId: 2, replicaEpoch }, maxWaitMs: 0, minBytes: 1, maxBytes: 1000 },
+        topics: [{ topicId: TOPIC_ID, partitions }],
+      });
+      await cluster.clock.settle();
+      expect(answer!.responses[0]!.partitions[0]!.errorCode).toBe(Errors.NOT_LEADER_OR_FOLLOWER);
+      expect(append.result).toBeUndefined();
+    },
+  );
 });
 
 describe('the high watermark of a replica', () => {
