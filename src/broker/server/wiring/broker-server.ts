@@ -235,6 +235,7 @@ export class BrokerServer {
     await lifecycle.start(() => {
       const gate = new RegistrationGate(nodeId, lifecycle.brokerEpoch, publishers, () => {
         roles.resignAll();
+        for (const feature of features) feature.onRegistrationLost?.();
         this.stopFeatures().catch(this.options.onFatal);
       });
       shared.loader.addPublisher(services.quotas, lifecycle);

@@ -6,7 +6,10 @@ import type { TierConfig } from '../../../../common/config/tier/tier-config.ts';
 import type { BrokerServices } from '../../services/broker-services.ts';
 import type { BrokerTier } from '../../services/broker-tier.ts';
 
-export type BrokerBackup = Pick<BackupWriter, 'status' | 'start' | 'beginStop' | 'onMetadataUpdate' | 'stop'>;
+export type BrokerBackup = Pick<
+  BackupWriter,
+  'status' | 'start' | 'beginStop' | 'onMetadataUpdate' | 'stop' | 'close'
+>;
 
 /** Makes the backup of a broker, without I/O with the store. Throws `ToolError` if the key is unusable. */
 export function createBackup(
@@ -26,6 +29,7 @@ export function createBackup(
       beginStop: () => {},
       onMetadataUpdate: () => {},
       stop: async () => {},
+      close: () => {},
     };
   }
   const holds = new CleanerHolds(runtime.clock, config.int('backup.interval.ms'));

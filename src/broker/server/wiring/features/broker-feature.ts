@@ -19,10 +19,9 @@ export interface BrokerFeature {
   start?(): void;
   /** The controlled shutdown is about to begin. */
   beginStop?(): void;
-  /**
-   * The listeners are closed, and coordinators and replicas run until all features have stopped. Or the process has
-   * lost its registration: it then has no replicas, but still answers requests.
-   */
+  /** The process has lost its registration and its replicas. {@link stop} follows, but requests are still answered. */
+  onRegistrationLost?(): void;
+  /** The listeners are closed. Coordinators and replicas run until all features have stopped. */
   stop?(): Promise<void> | void;
   /** All features have stopped. */
   close?(): void;

@@ -231,6 +231,11 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     this.backupWriter.beginStop();
   }
 
+  /** The stop then makes no last backup, whose manifest would bear the broker id of another process. */
+  onRegistrationLost(): void {
+    this.backupWriter.close();
+  }
+
   /** Call it when the broker takes no more records. It must have ended before the replica manager stops. */
   async stop(): Promise<void> {
     await this.backupWriter.stop();

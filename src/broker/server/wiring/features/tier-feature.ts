@@ -44,6 +44,10 @@ export class TierFeature implements BrokerFeature {
     this.running?.beginStop();
   }
 
+  onRegistrationLost(): void {
+    this.running?.onRegistrationLost();
+  }
+
   stop(): Promise<void> | undefined {
     return this.running?.stop();
   }
