@@ -201,6 +201,23 @@ async function silentNameServers(site: NamedSite): Promise<void> {
   await cluster.waitUntilHealthy(['orders', 'after'], 30_000);
 }
 
+async function hangingLookUps(site: NamedSite): Promise<void> {
+  const { network, disk } = new NodeRuntime();
+  const own = addressOf(254);
+  site.zone.set('known.site.test', [own]);
+  const { port } = await network.listen({ host: own, port: 0, backlog: 5 }, () => {});
+  const connectTo = (host: string) => network.connect({ host, port, timeoutMs: 5_000 });
+  await connectTo('known.site.test');
+  for (const server of site.nameServers) server.isSilent = true;
+  // More names than libuv has threads. The first look-up ends after 20 s.
+  const hanging = Array.from({ length: 20 }, (_, index) =>
+    connectTo(`gone-${index}.site.test`).catch(() => 'late'),
+  );
+  await until('a look-up hangs', () => site.nameServers[0]!.ignored > 0);
+  const work = Promise.all([connectTo('known.site.test'), disk.open(process.execPath, 'read')]);
+  assert.notEqual(await Promise.race([work, ...hanging]), 'late');
+}
+
 async function threeFailures(site: NamedSite): Promise<void> {
   site.setResolverOptions('timeout:1 attempts:1');
   const cut = await Cut.make(2, { incoming: `tcp dport ${BROKER_PORT}` });
@@ -235,6 +252,7 @@ export const NAME_CASES: Readonly<Record<string, (site: NamedSite) => Promise<vo
   'each address of a name for several nodes is a candidate': oneNameForAll,
   'all sockets have keep-alive, and a dead connection ends': keepAlive,
   'an address that is slow to accept is reached, though the next one has no route': distantAddress,
+  'look-ups that hang hold up neither a known name nor files': hangingLookUps,
   'messages tell a failed look-up from a refusal and from silence': threeFailures,
 };
 
