@@ -22,5 +22,6 @@ export function linkSubject(brokerId: number): string {
 /** Why a broker does not reach another one. `odradek why isr` shows these too. */
 export const LinkCause = {
   wrongNode: 'the address of a broker leads to another node',
+  otherCertificate: 'the address of a broker leads to a certificate for another name',
   unresolved: 'the name of a broker cannot be looked up',
 } as const;

@@ -140,13 +140,17 @@ export class ClientConnection {
   private readyByMs = 0;
   /** When the look-up that is under way began, monotonic, ms. */
   private lookUpSinceMs: number | undefined;
+  /** The IP addresses that further attempts leave out. */
   private reached: readonly string[];
   /** The IP address that has accepted the current attempt, and whether the name has others that were not reached. */
   private peer: { readonly address: string; readonly hasOthers: boolean } | undefined;
   /** The failure at the first address that was given up. It is reported if no other address works. */
   private firstError: ConnectionError | undefined;
 
-  /** Connects at once, to another IP address than `skipped` if there is one. `onClosed` is called before the first request is rejected. */
+  /**
+   * Connects at once, to an IP address outside `skipped` if there is one. `onClosed` is called before the first request
+   * is rejected.
+   */
   constructor(
     runtime: Runtime,
     logger: Logger,

@@ -10,7 +10,7 @@ import type { Infer, Input, Message } from '../../protocol/schema.ts';
 import { ExpiringMap } from '../../runtime/expiring-map.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { ClientConnection, type ClientConnectionOptions, type VersionRange } from './client-connection.ts';
-import { type ConnectionError, isOfCertificate } from './connection-error.ts';
+import { type ConnectionError, type ConnectionFailure, isOfCertificate } from './connection-error.ts';
 
 export type { HostAndPort } from '../../config/listeners.ts';
 export type { VersionRange } from './client-connection.ts';
@@ -40,6 +40,12 @@ export const DOUBT_MS = 5_000;
 /** A doubt that is not repeated within this time is forgotten. */
 const DOUBT_KEPT_MS = 60_000;
 const DOUBTS_MAX = 1024;
+
+const LINK_CAUSES: ReadonlyMap<ConnectionFailure, string> = new Map([
+  ['wrong-node', LinkCause.wrongNode],
+  ['certificate-for-other-name', LinkCause.otherCertificate],
+  ['unresolved', LinkCause.unresolved],
+]);
 
 export type NetworkClientOptions = ClientConnectionOptions;
 
@@ -184,13 +190,12 @@ export class NetworkClient {
 
   /** Callers retry a failed connection quietly. This logs the failures that may not pass by themselves. */
   private report(to: HostAndPort, { failure, message: reason }: ConnectionError): void {
-    const key = `${failure} ${connectionKey(to)}`;
     if (failure === 'tls' || isOfCertificate(failure))
       this.limitedLogger.warn(addressKey(to), 'a TLS connection to another node fails', { reason });
-    else if (to.brokerId !== undefined && (failure === 'wrong-node' || failure === 'unresolved')) {
-      const message = failure === 'wrong-node' ? LinkCause.wrongNode : LinkCause.unresolved;
-      this.limitedLogger.cause(key, { type: 'broker', name: linkSubject(to.brokerId) }, message, { reason });
-    }
+    const cause = LINK_CAUSES.get(failure);
+    if (cause === undefined || to.brokerId === undefined) return;
+    const subject = { type: 'broker', name: linkSubject(to.brokerId) } as const;
+    this.limitedLogger.cause(`${failure} ${connectionKey(to)}`, subject, cause, { reason });
   }
 }
 

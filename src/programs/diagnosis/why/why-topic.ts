@@ -25,6 +25,10 @@ const LINK_ADVICE: ReadonlyMap<string, string> = new Map([
     "Correct the leader's name in the DNS, or its advertised.listeners. The follower then connects by itself.",
   ],
   [
+    LinkCause.otherCertificate,
+    "Correct the leader's name in the DNS. If the name does lead to the leader, give the leader a certificate for it.",
+  ],
+  [
     LinkCause.unresolved,
     "Check the name servers of the follower's machine, and the leader's advertised.listeners. The follower then connects by itself.",
   ],

@@ -147,6 +147,16 @@ describe('an address that leads to another node', () => {
     expect(await ask({ ...NAME, brokerId: 2 })).toBe(2);
   });
 
+  test.for([
+    ['ERR_TLS_CERT_ALTNAME_INVALID', LinkCause.otherCertificate],
+    ['ENOTFOUND', LinkCause.unresolved],
+  ])('is noted as a cause also after the error %s', async ([code, message]) => {
+    const { runtime, causes, ask } = setUp({});
+    runtime.network.connect = () => Promise.reject(Object.assign(new Error('failed'), { code }));
+    await ask({ ...NAME, brokerId: 2 });
+    expect(causes.of({ type: 'broker', name: linkSubject(2) })).toMatchObject([{ message }]);
+  });
+
   test('is left for each of the other addresses in turn while the doubt lasts', async () => {
     const { runtime, client, ask } = setUp({ '10.0.0.1': 1, '10.0.0.2': 2, '10.0.0.3': 3 });
     for (const id of [1, 2, 3, 1]) {
