@@ -8,7 +8,7 @@ import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import type { TimestampOffset } from '../segment/time-index.ts';
 import type { LogState } from '../state/log-state.ts';
 import type { TimestampAndOffset } from './timestamp-and-offset.ts';
-import { greatestRecord, type SegmentPeak, type TimedSegment, TimeSearch } from './time-search.ts';
+import { greatestRecord, type SegmentPeak, TimeSearch } from './time-search.ts';
 
 export type { TimestampAndOffset } from './timestamp-and-offset.ts';
 
@@ -105,43 +105,38 @@ export function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset>
 
 /** The search throws CORRUPT_MESSAGE at corruption that may hold the record. */
 function searchOf(log: LogState, segment: LogSegment): TimeSearch {
-  return new TimeSearch(new LocalTimedSegment(log, segment));
+  // No generator methods here: V8 would give each of them a new prototype in each call, which is slow.
+  return new TimeSearch({
+    identity: segment,
+    version: segment.truncations,
+    unreadable: log.unreadable,
+    offsetBefore: target => indexedOffset(log, segment, target),
+    scan: (from, take) => scanFrom(log, segment, from, take),
+  });
 }
 
-/** A class, because V8 gives each generator function of an object literal a prototype of its own, which is slow. */
-class LocalTimedSegment implements TimedSegment {
-  readonly identity: LogSegment;
-  readonly version: number;
-  readonly unreadable: LogState['unreadable'];
-  private readonly log: LogState;
+function* indexedOffset(log: LogState, segment: LogSegment, target: Timestamp): ReadSteps<Offset> {
+  const { offset } = yield* segment.indexes.timeUntil(target);
+  // A rebuilt index can have the corrupt offset of the segment's last batch.
+  return min64(offset, sub64(log.segments.endOf(segment, log.logEndOffset), 1));
+}
 
-  constructor(log: LogState, segment: LogSegment) {
-    this.log = log;
-    this.identity = segment;
-    this.version = segment.truncations;
-    this.unreadable = log.unreadable;
-  }
-
-  *offsetBefore(target: Timestamp): ReadSteps<Offset> {
-    const { log, identity: segment } = this;
-    const { offset } = yield* segment.indexes.timeUntil(target);
-    // A rebuilt index can have the corrupt offset of the segment's last batch.
-    return min64(offset, sub64(log.segments.endOf(segment, log.logEndOffset), 1));
-  }
-
-  *scan(from: Offset, take: (batch: RecordBatch) => boolean): ReadSteps<void> {
-    const { log, identity: segment } = this;
-    const { fault, position } = yield* segment.readSteps({
-      take: batch => batch.lastOffset < from || take(batch),
-      passes: ({ firstOffset, endOffset }) => endOffset <= max64(from, firstOffset),
-      ...lookUpFrom(log, segment, yield* segment.indexes.floorSteps(from)),
-    });
-    if (fault === undefined) return;
-    log.corruption.suspect(segment, position, 'lookup');
-    if (segment.deleted) throw new SegmentGoneError();
-    const message = `${segment.log.path} is corrupt at position ${position}: ${fault.evidence}`;
-    throw new KafkaError(Errors.CORRUPT_MESSAGE, message);
-  }
+function* scanFrom(
+  log: LogState,
+  segment: LogSegment,
+  from: Offset,
+  take: (batch: RecordBatch) => boolean,
+): ReadSteps<void> {
+  const { fault, position } = yield* segment.readSteps({
+    take: batch => batch.lastOffset < from || take(batch),
+    passes: ({ firstOffset, endOffset }) => endOffset <= max64(from, firstOffset),
+    ...lookUpFrom(log, segment, yield* segment.indexes.floorSteps(from)),
+  });
+  if (fault === undefined) return;
+  log.corruption.suspect(segment, position, 'lookup');
+  if (segment.deleted) throw new SegmentGoneError();
+  const message = `${segment.log.path} is corrupt at position ${position}: ${fault.evidence}`;
+  throw new KafkaError(Errors.CORRUPT_MESSAGE, message);
 }
 
 /** The bounds of a read from an index entry on. Written batches may lie beyond the log end offset. */

@@ -65,8 +65,8 @@ export abstract class IndexFile<Entry> {
 
   protected abstract entryAt(bytes: Buffer, at: number): Entry;
 
-  /** Whether the entry at `at` is possible, also behind the one before it in `bytes`. */
-  protected abstract isSound(bytes: Buffer, at: number): boolean;
+  /** Whether the entry at `at` is possible, also behind the one before it. `view` reads `bytes` faster. */
+  protected abstract isSound(bytes: Buffer, at: number, view: DataView): boolean;
 
   /** Whether the slot at `at` is one of those that Kafka preallocates, and leaves in the file after a crash. */
   protected abstract isPadding(bytes: Buffer, at: number, slots: number): boolean;
@@ -232,8 +232,9 @@ export abstract class IndexFile<Entry> {
 
   private checked(page: IndexPage): IndexPage {
     const { bytes, first, end } = page;
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     for (let slot = first; slot < end; slot++)
-      if (!this.isSound(bytes, (slot - first) * this.entryBytes))
+      if (!this.isSound(bytes, (slot - first) * this.entryBytes, view))
         throw this.corrupt(`entry ${slot} is impossible or out of order`);
     return page;
   }

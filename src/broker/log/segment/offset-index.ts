@@ -33,11 +33,11 @@ export class OffsetIndex extends IndexFile<OffsetPosition> {
     return { offset: add64(this.baseOffset, readInt32BE(bytes, at)), position: readInt32BE(bytes, at + 4) };
   }
 
-  protected isSound(bytes: Buffer, at: number): boolean {
+  protected isSound(_: Buffer, at: number, view: DataView): boolean {
     const before = at - OFFSET_INDEX_ENTRY_BYTES;
     return (
-      readInt32BE(bytes, at) > (at === 0 ? -1 : readInt32BE(bytes, before)) &&
-      readInt32BE(bytes, at + 4) > (at === 0 ? 0 : readInt32BE(bytes, before + 4))
+      view.getInt32(at) > (at === 0 ? -1 : view.getInt32(before)) &&
+      view.getInt32(at + 4) > (at === 0 ? 0 : view.getInt32(before + 4))
     );
   }
 

@@ -39,12 +39,12 @@ export class TimeIndex extends IndexFile<TimestampOffset> {
     return { timestamp: readInt64(bytes, at), offset: add64(this.baseOffset, relativeOffsetAt(bytes, at)) };
   }
 
-  protected isSound(bytes: Buffer, at: number): boolean {
+  protected isSound(_: Buffer, at: number, view: DataView): boolean {
+    if (at === 0) return view.getInt32(8) >= 0;
     const before = at - TIME_INDEX_ENTRY_BYTES;
-    return (
-      relativeOffsetAt(bytes, at) >= (at === 0 ? 0 : relativeOffsetAt(bytes, before)) &&
-      (at === 0 || readInt64(bytes, at) > readInt64(bytes, before))
-    );
+    const rise =
+      view.getInt32(at) - view.getInt32(before) || view.getUint32(at + 4) - view.getUint32(before + 4);
+    return rise > 0 && view.getInt32(at + 8) >= view.getInt32(before + 8);
   }
 
   /** A single entry may be (0, 0). */
