@@ -54,7 +54,7 @@ export const restorePartition = defineHandler({
     } else if (records.length === 0 && endOffset > 0 && endOffset === fromOffset) {
       await log.flush();
       await log.start.persistLogStartOffset();
-    }
+    } else if (log.start.savedStartOffset < log.logStartOffset) await log.start.persistLogStartOffset();
     const { produce } = quotas;
     const throttleTimeMs = produce.isEnabled ? produce.recordAndGetThrottleMs(context, records.length) : 0;
     if (throttleTimeMs > 0) context.throttle(throttleTimeMs);
