@@ -226,7 +226,7 @@ export class QuorumMembership {
     if (errorCode !== Errors.VOTER_NOT_FOUND) throwIfRefused(errorCode, errorMessage);
   }
 
-  private askLeader<Req extends Message, Res extends Message>(
+  private async askLeader<Req extends Message, Res extends Message>(
     api: Api<Req, Res>,
     body: Input<Req> | ((version: number) => Input<Req>),
   ) {
@@ -234,7 +234,10 @@ export class QuorumMembership {
     if (leader === undefined) {
       throw new KafkaError(Errors.NETWORK_EXCEPTION, 'the address of the leader is not known');
     }
-    return this.client.send(leader, api, body, { timeoutMs: this.requestTimeoutMs });
+    const answer = await this.client.send(leader, api, body, { timeoutMs: this.requestTimeoutMs });
+    if ('errorCode' in answer && answer.errorCode === Errors.NOT_LEADER_OR_FOLLOWER)
+      this.client.doubt(leader);
+    return answer;
   }
 
   // Requests of other nodes.

@@ -127,7 +127,8 @@ async function oneNameForAll(site: NamedSite): Promise<void> {
 }
 
 async function reusedAddress(site: NamedSite): Promise<void> {
-  const cluster = await site.startCluster(MACHINES);
+  // A handover would cure the partition by moving its leader.
+  const cluster = await site.startCluster(MACHINES, { 'healing.handover.enable': 'false' });
   const leader = await activeController(cluster);
   const [follower, other] = MACHINES.filter(id => id !== leader) as [number, number];
   await createTopic(cluster, { name: 'orders', partitions: 1, assignments: [[leader, follower, other]] });
@@ -138,12 +139,17 @@ async function reusedAddress(site: NamedSite): Promise<void> {
 
   // The node finds the wrong controller, which does not check whom a connection is meant for.
   const starting = restarted.start();
-  const connections = () =>
-    site.shell(follower, `ss -Htn state established dst ${addressOf(other)}:${CONTROLLER_PORT}`);
-  await until('the node connects to the wrong controller', connections, PATIENCE);
+  const connections = (flags = '') =>
+    site.shell(follower, `ss -Htn ${flags} state established dst ${addressOf(other)}:${CONTROLLER_PORT}`);
+  await until('the node connects to the wrong controller', () => connections(), PATIENCE);
   assert.equal(await Promise.race([starting, sleep(3_000, 'waits')]), 'waits');
   site.zone.set(controllerName(leader), [addressOf(leader)]);
   await starting;
+  const isQuiet = async () => {
+    const sent = async () => (await connections('--info')).match(/bytes_sent:\d+/g)?.join();
+    return (await sent()) === (await sleep(3_000).then(sent));
+  };
+  await until('the node sends nothing more to the wrong controller', isQuiet, { timeout: 30_000 });
 
   const why = () => site.command('why', 'isr', 'orders', '-b', at(addressOf(follower)));
   const cause = `${at(brokerName(leader))} does not lead to broker ${leader}: another node answers at ${addressOf(other)}`;

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
-import type { Role } from '../../support/node-properties.ts';
+import type { NodeProperties, Role } from '../../support/node-properties.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
@@ -73,13 +73,14 @@ export class NamedSite {
   }
 
   /** Starts a broker on each machine. `voters` are controllers too. */
-  async startCluster(voters: readonly number[]): Promise<ClusterProcess> {
+  async startCluster(voters: readonly number[], properties: NodeProperties = {}): Promise<ClusterProcess> {
     const cluster = await ClusterProcess.create({
       workDirectory: tmpdir(),
       nodes: MACHINES.map(id => this.node(id, voters.includes(id) ? ['broker', 'controller'] : ['broker'])),
       properties: {
         'controller.quorum.voters': voters.map(id => `${id}@${controllerName(id)}:${CONTROLLER_PORT}`).join(),
         'broker.session.timeout.ms': '9000',
+        ...properties,
       },
     });
     await cluster.start();
