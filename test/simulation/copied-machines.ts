@@ -16,7 +16,7 @@ const LAYOUTS: readonly (readonly NodeOptions[])[] = [
   [1, 2, 3].map(id => testNode(id, id === 1 ? BOTH : BROKER)),
   [1, 2, 3, 4, 5, 6].map(id => testNode(id, id <= 3 ? BROKER : CONTROLLER)),
 ];
-const FAULTS: readonly FaultKind[] = ['kill', 'restart', 'pause', 'isolate', 'powerLoss'];
+const FAULTS: readonly FaultKind[] = ['kill', 'restart', 'pause', 'isolate'];
 const SAFETY_MS = 14_000;
 const LOOK_MS = 100;
 
@@ -26,13 +26,17 @@ const LOOK_MS = 100;
  */
 export function runCopies(seed: number, more: Pick<RunOptions, 'onTrace'> = {}): Promise<SeedResult> {
   const random = new SimRandom(seed, 'copies');
+  // A copy that is switched off takes its records along, so no other replica may lose any.
+  const durability = random.pick(['page-cache', 'fsync'] as const);
+  const faults: FaultKind[] = durability === 'fsync' ? [...FAULTS, 'powerLoss'] : [...FAULTS];
   const options = testWorld(
     {
       nodes: random.pick(LAYOUTS),
       quorum: random.pick(['static', 'dynamic'] as const),
       replicationFactor: 3,
       minInsyncReplicas: 2,
-      faults: new Set(seed % 3 === 0 ? [] : FAULTS),
+      durability,
+      faults: new Set(seed % 3 === 0 ? [] : faults),
       favourites: [],
       faultIntervalMs: 700,
       faultsMax: 1,
@@ -87,7 +91,7 @@ class CopiedMachines {
       world.scheduler.after(500, 'snapshot', () => this.takeSnapshot());
       return;
     }
-    const original = (random.chance(0.3) ? world.activeController() : undefined) ?? random.pick(running);
+    const original = (random.chance(0.4) ? world.activeController() : undefined) ?? random.pick(running);
     // A copy with an address of its own is taken for a voter that has moved if its original is down.
     const copy = world.copyOf(original, {
       advertisesItself: world.options.faults.size === 0 && random.chance(0.5),
@@ -97,11 +101,20 @@ class CopiedMachines {
       this.copy = copy;
       world.note(`${copy.process.name} boots`);
       copy.start();
+      if (world.options.faults.size > 0 && random.chance(0.3)) this.pause(original);
       world.scheduler.after(random.between(2_500, 6_000), 'the copy is off', () => {
         this.switchOff();
         this.takeSnapshot();
       });
     });
+  }
+
+  /** Long enough for the copy to get the id. */
+  private pause({ process }: ClusterNode): void {
+    if (!process.isAlive) return;
+    this.world.note(`${process.name} is paused beside its copy`);
+    process.pause();
+    this.world.scheduler.after(this.random.between(1_500, 3_000), 'resume', () => process.resume());
   }
 
   private switchOff(): void {

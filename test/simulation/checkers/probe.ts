@@ -40,6 +40,8 @@ interface NodeLife {
   powerLosses: number;
   wipes: number;
   corruptions: number;
+  /** How often a copy has got its id. The records that the copy then took are not on the node's disk. */
+  takeOvers: number;
 }
 
 /** Makes snapshots of a living world and holds them against {@link ClusterInvariants}. */
@@ -139,6 +141,7 @@ export class Probe {
     };
     const registrations = [...image.cluster.brokers.values()];
     const ofCopies = registrations.filter(each => this.world.isOfCopy(each.incarnationId));
+    for (const { id } of ofCopies) if (!this.copied.has(id)) this.lifeOf(id).takeOvers++;
     this.copied = new Set(ofCopies.map(({ id }) => id));
     const brokers = registrations.map(({ id, epoch }) => ({
       id,
@@ -250,7 +253,7 @@ export class Probe {
   private lifeOf(node: number): NodeLife {
     let life = this.lives.get(node);
     if (life === undefined) {
-      life = { powerLosses: 0, wipes: 0, corruptions: 0 };
+      life = { powerLosses: 0, wipes: 0, corruptions: 0, takeOvers: 0 };
       this.lives.set(node, life);
     }
     return life;
@@ -293,7 +296,7 @@ export class Probe {
   private addReplicas(node: SimNode, replicas: ReplicaSnapshot[]): void {
     const services = node.server?.services;
     if (services === undefined) return;
-    const { powerLosses, wipes, corruptions } = this.lifeOf(node.id);
+    const { powerLosses, wipes, corruptions, takeOvers } = this.lifeOf(node.id);
     const { incarnation } = node.process;
     for (const partition of services.replicaManager.partitions()) {
       const { log, topicPartition, leaderEpoch } = partition;
@@ -310,7 +313,7 @@ export class Probe {
         node: node.id,
         incarnation,
         // Under the fsync policy nothing counts that a loss of power could take.
-        losses: (this.losesUnsynced ? powerLosses : 0) + wipes + corruptions,
+        losses: (this.losesUnsynced ? powerLosses : 0) + wipes + corruptions + takeOvers,
         lostFrom: this.losesUnsynced && powerLosses > 0 ? log.corruption.unsyncedFrom : undefined,
         log: this.numberOf(log),
         partition: key,

@@ -3,12 +3,13 @@ import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { LIST_OFFSETS } from '../../../../src/common/protocol/messages/02-list-offsets.ts';
 import { METADATA } from '../../../../src/common/protocol/messages/03-metadata.ts';
 import { UNREGISTER_BROKER } from '../../../../src/common/protocol/messages/64-unregister-broker.ts';
+import { BACKUP_KEY } from '../../../support/restore-site.ts';
 import { TieredCluster } from '../../../support/tiered-cluster.ts';
 import { until } from '../../../support/until.ts';
 import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 test('an unregistered broker serves no replica and writes no backup, but still answers, and joins at its next start', async () => {
-  const cluster = await TieredCluster.start({ brokers: 3 });
+  const cluster = await TieredCluster.start({ brokers: 3, properties: { 'backup.key': BACKUP_KEY } });
   onTestFinished(() => cluster.close());
   await cluster.create('orders', [3, 1, 2]);
   const [first, , third] = cluster.nodes.brokers;
@@ -25,6 +26,6 @@ test('an unregistered broker serves no replica and writes no backup, but still a
   await third!.stop();
   expect(cluster.logger.messages('error')).toEqual([expect.stringContaining('broker 3 was unregistered')]);
   expect(cluster.logger.entries.filter(({ message }) => message.includes('last backup'))).toEqual([]);
-  await third!.start();
+  await third!.restart();
   expect(await brokerIds()).toEqual([1, 2, 3]);
 });

@@ -1,4 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { RivalClaims } from '../../../../../src/broker/membership/rival-claims.ts';
+import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
 import type { Api } from '../../../../../src/common/protocol/api.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
@@ -52,7 +54,8 @@ describe('the APIs between brokers and the controller', () => {
 
   beforeEach(async () => {
     harness = await ControllerHarness.started([1, 2, 3]);
-    services = { nodeId: 1, controller: harness.controller };
+    const rivals = new RivalClaims(harness.clock.clock, { logger: silentLogger, healing: undefined });
+    services = { nodeId: 1, controller: harness.controller, rivals };
     await withReplicas(harness, 't', [[1, 2]], { 'min.insync.replicas': '1' });
   });
 
