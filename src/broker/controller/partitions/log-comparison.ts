@@ -1,4 +1,4 @@
-import { compare64, type LeaderEpoch, type Offset } from '../../../common/base/int64.ts';
+import { compare64, type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
 import type { LogEnd } from '../../../common/protocol/broker-health.ts';
 
 /**
@@ -10,7 +10,18 @@ import type { LogEnd } from '../../../common/protocol/broker-health.ts';
  */
 export function mostCompleteLog<T extends LogEnd>(last: T, others: readonly T[]): T {
   const longer = others.filter(log => log.endOffset > last.endOffset && contains(log, last));
-  return bestLog(longer) ?? last;
+  return bestLog(longer) ?? bestLog(others.filter(log => supersedes(log, last))) ?? last;
+}
+
+/**
+ * Whether `log` has all committed records of `last`, and committed records of a later epoch in place of its end. Then
+ * `last` is not the log that has led: a copy of its machine had the broker's id meanwhile.
+ */
+function supersedes(log: LogEnd, last: LogEnd): boolean {
+  const offset = min64(log.highWatermark, last.endOffset);
+  const [epoch, lastEpoch] = [epochBelow(log, offset), epochBelow(last, offset)];
+  if (epoch === undefined || lastEpoch === undefined || epoch <= lastEpoch) return false;
+  return agrees(log, last, last.highWatermark);
 }
 
 /**

@@ -33,6 +33,21 @@ describe('the most complete log', () => {
     ['is any with records if the last leader has none', [log(0, {}), log(9)], 1],
     ['is not a longer one that parts from it', [log(9, { 0: 0, 1: 5 }), log(20)], 0],
     ['is not one with a later epoch that parts from it', [log(9), log(20, { 0: 0, 1: 5 })], 0],
+    [
+      "is one with committed records of a later epoch in place of the last leader's end, after a copy of it has led",
+      [log(16, { 0: 0 }, { highWatermark: 11 }), log(37, { 0: 0, 4: 11 }, { highWatermark: 35 })],
+      1,
+    ],
+    [
+      'is not such a one if the last leader has committed its end, as after an unclean election',
+      [log(16, { 0: 0 }, { highWatermark: 16 }), log(37, { 0: 0, 4: 11 }, { highWatermark: 35 })],
+      0,
+    ],
+    [
+      'is not one whose committed records an unclean election has replaced',
+      [log(16, { 0: 0, 7: 11 }, { highWatermark: 11 }), log(37, { 0: 0, 4: 11 }, { highWatermark: 35 })],
+      0,
+    ],
     ['is the one with the later epoch of two that continue it', [log(5), log(20), log(9, { 0: 0, 1: 7 })], 2],
     [
       'has the records that another one knows to be committed',
