@@ -24,6 +24,8 @@ export interface ControlledBroker {
   readonly epoch: Int64;
   /** The life of its process that ended last had come up and did not say good-bye. */
   readonly endedUncleanly: boolean;
+  /** A copy of its machine has had its id, so its disk need not have the log with which it has led. */
+  readonly wasReplaced?: boolean;
 }
 
 /** All that the controller has committed, as of one offset of the metadata. */
@@ -45,6 +47,7 @@ export class PartitionChanges {
   private readonly mayElectUncleanly: boolean;
   private partitions = new Map<PartitionKey, ControlledPartition>();
   private readonly brokers = new Map<number, Int64>();
+  private readonly replaced = new Set<number>();
 
   constructor(mayElectUncleanly: boolean) {
     this.mayElectUncleanly = mayElectUncleanly;
@@ -54,7 +57,8 @@ export class PartitionChanges {
   observe({ atMs, partitions, brokers }: ControllerView): Violation[] {
     const findings = new Findings();
     const restarted = new Set<number>();
-    for (const { id, epoch, endedUncleanly } of brokers) {
+    for (const { id, epoch, endedUncleanly, wasReplaced } of brokers) {
+      if (wasReplaced === true) this.replaced.add(id);
       const before = this.brokers.get(id);
       if (before !== undefined && epoch < before)
         findings.add('R10', atMs, `broker ${id} is registered with epoch ${epoch} after ${before}`);
@@ -108,7 +112,8 @@ export class PartitionChanges {
       const isLastResort =
         before.isr.length + after.elr.length === 0 &&
         before.lastKnownElr.some(
-          last => last === leader || this.leaderlessLogs.continues(before, leader, last),
+          last =>
+            last === leader || this.replaced.has(last) || this.leaderlessLogs.continues(before, leader, last),
         );
       const mayLead = before.isr.includes(leader) || before.elr.includes(leader) || isLastResort;
       // A new member may lead at once, when it completes a move.

@@ -147,6 +147,7 @@ export class Probe {
       id,
       epoch,
       endedUncleanly: this.world.node(id).endedUncleanly,
+      wasReplaced: this.copied.has(id),
     }));
     for (const { invariant, atMs, message } of this.changes.observe({
       atMs: this.world.nowMs,
