@@ -1,4 +1,4 @@
-import type { BrokerEpoch, Int64, LeaderEpoch } from '../../common/base/int64.ts';
+import type { BrokerEpoch, Int64, LeaderEpoch, Offset } from '../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../common/base/logger.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
@@ -366,9 +366,10 @@ export class QuorumController implements MetadataPublisher {
     return registered;
   }
 
-  /** When the registered process of a broker was last heard from by this controller. Monotonic clock, ms. */
-  brokerHeardMs(brokerId: number): number | undefined {
-    return this.heartbeats.heardMs(brokerId, this.image().cluster.broker(brokerId)?.epoch ?? -1);
+  /** The end of the metadata log, and how far a broker has read it by its heartbeats to this controller. */
+  progressOf(brokerId: number): { now: Offset; ofHolder: Offset | undefined } {
+    const now = this.writer.active?.nextOffset ?? Number.MAX_SAFE_INTEGER;
+    return { now, ofHolder: this.heartbeats.metadataOffsetOf(brokerId) };
   }
 
   processBrokerHeartbeat(request: BrokerHeartbeatRequest & LogsHeartbeat): Promise<BrokerHeartbeatReply> {

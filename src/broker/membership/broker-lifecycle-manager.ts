@@ -121,6 +121,8 @@ export class BrokerLifecycleManager implements MetadataPublisher {
   private readonly predecessor: PredecessorSession;
   /** When the active controller first refused the registration. Monotonic clock, ms. */
   private refusedSinceMs: number | undefined;
+  /** Whether it was refused for a process with its directory ids that may be running. */
+  private mayBeCopy = false;
   /** Set when the process has lost its registration. `text` says what to do. */
   expulsion: { readonly isReplaced: boolean; readonly text: string } | undefined;
   private warnedMs = Number.NEGATIVE_INFINITY;
@@ -308,8 +310,9 @@ export class BrokerLifecycleManager implements MetadataPublisher {
     const now = this.runtime.clock.monotonicMs();
     this.refusedSinceMs ??= now;
     const refusedMs = now - this.refusedSinceMs;
-    const mayBeCopy =
-      holder !== undefined && isCopyOf(own, holder) && !this.predecessor.hasEnded(holder, own);
+    if (holder !== undefined)
+      this.mayBeCopy ||= isCopyOf(own, holder) && !this.predecessor.hasEnded(holder, own);
+    const mayBeCopy = isDuplicate && this.mayBeCopy;
     const text = refusalText(errorCode, { ...this.options, holder, mayBeCopy });
     if (FATAL_REGISTRATION_ERRORS.has(errorCode) || refusedMs >= registrationTimeoutMs) {
       // A session that has outlasted its timeout has a running process. A service must not restart the copy,

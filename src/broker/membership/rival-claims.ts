@@ -1,10 +1,11 @@
 import { type HealingOutputs, logHealing, type OpenHealing } from '../../common/base/healing.ts';
+import type { Int64 } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { Clock } from '../../common/runtime/runtime.ts';
 
-/** A request of a process that has just ended may still arrive within this time, and shows no life. */
+/** A request of a voter that has just ended may still arrive within this time, and shows no life. */
 export const LATE_REQUEST_MS = 1_000;
-/** A claim ends when its process has not repeated it for this long. */
+/** A claim is no longer reported when its process has not repeated it for this long. */
 const CLAIM_MS = 10_000;
 const CLAIMS_MAX = 100;
 
@@ -20,13 +21,25 @@ export interface Claimant {
   readonly incarnationId: Uuid;
   /** The IP address from which it asks. */
   readonly address: string;
+  /** Whether it has the directory ids of the process that has the id. */
+  readonly isCopy: boolean;
+}
+
+/** Two readings of a scale that only rises, such as time or the offsets of the metadata log. */
+export interface Progress {
+  /** The process that has the id can pass this point only if it is running now. */
+  readonly now: Int64 | number;
+  /** How far that process has come; `undefined` if nothing was heard from it. */
+  readonly ofHolder: Int64 | number | undefined;
 }
 
 export interface Claim extends Claimant {
   /** When the process has first and last asked. Monotonic clock, ms. */
   readonly firstMs: number;
   lastMs: number;
-  /** Whether another process has acted under the id since. */
+  /** {@link Progress.now} when it first asked. */
+  readonly mark: Progress['now'];
+  /** Whether the process that has the id has passed the mark. */
   isRival: boolean;
 }
 
@@ -46,18 +59,25 @@ export class RivalClaims {
     outputs.healing?.addSource(() => this.open());
   }
 
-  /** `holderHeardMs`: when this controller has last heard from the process that has the id. Monotonic clock, ms. */
-  note(claimant: Claimant, holderHeardMs: number | undefined): Readonly<Claim> {
+  /**
+   * Whether the process is a copy that has asked beside its running original. It must not get the id when the original
+   * pauses or restarts: its logs are older, and the address of the node does not lead to it.
+   */
+  isKnownCopy(incarnationId: Uuid): boolean {
+    const claim = this.claims.get(incarnationId);
+    return claim?.isRival === true && claim.isCopy;
+  }
+
+  note(claimant: Claimant, { now: mark, ofHolder }: Progress): Readonly<Claim> {
     const { claims } = this;
     const nowMs = this.clock.monotonicMs();
-    const known = claims.get(claimant.incarnationId);
-    const isGoingOn = known !== undefined && nowMs - known.lastMs < CLAIM_MS;
-    const claim = isGoingOn ? known : { ...claimant, firstMs: nowMs, lastMs: nowMs, isRival: false };
+    const first = { ...claimant, firstMs: nowMs, lastMs: nowMs, mark, isRival: false };
+    const claim = claims.get(claimant.incarnationId) ?? first;
     claim.lastMs = nowMs;
     claims.delete(claim.incarnationId);
     if (claims.size >= CLAIMS_MAX) claims.delete(claims.keys().next().value!);
     claims.set(claim.incarnationId, claim);
-    if (!claim.isRival && holderHeardMs !== undefined && holderHeardMs > claim.firstMs + LATE_REQUEST_MS) {
+    if (!claim.isRival && ofHolder !== undefined && ofHolder > claim.mark) {
       claim.isRival = true;
       const { act, subject, message, evidence } = healingOf(claim);
       logHealing(this.outputs, act, subject, message, evidence);

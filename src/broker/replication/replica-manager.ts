@@ -207,6 +207,7 @@ export class ReplicaManager {
     this.fetchers = new ReplicaFetcherManager(runtime, logger.child('fetcher'), {
       brokerId,
       brokerEpoch,
+      incarnationId: options.incarnationId,
       config,
       leaderEndPoint: options.leaderEndPoint,
       throttle: new FollowerThrottle(brokerId, () => metadata().configs, {

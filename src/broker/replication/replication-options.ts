@@ -20,6 +20,7 @@ export interface ReplicaManagerOptions {
   readonly config: () => KafkaConfig;
   /** This broker's epoch, assigned by the controller; -1 before registration. */
   readonly brokerEpoch: () => BrokerEpoch;
+  readonly incarnationId?: Uuid | undefined;
   /**
    * Creates an end point to a leader, with its own connection because fetches long-poll. Each fetcher calls this once
    * and closes the end point.

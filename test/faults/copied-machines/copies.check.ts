@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
+import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
@@ -46,6 +47,8 @@ const launchOf = async (): Promise<BrokerLaunch> =>
 const logOf = ({ logFile }: BrokerProcess): string => readFileSync(logFile, 'utf8');
 const brokers = (launch: BrokerLaunch): NodeOptions[] =>
   [1, 2, 3].map(id => ({ id, roles: ['broker'], launch }));
+const controllers = (launch: BrokerLaunch): NodeOptions[] =>
+  [11, 12, 13].map(id => ({ id, roles: ['controller'], launch }));
 
 /** A cluster with a topic whose partition `n` is led by broker `n + 1`. */
 class Site {
@@ -197,6 +200,20 @@ describe('the copy of a broker', () => {
     });
   });
 
+  test('stays refused once it is reported, also when its original is down', async () => {
+    const launch = await launchOf();
+    const site = await Site.start({ nodes: [{ id: 11, roles: ['controller'], launch }, ...brokers(launch)] });
+    const original = site.cluster.node(3).process;
+    const copy = await site.snapshot(site.cluster.node(3));
+    await copy.start();
+    await site.untilReported(3);
+    await original.stop();
+    await site.write();
+    await expectRefusal(copy, original);
+    await original.start();
+    await site.expectWhole();
+  });
+
   test('gets the id of a paused original, which then leads nothing until it is restarted', async () => {
     const launch = await launchOf();
     const metricsPort = await freePort();
@@ -311,6 +328,47 @@ test('a voter that has rebooted with a new address counts again, while another v
   await site.expectWhole();
 });
 
+test('a voter that has rebooted where its address does not lead says what to do', async () => {
+  const launch = await launchOf();
+  const site = await Site.start({ nodes: [...controllers(launch), ...brokers(launch)] });
+  const { cluster } = site;
+  const leaderId = await activeController(cluster);
+  const moved = cluster.node(leaderId === 11 ? 12 : 11);
+  const unreachable = await site.snapshot(moved);
+  await moved.process.kill();
+  await unreachable.start();
+  await until('it warns', () => logOf(unreachable).includes('does not count as a voter until'), PATIENCE);
+  expect(logOf(unreachable)).toContain('Make sure that its address leads to this machine');
+  expect(logOf(unreachable)).not.toContain('is confirmed');
+});
+
+test('a leader does not count the fetches of a copy of the only controller', async () => {
+  const launch = await launchOf();
+  const nodes = brokers(launch).map(node => (node.id === 1 ? combinedNodes(launch)[0]! : node));
+  const site = await Site.start({ nodes });
+  const { cluster } = site;
+  const original = cluster.node(1);
+  const leader = await WireClient.open(cluster.node(2).process);
+  onTestFinished(() => leader.close());
+  const { topicId } = (await cluster.metadata([TOPIC])).topics[0]!;
+  const fetchAs = async (replicaEpoch: number) => {
+    const { responses } = await leader.send(FETCH, 17, {
+      replicaState: { replicaId: original.id, replicaEpoch },
+      incarnationId: 'YW5vdGhlci1wcm9jZXNzIQ',
+      maxWaitMs: 0,
+      minBytes: 0,
+      topics: [{ topicId, partitions: [{ partition: 1, fetchOffset: 0, partitionMaxBytes: 1 }] }],
+    });
+    return responses[0]!.partitions[0]!.errorCode;
+  };
+  // The copy can register its broker with any epoch, also with that of the original.
+  const { highWatermark } = await describeQuorum(cluster, 'a leader', ({ leaderId }) => leaderId >= 0);
+  const codes = new Set<number>();
+  for (let epoch = 0; epoch <= highWatermark; epoch++) codes.add(await fetchAs(epoch));
+  expect([...codes]).toEqual([Errors.NOT_LEADER_OR_FOLLOWER]);
+  await site.expectWhole();
+});
+
 describe('under a controller of Apache Kafka', () => {
   test('a copy is refused, and a killed broker starts without waiting for its session', async () => {
     const controller: NodeOptions = { id: 11, roles: ['controller'], launch: await apacheKafka('4.4.0') };
@@ -332,10 +390,8 @@ describe('under a controller of Apache Kafka', () => {
   test('a voter counts again after a reboot', async () => {
     const kafka = await apacheKafka('4.4.0');
     const launch = await launchOf();
-    const controllers = [11, 12, 13].map(
-      (id): NodeOptions => ({ id, roles: ['controller'], launch: id === 13 ? launch : kafka }),
-    );
-    const { cluster } = await Site.start({ nodes: [...controllers, ...brokers(launch)] });
+    const voters = controllers(kafka).map(node => (node.id === 13 ? { ...node, launch } : node));
+    const { cluster } = await Site.start({ nodes: [...voters, ...brokers(launch)] });
     const voter = cluster.node(13).process;
     await voter.stop();
     await describeQuorum(cluster, 'Apache Kafka leads', ({ leaderId }) => leaderId === 11 || leaderId === 12);

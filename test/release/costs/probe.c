@@ -123,7 +123,10 @@ long syscall(long number, ...) {
 #define TRANSFER(name, counter, parameters, ...) \
   ssize_t name parameters { \
     ssize_t bytes = REAL(name)(__VA_ARGS__); \
-    if (bytes >= 0 && is_data_file(file)) page->file_operations++, page->counter += bytes; \
+    if (bytes >= 0 && is_data_file(file)) { \
+      page->file_operations++; \
+      page->counter += bytes; \
+    } \
     return bytes; \
   }
 
@@ -141,6 +144,7 @@ TRANSFER(sendfile, bytes_read, (int socket, int file, off_t *at, size_t size), s
 /* Fsyncs. */
 
 static void wake(int signal) {
+  (void)signal;
   int error = errno;
   syscall(SYS_futex, &page->fsync_round, FUTEX_WAKE, INT_MAX);
   errno = error;
@@ -174,6 +178,7 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
 }
 
 int gettimeofday(struct timeval *restrict time, void *restrict zone) {
+  (void)zone;
   struct timespec now;
   clock_gettime(CLOCK_REALTIME, &now);
   *time = (struct timeval){now.tv_sec, now.tv_nsec / 1000};

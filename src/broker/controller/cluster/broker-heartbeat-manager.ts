@@ -4,8 +4,8 @@ interface BrokerHeartbeat {
   readonly epoch: BrokerEpoch;
   /** On the monotonic clock, ms. */
   lastContactMs: number;
-  /** When this controller has last heard from the broker. `undefined` for a session that was started from the image. */
-  heardMs: number | undefined;
+  /** Whether this controller has heard from the broker. False for a session that was started from the image. */
+  heard: boolean;
   /** The broker's process appears to have exited, which ends its session. */
   crashed: boolean;
   /** How far the broker has read the metadata log; -1 if it has not said. */
@@ -33,7 +33,7 @@ export class BrokerHeartbeatManager {
   /** Records contact with the broker in this broker epoch. */
   touch(brokerId: number, epoch: BrokerEpoch, nowMs: number, metadataOffset: Offset = -1): void {
     const heartbeat = this.sessionOf(brokerId, epoch, nowMs);
-    heartbeat.heardMs = nowMs;
+    heartbeat.heard = true;
     heartbeat.crashed = false;
     heartbeat.lastContactMs = nowMs;
     heartbeat.metadataOffset = max64(heartbeat.metadataOffset, metadataOffset);
@@ -49,10 +49,14 @@ export class BrokerHeartbeatManager {
     for (const heartbeat of this.heartbeats.values()) heartbeat.lastContactMs += pauseMs;
   }
 
-  /** When this controller has last heard from the broker in this broker epoch; `undefined` if it has not. */
-  heardMs(brokerId: number, epoch: BrokerEpoch): number | undefined {
+  /** Whether this controller has heard from the broker in this broker epoch. */
+  wasHeard(brokerId: number, epoch: BrokerEpoch): boolean {
     const heartbeat = this.heartbeats.get(brokerId);
-    return heartbeat?.epoch === epoch ? heartbeat.heardMs : undefined;
+    return heartbeat?.epoch === epoch && heartbeat.heard;
+  }
+
+  metadataOffsetOf(brokerId: number): Offset | undefined {
+    return this.heartbeats.get(brokerId)?.metadataOffset;
   }
 
   remove(brokerId: number): void {
@@ -121,7 +125,7 @@ export class BrokerHeartbeatManager {
       heartbeat = {
         epoch,
         lastContactMs: nowMs,
-        heardMs: undefined,
+        heard: false,
         crashed: false,
         metadataOffset: -1,
         controlledShutdownOffset: undefined,

@@ -173,7 +173,7 @@ export class ClusterControlManager {
     // The quorum has elected this process as the node with that id. If the registered broker has sent nothing since, it
     // was an earlier process of the node, and a restart need not wait until its session ends.
     const isOwnProcess = incarnationId === this.options.incarnationId;
-    if (isOwnProcess && this.heartbeats.heardMs(existing.id, existing.epoch) === undefined) return;
+    if (isOwnProcess && !this.heartbeats.wasHeard(existing.id, existing.epoch)) return;
     if (!this.heartbeats.hasValidSession(existing.id, existing.epoch, nowMs)) return;
     const text = `broker ${existing.id} is registered by another process, whose session has not ended`;
     throw new KafkaError(Errors.DUPLICATE_BROKER_REGISTRATION, text);

@@ -1,5 +1,6 @@
 import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -18,6 +19,7 @@ import type { HealingRecorder } from '../../../common/base/healing.ts';
 export interface ReplicaFetcherManagerOptions {
   readonly brokerId: number;
   readonly brokerEpoch: () => BrokerEpoch;
+  readonly incarnationId?: Uuid | undefined;
   readonly config: () => KafkaConfig;
   readonly leaderEndPoint: (leaderId: number, fetcherId: number) => LeaderEndPoint;
   /** Shared by all fetchers. */

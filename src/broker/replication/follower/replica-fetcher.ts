@@ -2,7 +2,7 @@ import { Backoff } from '../../../common/base/backoff.ts';
 import type { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import { type BrokerEpoch, min64 } from '../../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
-import { ZERO_UUID } from '../../../common/base/uuid.ts';
+import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import { type ReadSteps, runInTurns } from '../../log/segment/read-steps.ts';
@@ -24,6 +24,7 @@ import { SpaceRecovery } from './space-recovery.ts';
 export interface ReplicaFetcherOptions {
   readonly brokerId: number;
   readonly brokerEpoch: () => BrokerEpoch;
+  readonly incarnationId?: Uuid | undefined;
   readonly config: () => KafkaConfig;
   readonly resyncs: ReplicaResyncs;
   readonly throttle: FollowerThrottle;
@@ -309,11 +310,12 @@ export class ReplicaFetcher {
       if (version < FIRST_VERSION_OF_DIVERGENCE) {
         throw new KafkaError(Errors.UNSUPPORTED_VERSION, `broker ${this.endPoint.brokerId} is too old`);
       }
-      const { brokerId, brokerEpoch } = this.options;
+      const { brokerId, brokerEpoch, incarnationId } = this.options;
       const hasState = version >= FIRST_VERSION_OF_REPLICA_STATE;
       return {
         replicaId: hasState ? undefined : brokerId,
         replicaState: hasState ? { replicaId: brokerId, replicaEpoch: brokerEpoch() } : undefined,
+        incarnationId,
         maxWaitMs,
         minBytes: config.int('replica.fetch.min.bytes'),
         maxBytes: config.int('replica.fetch.response.max.bytes'),

@@ -1,5 +1,7 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
+import type { BrokerEpoch } from '../../../common/base/int64.ts';
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import { codecOf } from '../../../common/protocol/codec.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import {
@@ -215,6 +217,16 @@ function isFromBroker(context: RequestContext, request: FetchRequest): boolean {
   return request.isRepair || followerIdOf(context, request) !== CONSUMER;
 }
 
+/**
+ * The broker epoch of a follower. The copy of a sole controller can give its broker the same epoch as the original has,
+ * so another process with the registered epoch counts as an earlier one (R10).
+ */
+function brokerEpochOf({ replicaState, incarnationId }: FetchRequest, broker: BrokerServices): BrokerEpoch {
+  const { replicaId, replicaEpoch } = replicaState;
+  const registered = incarnationId === ZERO_UUID ? undefined : broker.metadata().cluster.broker(replicaId);
+  return registered?.epoch === replicaEpoch && registered.incarnationId !== incarnationId ? 0 : replicaEpoch;
+}
+
 function paramsOf(
   context: RequestContext,
   request: FetchRequest,
@@ -236,8 +248,7 @@ function paramsOf(
     connectionId: context.connectionId,
     sendsFiles: context.sendsFiles === true && !hasOldFormat(context.apiVersion),
     ignoresHighWatermark: replicaId !== CONSUMER && !broker.replicaManager.selectsByRack,
-    replicaEpoch:
-      context.apiVersion >= FIRST_VERSION_OF_REPLICA_STATE ? request.replicaState.replicaEpoch : -1,
+    replicaEpoch: context.apiVersion >= FIRST_VERSION_OF_REPLICA_STATE ? brokerEpochOf(request, broker) : -1,
     clientRack: canMove ? request.rackId : undefined,
     maxWaitMs: request.maxWaitMs,
     minBytes: Math.min(request.minBytes, maxBytes),

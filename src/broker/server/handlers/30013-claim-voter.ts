@@ -8,14 +8,14 @@ export const claimVoter = defineControllerHandler({
   authorize: ['ClusterAction Cluster'],
   handle({ clientAddress }, { clusterId, voterId, incarnationId }, { members, rivals, runtime, config }) {
     members.checkCluster(clusterId);
-    const claimant = { nodeId: voterId, incarnationId, address: clientAddress };
-    const { isRival, firstMs } = rivals.note(claimant, members.heardMs(voterId));
+    const nowMs = runtime.clock.monotonicMs();
+    const fetchTimeoutMs = config.int('controller.quorum.fetch.timeout.ms');
+    // The claimant keeps its own broker back, and is not a known copy once a request has reached it.
+    const claimant = { nodeId: voterId, incarnationId, address: clientAddress, isCopy: false };
+    const progress = { now: nowMs + LATE_REQUEST_MS, ofHolder: members.heardMs(voterId) };
+    const { isRival, firstMs } = rivals.note(claimant, progress);
     // Followers exchange nothing with each other, so a follower of another leader would not notice the voter.
-    const watchedSinceMs = Math.max(firstMs + LATE_REQUEST_MS, members.followedMs);
-    const watchedMs = runtime.clock.monotonicMs() - watchedSinceMs;
-    return {
-      isTaken: isRival,
-      isFree: !isRival && watchedMs >= config.int('controller.quorum.fetch.timeout.ms'),
-    };
+    const watchedMs = nowMs - Math.max(firstMs + LATE_REQUEST_MS, members.followedMs);
+    return { isTaken: isRival, isFree: !isRival && watchedMs >= fetchTimeoutMs };
   },
 });

@@ -1,6 +1,7 @@
-import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 import { BrokerRegistrationResponse } from '../../../common/protocol/messages/62-broker-registration.ts';
 import { RegistrationWithLogs } from '../../../common/protocol/moved-replicas.ts';
+import { isCopyOf } from '../../membership/registration-texts.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /**
@@ -14,12 +15,19 @@ export const brokerRegistration = defineControllerHandler({
   async handle({ clientAddress: address }, request, { controller, rivals }) {
     const { brokerId: nodeId, incarnationId } = request;
     try {
+      if (rivals.isKnownCopy(incarnationId))
+        throw new KafkaError(
+          Errors.DUPLICATE_BROKER_REGISTRATION,
+          `a copy of broker ${nodeId} stays refused`,
+        );
       const brokerEpoch = await controller.registerBroker(request);
       rivals.end(incarnationId);
       return { brokerEpoch };
     } catch (error) {
-      if (errorCodeOf(error) === Errors.DUPLICATE_BROKER_REGISTRATION)
-        rivals.note({ nodeId, incarnationId, address }, controller.brokerHeardMs(nodeId));
+      if (errorCodeOf(error) !== Errors.DUPLICATE_BROKER_REGISTRATION) throw error;
+      const holder = controller.image().cluster.broker(nodeId);
+      const isCopy = holder !== undefined && isCopyOf(request, holder);
+      rivals.note({ nodeId, incarnationId, address, isCopy }, controller.progressOf(nodeId));
       throw error;
     }
   },

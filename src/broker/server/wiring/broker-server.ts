@@ -385,6 +385,7 @@ export class BrokerServer {
     const replicaManager = new ReplicaManager(runtime, logger, logManager, {
       ...context,
       brokerId: nodeId,
+      incarnationId: context.identity.incarnationId,
       mayShareProducerIds: () => {
         const { producerIds, configs } = context.metadata();
         return producerIds.hasJumped || mirrorsOf(configs).size > 0;

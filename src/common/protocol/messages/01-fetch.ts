@@ -21,6 +21,8 @@ export const FetchRequest = message(
     ignoresDelay: f('bool', '12+', { tag: 30_000, tagged: '12+', ignorable: true }),
     /** Odradek's own field: the request is a ReadReplica of an earlier release. See `read-replica-as-fetch.ts`. */
     isRepair: f('bool', '12+', { tag: 30_001, tagged: '12+', ignorable: true }),
+    /** Odradek's own field: the incarnation id of the follower's process. */
+    incarnationId: f('uuid', '15+', { tag: 30_003, tagged: '15+', ignorable: true }),
     // Tag 30_002 is reserved. Earlier releases send it before they delete a removed replica. If it is ignored, they
     // compare the replicas by fetching, as they do with Apache Kafka.
     maxWaitMs: f('int32', '0+'),

@@ -29,6 +29,7 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
   'DescribeLogDirsResponse.results.topics.partitions.holds': 30_000,
   'DescribeLogDirsResponse.unusedDirectories': 30_010,
   'FetchRequest.ignoresDelay': 30_000,
+  'FetchRequest.incarnationId': 30_003,
   'FetchRequest.isRepair': 30_001,
   'FetchResponse.responses.partitions.removals': 30_000,
   'ListOffsetsRequest.ignoresDelay': 30_000,
