@@ -301,7 +301,7 @@ export class BrokerLifecycleManager implements MetadataPublisher {
     const own = registration();
     const isDuplicate = errorCode === Errors.DUPLICATE_BROKER_REGISTRATION;
     const holder = isDuplicate ? this.image.cluster.broker(brokerId) : undefined;
-    const ended = holder && this.predecessor.end(holder, own, this.image.highestOffset);
+    const ended = holder && this.predecessor.end(holder, own);
     if (ended !== undefined) {
       const again = (): void => this.register();
       ended.then(again, again);

@@ -1,4 +1,4 @@
-import type { BrokerEpoch, Offset } from '../../common/base/int64.ts';
+import type { BrokerEpoch } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import type { BrokerRegistration } from '../metadata/image/broker-registration.ts';
 import { Errors } from '../../common/protocol/errors.ts';
@@ -50,30 +50,27 @@ export class PredecessorSession {
    * when the controller has answered or a request has failed. Returns `undefined` if no step is left, or if `holder`
    * may be a running process.
    */
-  end(
-    holder: BrokerRegistration,
-    own: BrokerRegistrationRequest,
-    currentMetadataOffset: Offset,
-  ): Promise<unknown> | undefined {
+  end(holder: BrokerRegistration, own: BrokerRegistrationRequest): Promise<unknown> | undefined {
     const brokerEpoch = holder.epoch;
     if (brokerEpoch === this.unregisteredEpoch || !this.hasEnded(holder, own)) return undefined;
     const hasStoppedCleanly = own.previousBrokerEpoch === brokerEpoch;
     if (brokerEpoch === this.fencedEpoch) {
       if (hasStoppedCleanly) return undefined;
       this.unregisteredEpoch = brokerEpoch;
-      return this.unregister(holder, currentMetadataOffset);
+      return this.unregister(holder);
     }
     this.fencedEpoch = brokerEpoch;
     const ending = hasStoppedCleanly ? 'stopped cleanly' : 'left no record of a clean stop';
     this.logger.info(`ending the session of the previous process, which ${ending}`, { brokerEpoch });
-    return this.fence(holder, currentMetadataOffset);
+    return this.fence(holder);
   }
 
-  private fence({ id: brokerId, epoch: brokerEpoch }: BrokerRegistration, currentMetadataOffset: Offset) {
+  private fence({ id: brokerId, epoch: brokerEpoch }: BrokerRegistration) {
     const request = {
       brokerId,
       brokerEpoch,
-      currentMetadataOffset,
+      // A later offset would show the controller that the process is running: see `RivalClaims`.
+      currentMetadataOffset: brokerEpoch,
       wantFence: true,
       wantShutDown: false,
       offlineLogDirs: [],
@@ -86,8 +83,8 @@ export class PredecessorSession {
    * UnregisterBroker names no broker epoch, and the local metadata may be old. So another heartbeat first shows that
    * `holder` is still the registered process, and renews its session, which keeps other processes out meanwhile.
    */
-  private async unregister(holder: BrokerRegistration, currentMetadataOffset: Offset): Promise<void> {
-    const { errorCode } = await this.fence(holder, currentMetadataOffset);
+  private async unregister(holder: BrokerRegistration): Promise<void> {
+    const { errorCode } = await this.fence(holder);
     if (errorCode !== Errors.NONE) return;
     await this.channel.send(UNREGISTER_BROKER, { brokerId: holder.id }, { timeoutMs: this.timeoutMs / 3 });
   }

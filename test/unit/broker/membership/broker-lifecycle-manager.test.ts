@@ -216,6 +216,7 @@ describe('BrokerLifecycleManager', () => {
     await settle();
     expect(heartbeats).toHaveLength(1);
     expect(heartbeats[0]!.request).toMatchObject({ brokerId: 1, brokerEpoch: 1, wantFence: true });
+    expect(heartbeats[0]!.request).toMatchObject({ currentMetadataOffset: 1 });
     heartbeats[0]!.reply(false);
     await settle();
     expect(registrations).toHaveLength(2);
