@@ -179,7 +179,8 @@ describe('records that are acknowledged with acks=1', { timeout: 120_000 }, () =
     const trial = await Trial.start(brokersAndController(3), [1, 2, 3]);
     const { world } = trial;
     const node = world.node(1);
-    world.network.link(world.node(4).host, node.host).extraDelayMs = 8_000;
+    // Each message gets a random part of this delay.
+    world.network.link(world.node(4).host, node.host).extraDelayMs = 3_600_000;
     await trial.pause(node, 7_000);
     await trial.run(6_000);
     expect([trial.state.leader === 1, trial.on(node)!.isLeader]).toEqual([false, true]);
