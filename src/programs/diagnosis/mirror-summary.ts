@@ -55,15 +55,15 @@ export function leftOutNotes({ topics, leftOutGroups }: MirrorStatus): MirrorNot
     const since =
       checkpointMs < 0 ? 'all checkpoints' : `the checkpoints after ${formatTime(Number(checkpointMs))}`;
     const text =
-      `partition ${someOf(leftOut.map(String))} was left out of ${since}. Groups may be behind in it. ` +
-      'After a forced promotion, a group may skip input whose output to this partition is missing or aborted';
+      `partition ${someOf(leftOut.map(String))} was skipped by ${since}. Its committed offsets may be outdated. ` +
+      'After a forced promotion, an application may skip input whose output to this partition is missing or aborted';
     return [{ level: 'warning', topic, group: '', text }];
   });
   const ofGroups = leftOutGroups.map(group => {
     const text =
       group === OTHER_GROUPS
-        ? 'the last checkpoint may have left out groups that are not named here. They have older offsets, or none'
-        : 'the last checkpoint has left it out, so it has older offsets, or none';
+        ? 'the last checkpoint may have skipped groups that are not listed here. They have older offsets, or none'
+        : 'the last checkpoint has skipped this group, so it has older offsets, or none';
     return { level: 'warning', topic: '', group, text };
   });
   return [...ofTopics, ...ofGroups];
@@ -105,7 +105,7 @@ function notesOf(mirror: string, topic: string, partitions: readonly CopyProgres
   const reasonOf = ({ reason, isUnverified }: CopyProgress): string =>
     reason ||
     (isUnverified
-      ? 'unverified: the source has compacted the last copied batch away, so it was not compared'
+      ? 'unverified: compaction at the source has removed the last copied batch, so the two could not be compared'
       : '');
   const notes = [...groupBy(partitions, reasonOf)].flatMap(([reason, own]) => {
     if (reason === '') return [];
@@ -118,7 +118,7 @@ function notesOf(mirror: string, topic: string, partitions: readonly CopyProgres
   });
   if (!notes.some(({ level }) => level === 'problem')) return notes;
   const text =
-    `the copy is kept. 'odradek mirror recopy ${mirror} --topic ${topic}' discards it and copies what the source has now; ` +
-    `'odradek mirror promote ${mirror} --topic ${topic} --force' makes it an ordinary topic`;
+    `the copy is kept. 'odradek mirror recopy ${mirror} --topic ${topic}' deletes it, and copies the topic again. ` +
+    `'odradek mirror promote ${mirror} --topic ${topic} --force' keeps it, and makes it writable`;
   return [...notes, { level: 'info', topic, group: '', text }];
 }

@@ -115,13 +115,13 @@ test('a shop moves from a secured Apache Kafka 4.4, with its ACLs', { timeout: 9
   const lacks = await to.site.run('mirror check old --acls --topic orders --topic totals --group billing');
   expect(lacks.exitCode).toBe(1);
   expect(lacks.stdout.split('\n').filter(line => line.startsWith('problem'))).toEqual([
-    'problem: topic totals: the login needs Read and DescribeConfigs on this topic',
-    'problem: topic orders: the login needs Read on this topic',
-    'problem: topic orders: the login needs DescribeConfigs on this topic',
-    'problem: group billing: the login needs Describe on this group. Its offsets are not copied',
-    'problem: ACLs cannot be copied: the login needs Describe on the cluster',
+    "problem: topic totals: the mirror's user needs Read and DescribeConfigs on this topic",
+    "problem: topic orders: the mirror's user needs Read on this topic",
+    "problem: topic orders: the mirror's user needs DescribeConfigs on this topic",
+    "problem: group billing: the mirror's user needs Describe on this group. Its offsets are not copied",
+    "problem: ACLs cannot be copied: the mirror's user needs Describe on the cluster",
   ]);
-  expect((await to.site.run('mirror check old')).stdout).toContain('topic *: hidden from the login');
+  expect((await to.site.run('mirror check old')).stdout).toContain("topic *: hidden from the mirror's user");
   await from.site.follow(`${STEPS.allow}\n${STEPS.allowCluster}`, {
     OLD: from.site.bootstrap,
     TOPIC: '*',

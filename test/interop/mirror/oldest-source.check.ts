@@ -83,7 +83,7 @@ test('Apache Kafka 2.1 is copied with all its formats and codecs, its transactio
   const refusal = async () => (await target.run('mirror promote old --timeout 0')).stdout;
   await expect.poll(refusal, PATIENCE).toContain('a transaction is open at the source from offset 6 on');
   await open.commit();
-  await expect.poll(refusal, PATIENCE).toContain('group billing: it still has members at the source');
+  await expect.poll(refusal, PATIENCE).toContain('group billing: the group still has members at the source');
   await member.disconnect();
 
   await target.must('mirror promote old');

@@ -114,7 +114,7 @@ test('an untidy Apache Kafka 3.9 moves, one application at a time', { timeout: 9
   // Step 1. The advised rights shut nobody out.
   placeSourceFile(target, from, 'mirror-secret');
   const lacks = (await target.run('mirror check old --acls')).stdout;
-  expect(lacks).toMatch(/topic shop-\*.*: hidden from the login/);
+  expect(lacks).toMatch(/topic shop-\*.*: hidden from the mirror's user/);
   expect(lacks).toContain('group shop');
   await source.follow(STEPS.allow, { ...variables, TOPIC: 'shop-orders', GROUP: 'shop' });
   await expect.poll(() => target.follow(STEPS.check, variables), PATIENCE).not.toContain('group shop');
@@ -122,7 +122,11 @@ test('an untidy Apache Kafka 3.9 moves, one application at a time', { timeout: 9
 
   // Step 2.
   const created = await target.follow(STEPS.copy, variables);
-  for (const named of ['_confluent-metrics: internal', 'shop-secret', 'message.timestamp.difference.max.ms'])
+  for (const named of [
+    '_confluent-metrics: not copied',
+    'shop-secret',
+    'message.timestamp.difference.max.ms',
+  ])
     expect(created).toContain(named);
   const registry = await TestRegistry.start(target.bootstrap);
   onTestFinished(() => registry.close());

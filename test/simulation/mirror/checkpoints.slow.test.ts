@@ -178,7 +178,7 @@ test('the loss of the whole source leaves the last complete checkpoint as it is'
   west.source.onFetch = () => WITHHELD;
   await east.write(['output'], { topic: OTHER });
   await east.commit('billing', 2);
-  await west.untilNoted('holds up the offsets of groups');
+  await west.untilNoted('delays the copying of group offsets');
   east.world.kill(east.leaderOf());
   await east.stage.pass(60_000);
   expect(leftOutNotes(await west.promote('forced'))).toEqual([]);

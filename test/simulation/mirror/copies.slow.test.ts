@@ -78,7 +78,9 @@ describe('the copied offset of a group', () => {
     await east.commit('billing', 2, 1);
     west.source.onFetch = () => WITHHELD;
     await west.alter('resume');
-    await west.untilNoted('partition 1 holds up the offsets of groups: it is copied up to offset 0 of 2');
+    await west.untilNoted(
+      'partition 1 delays the copying of group offsets: it is copied up to offset 0 of 2',
+    );
     expect(await west.offsetsOf('billing')).toEqual([]);
     west.source.onFetch = undefined;
     await west.checkpoint();
@@ -233,7 +235,7 @@ describe('a source that encodes its batches anew for each fetch', () => {
 
   test('stops a copy that ends inside each of its batches, until that is recopied', async () => {
     const { east, west } = await regrouped(true);
-    const stop = /^stopped: .* other batches, .* at offset 2. Run 'odradek mirror recopy'/;
+    const stop = /^stopped: .* different batches, .* at offset 2. Run 'odradek mirror recopy'/;
     await west.untilCopyIs(stop);
     for (let look = 0; look < 100; look++, await west.stage.pass(30))
       expect((await west.status()).partitions[0]).toMatchObject({ state: 'stopped', endOffset: 2 });
@@ -296,7 +298,7 @@ describe('a forced promotion', () => {
     const committedMs = east.stage.wallMs;
     await east.commitTransaction(producer);
     await east.commit('billing', 1);
-    await west.untilNoted('partition 1 holds up the offsets of groups');
+    await west.untilNoted('partition 1 delays the copying of group offsets');
     const [report] = (await west.promote('forced')).topics;
     expect(report!.ends).toMatchObject([
       { endOffset: 3, stableOffset: 3 },
@@ -330,12 +332,12 @@ describe('a forced promotion', () => {
     await west.mirror();
     await west.promote('forced');
     await east.restart(east.leaderOf(), () =>
-      west.untilNoted('not known whether the source has further records'),
+      west.untilNoted('not known whether the source has more records'),
     );
     await west.until(({ notes }) => notes.length === 0);
     west.source.onListOffsets = () => ({ offset: -1 });
     await east.write(['forgotten']);
-    await west.untilNoted('the source does not tell its end');
+    await west.untilNoted('the source does not return its end offset');
     west.source.onListOffsets = undefined;
     const { notes } = await west.untilNoted('the source has 1 offsets beyond the promoted copy');
     expect(notes).toMatchObject([{ level: 'problem', topic: TOPIC }]);
@@ -352,7 +354,7 @@ describe('a forced promotion', () => {
       );
       expect(result).toMatchObject({
         outcome: 'unfinished',
-        obstacles: [{ topic: TOPIC, text: 'partition 0: no leader in this cluster answers for it' }],
+        obstacles: [{ topic: TOPIC, text: 'partition 0: its leader in this cluster is unavailable' }],
       });
     });
     await west.until(({ state }) => state === 'promoted');

@@ -134,7 +134,7 @@ describe('a compacted source', () => {
     await east.commitTransaction(producer);
     await east.write(['b']);
     await west.untilNoted(
-      'partition 0 holds up the offsets of groups: a transaction is open from offset 0 on',
+      'partition 0 delays the copying of group offsets: a transaction is open from offset 0 on',
     );
     expect((await west.promote('forced')).topics[0]!.ends).toMatchObject([{ stableOffset: 0 }]);
     expect(await west.values()).toEqual(['b']);
@@ -146,7 +146,9 @@ describe('a compacted source', () => {
     await west.mirror();
     west.source.onFetch = ({ records }) => without(records, batch => batch.baseOffset === 1);
     await east.write(['removed']);
-    await west.untilNoted('partition 0 holds up the offsets of groups: it is copied up to offset 1 of 2');
+    await west.untilNoted(
+      'partition 0 delays the copying of group offsets: it is copied up to offset 1 of 2',
+    );
     await west.untilCopyIs(/^stopped: the source returns no records from offset 1 to its end, 2/);
     await west.checkpoint();
     await east.write(['b']);
@@ -223,8 +225,8 @@ describe('the answers of a source', () => {
     west.source.onFetch = () => ({ highWatermark: -1, logStartOffset: -1 });
     await east.write(['c']);
     await east.commit('billing', 3);
-    await west.untilCopyIs(/^waiting: the source does not tell its offsets/);
-    await west.untilNoted('partition 0 holds up the offsets of groups');
+    await west.untilCopyIs(/^waiting: the source does not return its offsets/);
+    await west.untilNoted('partition 0 delays the copying of group offsets');
     expect(await west.values()).toEqual(['a', 'b']);
     expect(await west.offsetsOf('billing')).toEqual([]);
     west.source.onListOffsets = undefined;
@@ -294,10 +296,10 @@ describe('with ACLs', () => {
     await east.commit('billing', 2);
     await east.stage.pass(20_000);
     const { partitions, checkpointMs } = await west.untilNoted(
-      'checkpoints go on without partition 0: the login needs Read',
+      "checkpoints skip partition 0: the mirror's user needs Read",
     );
     expect(partitions).toMatchObject([
-      { state: 'waiting', reason: 'the login needs Read on this topic', endOffset: 1 },
+      { state: 'waiting', reason: "the mirror's user needs Read on this topic", endOffset: 1 },
     ]);
     expect(checkpointMs).toBeLessThan(east.stage.wallMs - 19_000);
     await east.must(() => deleteAcls(east.client, [denied]));

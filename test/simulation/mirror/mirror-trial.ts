@@ -254,7 +254,7 @@ export class TrialSite {
     }
   }
 
-  /** Waits until the first partition's state and reason match, as in `waiting: it connects`. */
+  /** Waits until the first partition's state and reason match, as in `waiting: connecting`. */
   async untilCopyIs(pattern: RegExp): Promise<CopyProgress> {
     const { partitions } = await this.until(({ partitions: [first] }) =>
       pattern.test(`${first?.state}: ${first?.reason}`),

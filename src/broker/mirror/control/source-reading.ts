@@ -129,10 +129,10 @@ export class SourceReading {
     const altered = attempt(() => managers.configs.alter(image, resource, alterations, { isOfMirror: true }));
     if (!(altered instanceof KafkaError)) this.records.push(...altered);
     else {
-      const advice = `To copy it with those settings, run: odradek mirror recopy ${this.mirror.name} --topic ${name}`;
+      const advice = `To copy it with those configs, run: odradek mirror recopy ${this.mirror.name} --topic ${name}`;
       throw new KafkaError(
         altered.code,
-        `the copy cannot take the source's settings: ${altered.message}. ${advice}`,
+        `the source's topic configs cannot be applied to the copy: ${altered.message}. ${advice}`,
       );
     }
   }

@@ -75,7 +75,7 @@ const REASONS = {
   late: ({ copyEnd }) =>
     `the copy was more than delete.retention.ms behind, so the source may have removed tombstones or transaction markers from offset ${copyEnd} on`,
   regrouped: ({ copyEnd }) =>
-    `the source has put its records into other batches, and the copy ends inside one of them, at offset ${copyEnd}. Run 'odradek mirror recopy' for the topic. If this happens again, copy the topic with MirrorMaker`,
+    `the source has regrouped its records into different batches, and the copy ends inside one of them, at offset ${copyEnd}. Run 'odradek mirror recopy' for the topic. If this happens again, copy the topic with MirrorMaker`,
   silent: ({ copyEnd, sourceStart, sourceEnd }) =>
     `the source returns no records from offset ${max64(copyEnd, sourceStart)} to its end, ${sourceEnd}. If compaction has removed them, write a record to the partition`,
 } satisfies Record<string, (offsets: Offsets) => string>;

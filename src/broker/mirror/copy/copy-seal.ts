@@ -67,7 +67,7 @@ export class CopySeal {
    */
   private awaitedReplicas(log: UnifiedLog): string | undefined {
     const { partition } = this;
-    if (partition.isUnderMinIsr) return 'the promotion waits for min.insync.replicas replicas in sync';
+    if (partition.isUnderMinIsr) return 'the promotion waits until the ISR has min.insync.replicas replicas';
     const end = log.stagedEndOffset;
     const { maximalIsr } = partition.partitionState;
     const late = maximalIsr.find(id => {

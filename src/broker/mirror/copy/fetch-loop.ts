@@ -245,7 +245,7 @@ export class FetchLoop {
         const answer = answers.get(name);
         if (answer instanceof KafkaError) throw answer;
         if (answer !== undefined && answer.offset >= 0) return answer.offset;
-        throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the source does not tell its offsets');
+        throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the source does not return its offsets');
       };
     };
     const [startOf, endOf] = [await offsetsFor(EARLIEST), await offsetsFor(LATEST)];

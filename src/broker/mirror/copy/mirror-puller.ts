@@ -230,15 +230,16 @@ export class MirrorPuller implements CopyOwner {
       const isGone = this.broker.runtime.clock.monotonicMs() - missingSinceMs >= VANISHED_AFTER_MS;
       return isGone
         ? ['the source has deleted the topic', 'stopped']
-        : ['the source does not know the topic'];
+        : ['the topic is unknown at the source'];
     }
-    if (topic.errorCode === Errors.TOPIC_AUTHORIZATION_FAILED) return ['the login needs Read on this topic'];
-    if (topic.errorCode !== Errors.NONE) return [`the source answers ${errorName(topic.errorCode)}`];
+    if (topic.errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
+      return ["the mirror's user needs Read on this topic"];
+    if (topic.errorCode !== Errors.NONE) return [`the source returns ${errorName(topic.errorCode)}`];
     if (!isOriginalOf(topic, record))
       return ['the source has deleted the topic, and created another one', 'stopped'];
     if (partition.topicPartition.partition >= topic.leaders.length)
       return ['the topic has fewer partitions at the source than here'];
-    if (partition.isUnderMinIsr) return ['the copy has fewer replicas in sync than min.insync.replicas'];
+    if (partition.isUnderMinIsr) return ['the copy has fewer in-sync replicas than min.insync.replicas'];
     return partition.log && lacksRoom(partition.log) ? ['the disk of the copy is short of space'] : undefined;
   }
 

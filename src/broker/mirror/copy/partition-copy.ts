@@ -194,9 +194,9 @@ export class PartitionCopy {
     const { errorCode, highWatermark, logStartOffset, bytes } = answer;
     if (errorCode === Errors.OFFSET_OUT_OF_RANGE) return true;
     if (errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
-      throw new KafkaError(errorCode, 'the login needs Read on this topic');
+      throw new KafkaError(errorCode, "the mirror's user needs Read on this topic");
     if (errorCode !== Errors.NONE)
-      throw new KafkaError(errorCode, `the source answers ${errorName(errorCode)}`);
+      throw new KafkaError(errorCode, `the source returns ${errorName(errorCode)}`);
     const log = this.partition.leaderLog();
     if (highWatermark < log.stagedEndOffset) return true;
     this.source = { sourceStart: logStartOffset, sourceEnd: highWatermark };
@@ -296,7 +296,7 @@ export class PartitionCopy {
     if (this.problem !== undefined) return this.problem;
     return link?.isHeard && link.isCompared
       ? { state: 'copying', reason: '' }
-      : { state: 'waiting', reason: 'it connects to the source' };
+      : { state: 'waiting', reason: 'connecting to the source' };
   }
 
   /** The copy has all records that the source had at this time; -1 during the first copy. */

@@ -164,7 +164,7 @@ export class AclHandOver {
     throw new KafkaError(
       Errors.POLICY_VIOLATION,
       `the source has changed wildcards or prefixes that cover this cluster's topics, and more than ${SPLIT_ACLS_MAX} ` +
-        'ACLs of single topics would replace them. Make the same changes in this cluster',
+        'literal ACLs would replace them. Make the same changes in this cluster',
     );
   }
 }

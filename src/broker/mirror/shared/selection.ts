@@ -63,7 +63,7 @@ export function checkSelection(selection: MirrorSelection): void {
   for (const { name, value } of localSettings) {
     const isSetByOthers = MIRRORED_KEYS.has(name) || OWN_TOPIC_KEY_NAMES.has(name);
     const problem = isSetByOthers
-      ? `${name} cannot be set on copies: only the keys of replication and of the tier are local`
+      ? `${name} cannot be set on copies: only replication and tiered storage are configured in this cluster`
       : validateTopicConfig(name, value);
     if (problem !== undefined) throw invalidRequest(problem);
   }
@@ -92,11 +92,11 @@ export function omissionOf(
 }
 
 export const OMISSION_TEXTS = {
-  builtin: 'internal, so it stays behind. This cluster keeps its own',
-  unselected: "not selected by the mirror's options, so it stays behind",
-  vendor: 'internal to the source, so it stays behind. To copy it, give its full name with --topic',
+  builtin: 'not copied, because it is an internal topic. This cluster has its own',
+  unselected: "not copied, because the mirror's options do not select it",
+  vendor: 'not copied, because it is internal to the source. To copy it, give its full name with --topic',
   outdated:
-    "stays behind, because an earlier release has created the mirror. To copy it, run 'odradek mirror create --update' with the mirror's name and options",
+    "not copied, because an earlier release has created the mirror. To copy it, run 'odradek mirror create --update' with the mirror's name and options",
 } as const;
 
 export function selectsTopic(selection: MirrorSelection, name: string): boolean {

@@ -50,11 +50,10 @@ export function wantedAcls(
   if (promoted.length + local.length === 0) return { wanted: valid, notes };
   const { wanted, skipped, kept } = new AclHandOver(image.acls, owned, roles).apply(valid);
   const cause =
-    promoted.length > 0 ? 'handed over by a promotion' : 'this cluster has applications of its own';
-  notes.push(
-    ...named(`${cause}, so only the source has`, skipped),
-    ...named(`${cause}, so only this cluster has`, kept),
-  );
+    promoted.length > 0
+      ? 'The mirror no longer changes the permissions of promoted topics and their users'
+      : "The mirror does not change the permissions of this cluster's own applications";
+  notes.push(...named('the source', skipped, cause), ...named('this cluster', kept, cause));
   return { wanted, notes };
 }
 
@@ -90,8 +89,8 @@ function rolesOf(
   };
 }
 
-function named(difference: string, acls: readonly Acl[]): MirrorNote[] {
+function named(owner: string, acls: readonly Acl[], cause: string): MirrorNote[] {
   const texts = acls.slice(0, NAMED_ACLS_MAX).map(describeAcl);
   if (acls.length > texts.length) texts.push(`${acls.length - texts.length} more ACLs`);
-  return texts.map(text => note('info', `${difference} ${text}`));
+  return texts.map(text => note('info', `only ${owner} has ${text}. ${cause}`));
 }

@@ -44,7 +44,7 @@ export class OtherClusterError extends KafkaError {
   constructor(found: string, expected: string) {
     super(
       Errors.INCONSISTENT_CLUSTER_ID,
-      `the source has the cluster id ${found}, not ${expected}. Correct the mirror's file, or promote the copy with --force`,
+      `the source has the cluster id ${found}, not ${expected}. Correct the mirror's properties file, or promote the copy with --force`,
     );
   }
 }

@@ -74,11 +74,11 @@ export async function readGroups(
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       if (error.code === Errors.GROUP_AUTHORIZATION_FAILED) {
-        const text = 'the login needs Describe on this group. Its offsets are not copied';
+        const text = "the mirror's user needs Describe on this group. Its offsets are not copied";
         notes.push(note('problem', text, { group: id }));
       } else if (error.code !== Errors.GROUP_ID_NOT_FOUND) {
         away.push(id);
-        const text = `its coordinator at the source does not tell its offsets (${errorName(error.code)})`;
+        const text = `its coordinator at the source does not return its offsets (${errorName(error.code)})`;
         notes.push(note('warning', text, { group: id }));
       }
     }

@@ -60,18 +60,20 @@ export async function surveyRights(
   const isDenied = code === Errors.CLUSTER_AUTHORIZATION_FAILED;
   if (code !== Errors.NONE && copiesAcls) {
     const cause = isDenied
-      ? 'the login needs Describe on the cluster'
-      : `the source answers ${errorName(code)}`;
+      ? "the mirror's user needs Describe on the cluster"
+      : `the source returns ${errorName(code)}`;
     notes.push(note('problem', `ACLs cannot be copied: ${cause}`));
   }
   if (isDenied)
     warn(
-      'without Describe on the cluster, topics and groups that the login may not describe stay behind unnoticed',
+      "the mirror's user lacks Describe on the cluster. Topics and groups that it may not describe are not copied, and cannot be listed here",
     );
   if (copiesAcls && !hasAuthorizer) warn('the copied ACLs have no effect here without authorizer.class.name');
   if (code === Errors.SECURITY_DISABLED) {
     if (hasAuthorizer && !isOpenHere)
-      warn('the source has no authorizer, and this cluster has one. Give the applications their rights here');
+      warn(
+        'the source has no authorizer, and this cluster has one. Create ACLs for the applications in this cluster',
+      );
     return notes;
   }
   if (copiesAcls) {
@@ -85,13 +87,13 @@ export async function surveyRights(
     const principals = [...new Set(others.map(({ principal }) => principal))].sort().join(', ');
     if (others.length > 0)
       warn(
-        `rights on the cluster, on tokens and on users stay behind, except IdempotentWrite: those of ${principals}`,
+        `ACLs on the cluster, on delegation tokens and on users are not copied, except IdempotentWrite. This affects ${principals}`,
       );
     if (hasAuthorizer && isOpenHere && copied.some(isOfMany))
       warn(
-        `this cluster has ${OPEN_KEY}=true, so copied wildcards and prefixes also close its own open resources`,
+        `this cluster has ${OPEN_KEY}=true, so a copied wildcard or prefixed ACL also restricts its own resources that had no ACL`,
       );
-  } else if (acls.length > 0) warn(`the source has ${acls.length} ACLs. They stay behind without --acls`);
+  } else if (acls.length > 0) warn(`the source has ${acls.length} ACLs. They are not copied without --acls`);
   const difference = hasAuthorizer && differenceOf(await readOpenKey(source.client), isOpenHere);
   if (difference) warn(difference);
   return [...notes, ...(await hiddenTopics(source, view, selection, acls))];
@@ -100,18 +102,18 @@ export async function surveyRights(
 function differenceOf(there: OpenKeyValue, isOpenHere: boolean): string | undefined {
   if (there === String(isOpenHere)) return undefined;
   const [effect, advice] = isOpenHere
-    ? [
-        'everybody may use the resources without an ACL here, which the source refuses',
-        'the key to false here',
-      ]
-    : ['applications lose the resources that have no ACL', 'the key here too, or give them ACLs here'];
+    ? ['resources without an ACL are open to everybody here, but not at the source', 'the key to false here']
+    : [
+        'applications lose access to resources without an ACL',
+        'the key to true here, or create ACLs for them here',
+      ];
   const start = `${OPEN_KEY} is ${isOpenHere} here`;
   if (there === 'true' || there === 'false')
     return `${start}, and ${there} at the source. So ${effect}. Set ${advice}`;
   const cause =
     there === 'hidden'
       ? 'The source sets it, and hides its value'
-      : 'To read it at the source, the login needs DescribeConfigs on the cluster';
+      : "To read it at the source, the mirror's user needs DescribeConfigs on the cluster";
   return `${start}. ${cause}. If it is ${!isOpenHere} there, ${effect}. Only in that case, set ${advice}`;
 }
 
@@ -146,7 +148,7 @@ async function hiddenTopics(
     ...[...names].filter(name => refused.has(name)),
   ];
   const text =
-    'hidden from the login, so it is unknown whether such topics exist and stay behind. To copy them, the login ' +
-    'needs Read and DescribeConfigs, and no ACL may deny it Describe';
+    "hidden from the mirror's user. If such topics exist, they are not copied. To copy them, allow that user " +
+    'Read and DescribeConfigs, and delete any ACL that denies it Describe';
   return hidden.map(topic => note('warning', text, { topic }));
 }

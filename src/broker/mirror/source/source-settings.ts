@@ -35,7 +35,7 @@ export const TIER_KEYS = ['remote.storage.enable', 'redpanda.remote.write', 'con
 /** The keys that {@link copiedSettings} needs. */
 export const READ_KEYS = [...MIRRORED_KEYS, TIMESTAMP_KEY];
 
-export const NO_SETTINGS = 'the login needs DescribeConfigs on this topic';
+export const NO_SETTINGS = "the mirror's user needs DescribeConfigs on this topic";
 
 type Setting = MirrorSelection['localSettings'][number];
 
@@ -74,7 +74,7 @@ export function copiedSettings(
     const keeping = KEEPING_VALUES.get(name);
     if (problem === undefined) settings.push({ name, value });
     else if (keeping === undefined)
-      notes.push(note('warning', `a setting is not copied. ${problem}`, { topic }));
+      notes.push(note('warning', `a topic config is not copied. ${problem}`, { topic }));
     else {
       settings.push({ name, value: keeping });
       const text = `${name}=${value} is not valid here. It becomes '${keeping}', which deletes nothing`;
@@ -97,7 +97,7 @@ export function settingsLeftBehind(
     if (value === null || key?.isMirrored || key?.isOdradekOnly) return [];
     if (name === TIMESTAMP_KEY || TIER_KEYS.includes(name)) return [];
     if (key === undefined) {
-      const text = `${name}=${value} stays behind, because this cluster has no such key`;
+      const text = `${name}=${value} is not copied, because this cluster has no such config`;
       return isSet(entry) ? [note('warning', text, { topic })] : [];
     }
     const here = localSettings.find(each => each.name === name)?.value ?? topicDefaultText(config, key) ?? '';

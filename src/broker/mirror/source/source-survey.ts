@@ -63,7 +63,7 @@ export async function surveySource(
     const groups = await readGroups(source, selection, []);
     notes.push(...groups.notes);
     for (const group of groups.shareGroups)
-      notes.push(note('warning', 'a share group stays behind', { group }));
+      notes.push(note('warning', 'share groups are not copied', { group }));
     const rights = await surveyRights(broker, source, view, selection, mirror);
     return {
       ...topics,
@@ -107,21 +107,23 @@ async function surveyTopics(
     if (omission !== undefined) {
       if (!mirror?.copies.has(topic)) notes.push(note('info', OMISSION_TEXTS[omission], { topic }));
     } else if (errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
-      notes.push(note('problem', 'the login needs Read and DescribeConfigs on this topic', { topic }));
+      notes.push(
+        note('problem', "the mirror's user needs Read and DescribeConfigs on this topic", { topic }),
+      );
     else if (errorCode !== Errors.NONE)
       notes.push(note('warning', `it is copied once the source has it (${errorName(errorCode)})`, { topic }));
     else if (image.topics.topic(topic) !== undefined && !mirror?.copies.has(topic))
       notes.push(note('problem', nameIsTaken(topic), { topic }));
     else if (mirror?.state === 'promoting' && !mirror.copies.has(topic))
       notes.push(
-        note('warning', 'it stays behind, because the mirror is promoted. A new mirror can copy it', {
+        note('warning', 'not copied, because the mirror is promoted. A new mirror can copy it', {
           topic,
         }),
       );
     else topics.push(each);
   }
   if (topics.length === 0 && !mirror?.promotions.size)
-    notes.push(note('warning', 'the source shows this login no topic to copy'));
+    notes.push(note('warning', "the mirror's user sees no topic to copy at the source"));
   const names = topics.map(each => each.name);
   // A broker checks the right before it looks for the partition.
   for (const chunk of chunksOf(names, TOPICS_PER_FETCH)) {
@@ -136,7 +138,7 @@ async function surveyTopics(
       query,
     )) {
       if (errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
-        notes.push(note('problem', 'the login needs Read on this topic', { topic }));
+        notes.push(note('problem', "the mirror's user needs Read on this topic", { topic }));
     }
   }
   const settings = await source.settings(names);
@@ -172,14 +174,16 @@ function risksOf(
     !localSettings.some(({ name }) => name === 'remote.storage.enable')
   )
     risks.push(
-      'the source keeps it in a tier. Without --config remote.storage.enable=true, the disks here get all of it',
+      'it uses tiered storage at the source. Without --config remote.storage.enable=true, this cluster stores all its records on local disks',
     );
   const keptMs = Number.parseInt(textOf('delete.retention.ms'), 10);
   if (textOf('cleanup.policy').includes('compact') && keptMs >= 0 && keptMs < SHORT_DELETE_RETENTION_MS)
     risks.push(
-      `its copy stops if it falls behind by more than delete.retention.ms, ${keptMs}, also in the first copy`,
+      `mirroring stops if it lags by more than delete.retention.ms (${keptMs}). That also applies to the first copy`,
     );
   if (Number(textOf('delivery.delay.ms')) > 0)
-    risks.push('its records are copied when they are due. A forced promotion loses those that still wait');
+    risks.push(
+      'its records are copied when they are due. A forced promotion loses the records that are not due yet',
+    );
   return risks.map(text => note('warning', text, { topic }));
 }

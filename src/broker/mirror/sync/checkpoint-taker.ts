@@ -127,7 +127,7 @@ export class CheckpointTaker {
     const notes = results.flatMap(([group, { errorCode, behindIn }]) => {
       if (errorCode !== Errors.NONE)
         return [note('warning', `its offsets were refused: ${errorName(errorCode)}`, { group })];
-      const text = `the group was used in this cluster, so it keeps its offsets, which are behind the source's. To get those, delete the group here`;
+      const text = `the group was used in this cluster, so its offsets are no longer copied. They are behind the source's. To copy them again, delete the group in this cluster`;
       return behindIn.map(topic => note('warning', text, { group, topic }));
     });
     findings.set('commits', notes);
@@ -141,5 +141,5 @@ export class CheckpointTaker {
 /** A stopped partition tells its reason itself. */
 function leftOutNotes({ topic, partition, copy, cause }: AwaitedPartition): MirrorNote[] {
   if (copy?.state === 'stopped') return [];
-  return [note('warning', `checkpoints go on without partition ${partition}: ${cause}`, { topic })];
+  return [note('warning', `checkpoints skip partition ${partition}: ${cause}`, { topic })];
 }

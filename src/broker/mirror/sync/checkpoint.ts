@@ -11,7 +11,7 @@ import type { GroupReading } from '../source/source-groups.ts';
 import type { CoordinatorTerm } from './coordinator-term.ts';
 import type { CopiedGroup } from './copied-offsets.ts';
 
-export const NO_LEADER_HERE = 'no leader in this cluster answers for it';
+export const NO_LEADER_HERE = 'its leader in this cluster is unavailable';
 
 /** The result of one look at the source's topics. */
 export interface TopicReading {
@@ -31,7 +31,7 @@ export interface AwaitedPartition {
 }
 
 export function holdUpNote({ topic, partition, cause }: AwaitedPartition): MirrorNote {
-  return note('warning', `partition ${partition} holds up the offsets of groups: ${cause}`, { topic });
+  return note('warning', `partition ${partition} delays the copying of group offsets: ${cause}`, { topic });
 }
 
 interface MarkedTopic {
@@ -129,7 +129,7 @@ function causeOfWait(copy: CopyProgress | undefined, mark: Offset | undefined): 
   if (copy === undefined) return NO_LEADER_HERE;
   if (copy.state !== 'stopped' && mark !== undefined && copy.stableOffset >= mark) return undefined;
   if (copy.reason !== '') return copy.reason;
-  if (mark === undefined) return 'the source does not tell its end';
+  if (mark === undefined) return 'the source does not return its end offset';
   if (copy.endOffset < mark) return `it is copied up to offset ${copy.endOffset} of ${mark}`;
   return `a transaction is open from offset ${copy.stableOffset} on`;
 }

@@ -139,7 +139,10 @@ export class PromotionCheck {
     return [
       ...(first.notes.length > 0 ? first : second).notes,
       ...about(pending, 'a transaction with offsets of this group is still open at the source'),
-      ...about(running, 'it still has members at the source, or commits offsets there. Stop its consumers'),
+      ...about(
+        running,
+        'the group still has members at the source, or commits offsets there. Stop its consumers',
+      ),
     ];
   }
 }
@@ -158,12 +161,12 @@ function reasonNotToPromote(
 ): string | undefined {
   if (copy === undefined) return NO_LEADER_HERE;
   if (copy.state !== 'copying') return copy.reason || `it is ${copy.state}`;
-  if (before === undefined || after === undefined) return 'the source does not tell its end';
-  if (before !== after) return 'it still gets records at the source. Stop its producers';
+  if (before === undefined || after === undefined) return 'the source does not return its end offset';
+  if (before !== after) return 'it still receives records at the source. Stop its producers';
   if (copy.endOffset !== after) return `it is copied up to offset ${copy.endOffset} of ${after}`;
   if (copy.stableOffset < after)
     return `a transaction is open at the source from offset ${copy.stableOffset} on`;
   return copy.isFirstCopy || copy.lagMs > elapsedMs
-    ? 'its leader has not heard from the source lately'
+    ? 'its leader has no recent response from the source'
     : undefined;
 }

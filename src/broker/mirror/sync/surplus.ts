@@ -10,7 +10,7 @@ import { originalsOf } from './checkpoint.ts';
 
 /** The warning for a source that cannot be compared with the promoted topics. */
 export function unknownSurplus(reason: string, topic = ''): MirrorNote {
-  return note('warning', `it is not known whether the source has further records: ${reason}`, { topic });
+  return note('warning', `it is not known whether the source has more records: ${reason}`, { topic });
 }
 
 /** Names the promoted topics in which the source has further records, and the topics that a promotion has missed. */
@@ -33,7 +33,7 @@ export async function surplusOf(
     }
     const text = `the source has ${surplus} offsets beyond the promoted copy. Producers may still write there`;
     if (surplus > 0) return [note('problem', text, { topic })];
-    return isKnown ? [] : [unknownSurplus('the source does not tell its end', topic)];
+    return isKnown ? [] : [unknownSurplus('the source does not return its end offset', topic)];
   });
   if (mirror.state !== 'promoting') return grown;
   const missed = [...view.topics.values()].filter(

@@ -71,7 +71,7 @@ export class TopicSync {
           findings.set(name, [note(level, OMISSION_TEXTS[omission], { topic: name })]);
         } else if (omission !== undefined) continue;
         else if (errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
-          this.refuse(name, 'the login needs Read on this topic');
+          this.refuse(name, "the mirror's user needs Read on this topic");
         else if (errorCode !== Errors.NONE) continue;
         else if (local !== undefined) this.refuse(name, nameIsTaken(name));
         else due.push(topic);

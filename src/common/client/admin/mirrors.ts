@@ -79,7 +79,7 @@ function merged(
 
 const UNREPORTED = {
   state: 'waiting',
-  reason: 'no leader in this cluster answers for it',
+  reason: 'its leader in this cluster is unavailable',
   startOffset: -1,
   endOffset: -1,
   stableOffset: -1,
@@ -93,7 +93,7 @@ const NO_COORDINATOR: MirrorNote = {
   level: 'warning',
   topic: '',
   group: '',
-  text: 'no broker copies topics and offsets now, or ends a promotion: that needs the leaders of __consumer_offsets',
+  text: 'the coordinator of the mirror is unavailable, so new topics and group offsets are not copied, and no promotion can finish. Check that all partitions of __consumer_offsets have leaders',
 };
 
 /** Rejects with RESOURCE_NOT_FOUND if there is no such mirror. */
@@ -165,7 +165,9 @@ export async function checkSource(
     const prefix = `broker ${brokers[index]![0]}: `;
     const texts = own.map(({ text }) => text).filter(text => !survey.notes.some(each => each.text === text));
     if (own.length === 0 && sourceClusterId !== (survey.sourceClusterId || sourceClusterId))
-      texts.push(`its file leads to another cluster than that of broker ${brokers[0]![0]}`);
+      texts.push(
+        `its properties file points to a different cluster than the file of broker ${brokers[0]![0]}`,
+      );
     for (const text of texts)
       notes.push({
         level: 'problem',

@@ -31,7 +31,7 @@ export function* mirrorProblems({ mirrors }: Survey, suggest: Suggest): Iterable
         'mirror-behind',
         `The mirror ${name} is ${isPaused ? 'paused, and ' : ''}${durationText(checkpointAgeMs)} behind`,
         'A failover could lose or repeat the records of that time.',
-        isPaused ? `To go on, run: ${suggest('odradek mirror resume', [name])}` : details,
+        isPaused ? `To resume it, run: ${suggest('odradek mirror resume', [name])}` : details,
       );
     }
   }

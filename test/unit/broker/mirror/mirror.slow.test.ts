@@ -132,7 +132,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
     await west.checkpoint();
     const transaction = await (await east.producer('writer')).transaction();
     await transaction.send({ topic: 'orders', messages: messages('open') });
-    await untilStatusHas(west, 'holds up the offsets of groups: a transaction is open from offset 2 on');
+    await untilStatusHas(west, 'delays the copying of group offsets: a transaction is open from offset 2 on');
     await commit(east, 'billing', 2);
     const planned = await west.run('mirror promote east --timeout 0');
     expect(planned).toMatchObject({
@@ -155,9 +155,9 @@ describe('a mirror', { timeout: 120_000 }, () => {
     await transaction.send({ topic: 'legacy', messages: messages('open') });
     await west.must('mirror create east');
     await expect.poll(async () => (await west.status()).topics[1]?.checkpointMs, PATIENCE).toBeGreaterThan(0);
-    const warning = 'warning: topic legacy: partition 0 was left out of all checkpoints';
+    const warning = 'warning: topic legacy: partition 0 was skipped by all checkpoints';
     const status = await west.must('mirror status east');
-    expect(status).toMatch(/Offsets of groups: copied in part .* ago, in full not yet/);
+    expect(status).toMatch(/Consumer group offsets: copied in part .* ago, in full not yet/);
     expect(status).toContain(warning);
 
     await east.cluster.brokers[0]!.kill();
@@ -229,7 +229,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
       isOver = await Promise.race([promotion.then(() => true), east.client.pause(100).then(() => false)]);
     }
     expect((await promotion).stdout).toContain(
-      'group standalone: it still has members at the source, or commits',
+      'group standalone: the group still has members at the source, or commits',
     );
     await west.must('mirror promote east --topic orders');
     expect(await west.offsetsOf('moved')).toEqual({ 'orders-0': 3 });

@@ -44,7 +44,7 @@ test('foreign keys that are set, and local keys that differ, are named', () => {
   ];
   const selection = { localSettings: [{ name: 'flush.messages', value: '1' }] } as unknown as MirrorSelection;
   expect(settingsLeftBehind(testConfig(), 'orders', entries, selection).map(({ text }) => text)).toEqual([
-    'write.caching=true stays behind, because this cluster has no such key',
+    'write.caching=true is not copied, because this cluster has no such config',
     "min.insync.replicas is '2' at the source, and '1' for a new copy. --config sets it",
   ]);
 });

@@ -75,7 +75,7 @@ describe('the rights of a move', { timeout: 120_000 }, () => {
     await east.must('acl allow User:hr all --topic hr- --prefix');
     const report = await west.must('mirror check east --acls');
     expect(report).toContain('1 topic to copy');
-    expect(report).toContain('topic hr-*, payments: hidden from the login');
+    expect(report).toContain("topic hr-*, payments: hidden from the mirror's user");
     expect(report).toContain(`${OPEN_KEY} is false here, and true at the source`);
 
     for (const resource of ['payments', 'hr- --prefix']) {
@@ -98,17 +98,19 @@ describe('what a move leaves behind', { timeout: 120_000 }, () => {
     expect(byPrefix.topics).toEqual(['_confluent-ksql-a']);
     const created = await west.must('mirror create east --exclude-topic skipped');
     expect(created).toContain('3 topics to copy');
-    expect(created).toContain('topic _confluent-metrics: internal to the source');
-    expect(created).toContain('topic skipped: not selected');
+    expect(created).toContain('topic _confluent-metrics: not copied, because it is internal');
+    expect(created).toContain("topic skipped: not copied, because the mirror's options");
     await west.checkpoint();
     const named = async (isForced: boolean) =>
       (await leftBehind(west.client, 'east', { isForced })).map(({ topic, text }) => topic || text);
     expect(await named(false)).toEqual(expect.arrayContaining(['_confluent-metrics', 'skipped']));
-    const forced = ['_confluent-metrics', expect.stringContaining('more may stay behind')];
+    const forced = ['_confluent-metrics', expect.stringContaining('may be incomplete')];
     expect(await named(true)).toEqual(expect.arrayContaining(forced));
     const copies = (await west.status()).topics.map(({ name }) => name);
     expect(copies).toEqual(['__offsets', '_confluent-ksql-a', 'orders']);
-    expect(await west.must('mirror promote east --topic orders')).toContain('topic skipped: not selected');
+    expect(await west.must('mirror promote east --topic orders')).toContain(
+      "topic skipped: not copied, because the mirror's options",
+    );
     await east.cluster.brokers[0]!.kill();
     for (const isForced of [true, false])
       expect(await named(isForced)).toEqual(expect.arrayContaining(forced));

@@ -28,7 +28,7 @@ const COLUMNS: readonly Column<MirrorRow>[] = [
   },
   { title: 'Lag', kind: 'number', cell: ({ lagMs }) => (lagMs === null ? UNKNOWN : duration(lagMs)) },
   {
-    title: 'Offsets of groups',
+    title: 'Consumer group offsets',
     kind: 'number',
     wide: true,
     cell: ({ checkpointAgeMs }) => (checkpointAgeMs === null ? UNKNOWN : `${duration(checkpointAgeMs)} old`),

@@ -4,7 +4,7 @@ import { KafkaError } from '../../../../common/protocol/errors.ts';
 import type { MirrorNote } from '../../../../common/protocol/mirror-structs.ts';
 
 export const NEVER_COPIED =
-  "users and their passwords, super.users and the brokers' other settings, quotas, delegation tokens, transactional ids and share groups";
+  'users and their passwords, super.users and other broker configs, quotas, delegation tokens, transactional ids and share groups';
 
 const ofMirror = (level: string, text: string): MirrorNote => ({ level, topic: '', group: '', text });
 
@@ -21,11 +21,11 @@ export async function leftBehind(
   const unknown = (cause: string): MirrorNote[] => [
     ofMirror(
       'warning',
-      `more may stay behind: ${cause}. 'odradek mirror check ${name}' with the mirror's options names it when the source answers`,
+      `the list of what is not copied may be incomplete: ${cause}. When the source is reachable, run 'odradek mirror check ${name}' with the mirror's options`,
     ),
   ];
   const surveyed = isForced
-    ? unknown('the source was not asked')
+    ? unknown('the source was not contacted')
     : await checkSource(client, name, mirror.selection).then(
         ({ sourceClusterId, notes }) =>
           sourceClusterId === '' ? unknown('the source does not answer') : notes,
@@ -41,5 +41,5 @@ export async function leftBehind(
     .filter(({ topic }) => !copied.has(topic) || (topics?.includes(topic) ?? true))
     .map(each => (each.level === 'problem' ? { ...each, level: 'warning' } : each));
   const distinct = new Map(notes.map(each => [JSON.stringify([each.topic, each.group, each.text]), each]));
-  return [...distinct.values(), ofMirror('info', `these stay behind: ${NEVER_COPIED}`)];
+  return [...distinct.values(), ofMirror('info', `never copied: ${NEVER_COPIED}`)];
 }

@@ -17,7 +17,7 @@ const REPORT_LINES_MAX = 5;
 
 const status = command({
   usage: 'status [name]',
-  summary: 'show the progress and the lag of mirrors, and what holds them up',
+  summary: 'show the progress and the lag of mirrors, and the causes of delays',
   positionals: { name: { type: 'string', describe: 'The mirror. Default: all' } },
   options: READ_OPTIONS,
   async run(context, args) {
@@ -30,7 +30,8 @@ const status = command({
         context,
         mirrors.map(mirror => ({ ...mirror, summary: summarizeMirror(mirror) })),
       );
-    else if (mirrors.length === 0) context.print("There is no mirror. 'odradek mirror create' makes one.");
+    else if (mirrors.length === 0)
+      context.print("There is no mirror. Create one with 'odradek mirror create'.");
     for (const [index, mirror] of args.json ? [] : mirrors.entries()) {
       if (index > 0) context.print('');
       printStatus(context, mirror);
@@ -49,14 +50,14 @@ const switchCommand = (action: 'pause' | 'resume', summary: string): Command =>
       await withCluster(context, args, async client =>
         alterMirror(client, await describeMirror(client, args.name), action),
       );
-      context.print(`The mirror ${args.name} ${action === 'pause' ? 'is paused' : 'goes on'}.`);
+      context.print(`The mirror ${args.name} ${action === 'pause' ? 'is paused' : 'has resumed'}.`);
       return 0;
     },
   });
 
 const promote = command({
   usage: 'promote <name>',
-  summary: 'end the copy, and make its topics writable',
+  summary: 'stop mirroring topics, and make them writable',
   positionals: NAME,
   options: {
     ...READ_OPTIONS,
@@ -66,7 +67,11 @@ const promote = command({
       default: false,
       describe: 'Fail over without the source, and print what may be missing',
     },
-    timeout: { type: 'number', default: 120, describe: 'Seconds to wait for the source to stand still' },
+    timeout: {
+      type: 'number',
+      default: 120,
+      describe: 'Seconds to wait until the source is idle and fully copied',
+    },
   },
   async run(context, args) {
     if (!(args.timeout >= 0)) throw new ToolError('--timeout must be a number of seconds');
@@ -103,14 +108,14 @@ const promote = command({
       );
     if (outcome === 'unfinished')
       throw new ToolError(
-        'The promotion has begun, and goes on by itself. Run the command again to wait for its end.',
+        'The promotion has started, and continues in the background. Run the command again to wait until it finishes.',
       );
     if (args.json) return 0;
     printLines(context, noteLines(behind, Number.POSITIVE_INFINITY));
     if (args.force) printLosses(context, mirror);
     printLines(context, [
-      `Promoted ${counted(mirror.topics.length, 'topic')}. Start the clients with the address of this cluster.`,
-      "Until 'odradek mirror delete', 'odradek mirror status' warns of records that only the source has.",
+      `Promoted ${counted(mirror.topics.length, 'topic')}. Start the clients with the bootstrap servers of this cluster.`,
+      "Until you delete the mirror, 'odradek mirror status' warns of records that exist only at the source.",
     ]);
     return 0;
   },
@@ -118,7 +123,7 @@ const promote = command({
 
 const recopy = command({
   usage: 'recopy <name>',
-  summary: 'discard the copy of a topic, and copy what the source has now',
+  summary: 'delete the copy of a topic, and copy it again from the source',
   positionals: NAME,
   options: { ...ADMIN_OPTIONS, topic: { ...list('A topic whose copy is deleted'), demandOption: true } },
   async run(context, args) {
@@ -128,7 +133,9 @@ const recopy = command({
         ({ name, state }) => state !== 'copying' && args.topic.includes(name),
       );
       if (promoted !== undefined)
-        throw new ToolError(`${promoted.name} was promoted, so it is no copy any more.`);
+        throw new ToolError(
+          `${promoted.name} was promoted, so it is no longer mirrored and cannot be recopied.`,
+        );
       await alterMirror(client, mirror, 'recopy', { topics: copiesNamed(mirror, args.topic) });
     });
     context.print(
@@ -164,8 +171,8 @@ export const MIRROR_COMMANDS: readonly Command[] = [
   check,
   create,
   status,
-  switchCommand('pause', 'stop copying for a while'),
-  switchCommand('resume', 'go on after a pause'),
+  switchCommand('pause', 'suspend mirroring'),
+  switchCommand('resume', 'resume a paused mirror'),
   promote,
   recopy,
   remove,

@@ -46,7 +46,8 @@ export function printStatus(context: ToolContext, mirror: MirrorStatus): void {
   if (summary.state === 'first copy') facts.push(`${percentText(summary)} done`);
   else if (summary.lagMs !== undefined && mirror.state !== 'promoting') facts.push(`lag ${lagText(summary)}`);
   context.print(facts.join(', '));
-  if (mirror.state !== 'promoted') context.print(`Offsets of groups: ${checkpointText(context, mirror)}`);
+  if (mirror.state !== 'promoted')
+    context.print(`Consumer group offsets: ${checkpointText(context, mirror)}`);
   if (summary.topics.length > 0) {
     printTable(
       context,
@@ -54,7 +55,8 @@ export function printStatus(context: ToolContext, mirror: MirrorStatus): void {
       summary.topics.map(each => [each.name, each.partitions, each.state, percentText(each), lagText(each)]),
     );
   }
-  if (hiddenTopics > 0) context.print(`You may not describe ${hiddenTopics} more of its topics.`);
+  if (hiddenTopics > 0)
+    context.print(`You are not authorized to describe ${hiddenTopics} more of its topics.`);
   printLines(context, noteLines(summary.notes));
 }
 
@@ -87,10 +89,11 @@ export function printLosses(context: ToolContext, mirror: MirrorStatus): void {
     ),
   );
   printLines(context, [
-    "Records that the source got after 'complete as of' may be missing, as may topics that it got after 'groups as of'.",
-    "Open transactions were aborted here, although the source may have committed them. Groups go on from 'groups as of' or later.",
-    'Later transactions can be lost, processed again, or committed in only some partitions. Kafka Streams applications',
-    'that were running then may need a reset of their state.',
+    "Records written after 'complete as of' may be missing. Topics created after 'groups as of' may be missing.",
+    "Consumer groups resume from the offsets that they had committed at 'groups as of', or from later ones.",
+    'Open transactions were aborted in this cluster. The source may have committed them.',
+    "Transactions after 'groups as of' can be lost, processed again, or committed in only some partitions.",
+    'Kafka Streams applications that were running may need a reset of their state.',
     ...noteLines(leftOutNotes(mirror)),
     ...noteLines(notes),
   ]);

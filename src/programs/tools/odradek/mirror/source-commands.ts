@@ -22,9 +22,9 @@ import { noteLines } from './print-mirror.ts';
 const SELECTION_OPTIONS = {
   ...READ_OPTIONS,
   topic: list('A topic to copy; a * at the end matches any ending. Default: all'),
-  'exclude-topic': list('A topic to leave out'),
+  'exclude-topic': list('A topic to exclude'),
   group: list('A group whose offsets are copied. Default: all'),
-  'exclude-group': list('A group to leave out'),
+  'exclude-group': list('A group to exclude'),
   acls: {
     type: 'boolean',
     default: false,
@@ -32,9 +32,11 @@ const SELECTION_OPTIONS = {
   },
   'replication-factor': {
     type: 'number',
-    describe: 'Of new copies. Default: default.replication.factor, or 3',
+    describe: 'The replication factor of new copies. Default: default.replication.factor, or 3',
   },
-  config: list('key=value of replication or the tier for new copies, such as remote.storage.enable=true'),
+  config: list(
+    'key=value of replication or tiered storage for new copies, such as remote.storage.enable=true',
+  ),
 } as const;
 
 function selectionOf(args: CommandArguments<typeof SELECTION_OPTIONS, typeof NAME>): MirrorSelection {
@@ -77,10 +79,10 @@ function printSurvey(context: ToolContext, survey: CheckMirrorResponse, isJson: 
     printLines(context, [
       `Cluster ${sourceClusterId} has ${counted(topics.length, 'topic')} to copy, with ${counted(partitionCount, 'partition')} ` +
         `and up to ${counted(offsetCount, 'record')}, and ${counted(groupCount, 'group')} with offsets.`,
-      `These stay behind: ${NEVER_COPIED}.`,
+      `Never copied: ${NEVER_COPIED}.`,
       topics.includes(SCHEMAS_TOPIC) &&
       !notes.some(each => each.topic === SCHEMAS_TOPIC && each.level === 'problem')
-        ? `Schemas are copied with ${SCHEMAS_TOPIC}. Start the registry here when that topic exists. It only reads until the promotion.`
+        ? `Schemas are copied with ${SCHEMAS_TOPIC}. Start the registry here when that topic exists. It is read-only until the promotion.`
         : `Schemas are not copied without ${SCHEMAS_TOPIC}. If the source has a registry, run 'odradek schema import' now, and again before the promotion.`,
     ]);
   }
@@ -91,7 +93,7 @@ function printSurvey(context: ToolContext, survey: CheckMirrorResponse, isJson: 
 
 export const check: Command = command({
   usage: 'check <name>',
-  summary: 'show what a mirror would copy, the rights that it lacks, and what stays behind',
+  summary: 'show what a mirror would and would not copy, and the permissions that it lacks',
   positionals: NAME,
   options: SELECTION_OPTIONS,
   async run(context, args) {
@@ -111,7 +113,7 @@ export const create: Command = command({
     update: {
       type: 'boolean',
       default: false,
-      describe: 'Replace the options of the mirror. Its present copies stay as they are',
+      describe: 'Replace the options of the mirror. Existing copies are not changed',
     },
   },
   run(context, args) {
