@@ -1,5 +1,5 @@
-# A Debian 12 machine for .ci/run, which installs the rest. .github/workflows/checks.yml builds and runs it.
-FROM node:20-bookworm
+# A Debian 12 machine for .ci/run, which installs the rest. The workflows in .github/ build and run it.
+FROM node:24-bookworm
 COPY --from=golang:1.26-bookworm /usr/local/go /usr/local/go
 COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/micromamba
 ENV PATH=/usr/local/go/bin:$PATH

@@ -20,3 +20,6 @@ export function checks(selection, afterwards) {
     },
   };
 }
+
+/** The arguments of `npx` for the tests that need only Node. */
+export const VITEST = ['--no-install', 'vitest', 'run', '--config', 'test/vitest.config.ts'];

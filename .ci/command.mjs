@@ -26,11 +26,13 @@ export class StepCommands {
   #limitMinutes;
   #deadline;
   #env;
+  #print;
   #isBackground;
   #child;
 
-  /** `env` is added to the environment of every command. In the background, commands get only idle time, and print nothing. */
-  constructor(limitMinutes, env, isBackground) {
+  /** `env` is added to the environment of every command. In the background, commands get only idle time. */
+  constructor(limitMinutes, env, print, isBackground) {
+    this.#print = print;
     this.#isBackground = isBackground;
     this.#limitMinutes = limitMinutes;
     this.#deadline = Date.now() + limitMinutes * 60_000;
@@ -68,7 +70,7 @@ export class StepCommands {
 
   show = text => {
     this.output += text;
-    if (!this.#isBackground) process.stdout.write(text);
+    this.#print(text);
   };
 
   /** Kills the running command and every process that it has started. */

@@ -1,5 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { NODE_OF_PACKAGES } from '../bin/build/release-node.mjs';
+import { nodeFolder } from '../bin/build/release-parts.mjs';
 import { root } from './command.mjs';
 
 const LINTERS = join(root, '.tools', 'linters');
@@ -17,7 +19,7 @@ export async function lint(run) {
   await run('python3', ['-m', 'venv', python]);
   const requirements = ['-r', '.ci/linters/requirements.txt'];
   await run(join(python, 'bin/pip'), ['install', '-q', '--disable-pip-version-check', ...requirements]);
-  const scripts = ['bin', 'config/packages', 'docs'].flatMap(folder => filesIn(folder, '.sh'));
+  const scripts = ['.ci', 'bin', 'config/packages', 'docs'].flatMap(folder => filesIn(folder, '.sh'));
   await run(join(python, 'bin/shellcheck'), ['.ci/run', ...scripts]);
   await run(join(python, 'bin/ruff'), [
     'check',
@@ -63,7 +65,10 @@ async function lintC(run) {
   await download().catch(() => run('apt-get', ['update', '-qq']).then(download));
   for (const file of readdirSync(cwd)) await run('dpkg-deb', ['-x', file, '.'], { cwd });
   const flags = ['-Wall', '-Wextra', '-Werror', '-fsyntax-only', '-isystem', join(cwd, 'usr/include')];
-  const nodeHeaders = ['-isystem', join(process.execPath, '../../include/node')];
+  const nodeHeaders = [
+    '-isystem',
+    join(nodeFolder(NODE_OF_PACKAGES.version, process.arch), '../include/node'),
+  ];
   await run('gcc', [
     ...flags,
     ...nodeHeaders,

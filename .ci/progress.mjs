@@ -6,22 +6,18 @@ export class Progress {
   /**
    * @param {string} file
    * @param {() => string | undefined} commit returns `undefined` if the checkout differs from its commit
-   * @param {{ seed: number, isChosen: boolean }} wanted a seed that was only drawn gives way to that of the earlier run
+   * @param {number} seed
    */
-  constructor(file, commit, { seed, isChosen }) {
+  constructor(file, commit, seed) {
     this.file = file;
     this.commit = commit;
     this.state = { commit: commit(), seed, passed: [] };
     try {
       const stored = JSON.parse(readFileSync(file, 'utf8'));
-      if (stored.commit === this.state.commit && (!isChosen || stored.seed === seed)) this.state = stored;
+      if (stored.commit === this.state.commit && stored.seed === seed) this.state = stored;
     } catch {
       // Without a readable record, all steps run.
     }
-  }
-
-  get seed() {
-    return this.state.seed;
   }
 
   /** The results of the steps that have passed. */
@@ -29,7 +25,7 @@ export class Progress {
     return [...this.state.passed];
   }
 
-  /** Remembers a step that has passed, and the seed. `install` always runs, because its files are not in the commit. */
+  /** Remembers a step that has passed. `install` always runs, because its files are not in the commit. */
   note(result) {
     const { state, file } = this;
     if (state.commit === undefined || this.commit() !== state.commit) return;

@@ -1,13 +1,16 @@
 import { randomInt } from 'node:crypto';
 
-/** The seed of the gate: a commit draws the same cases in every run. */
-const GATE_SEED = 7;
+/** A commit draws the same cases in every run, so a failure is the commit's. */
+const FIXED_SEED = 7;
+const SEARCH_MINUTES = 60;
+
+export const freshSeed = () => randomInt(1_000, 1e9 - 1_000);
 
 /** A mistake in the arguments. */
 export class UsageError extends Error {}
 
 /**
- * Chooses the steps and the seed for the arguments of `.ci/run`. Only `all` draws a fresh seed; `SEED` overrides it.
+ * Chooses the steps and the seed for the arguments of `.ci/run`. Only `search` draws a fresh seed; `SEED` overrides it.
  *
  * @param {readonly import('./steps.mjs').Step[]} steps
  * @param {readonly string[]} args
@@ -17,28 +20,13 @@ export function select(steps, args, { seed, changedSince }) {
   if (seed !== undefined && !/^\d{1,9}$/.test(seed)) {
     throw new UsageError(`SEED is '${seed}', but must be a whole number of at most nine digits`);
   }
-  const isAll = args.length === 1 && args[0] === 'all';
-  return {
-    steps: isAll ? withoutWide(steps) : stepsFor(steps, args, changedSince),
-    seed: Number(seed ?? (isAll ? randomInt(1_000, 1e9) : GATE_SEED)),
-  };
-}
-
-/**
- * Divides the steps into stages that follow each other. The steps of a stage run in order, and its `background` step
- * beside them.
- *
- * @param {readonly import('./steps.mjs').Step[]} steps
- */
-export function stagesOf(steps) {
-  const isBeside = (step, host) => step.beside?.includes(host.name);
-  const stages = [];
-  for (const step of steps.filter(each => !steps.some(host => isBeside(each, host)))) {
-    const background = steps.find(each => isBeside(each, step));
-    if (background !== undefined && stages.at(-1)?.background === background) stages.at(-1).steps.push(step);
-    else stages.push({ steps: [step], background });
-  }
-  return stages;
+  if (args[0] !== 'search')
+    return { steps: stepsFor(steps, args, changedSince), seed: Number(seed ?? FIXED_SEED) };
+  const searchMinutes = Number(args[1] ?? SEARCH_MINUTES);
+  if (args.length > 2 || !(searchMinutes > 0))
+    throw new UsageError('`search` takes a number of minutes, as in: .ci/run search 120');
+  const searched = steps.filter(({ name, isSearched }) => name === 'install' || isSearched);
+  return { steps: searched, seed: Number(seed ?? freshSeed()), searchMinutes };
 }
 
 /**
@@ -58,16 +46,19 @@ export function rootNotice(steps) {
   ].join('\n');
 }
 
-const withoutWide = steps => steps.filter(({ tier }) => tier !== 'wide');
+/** The names that select whole tiers. */
+const TIERS_OF = new Map(Object.entries({ all: ['gate', 'full'], wide: ['wide'], release: ['release'] }));
 
 function stepsFor(steps, args, changedSince) {
   if (args.length === 0) return steps.filter(({ tier }) => tier === 'gate');
   if (args[0] === 'changed') {
     if (args.length !== 2) throw new UsageError('`changed` takes one revision, as in: .ci/run changed main');
-    return stepsConcerning(withoutWide(steps), changedSince(args[1]));
+    // The wide steps repeat parts of the others.
+    const offered = steps.filter(({ tier }) => tier !== 'wide' && tier !== 'search');
+    return stepsConcerning(offered, changedSince(args[1]));
   }
   const hasName = (step, name) =>
-    step.name === name || step.shardOf === name || (name === 'wide' && step.tier === name);
+    step.name === name || step.shardOf === name || TIERS_OF.get(name)?.includes(step.tier);
   const unknown = args.filter(name => !steps.some(step => hasName(step, name)));
   if (unknown.length > 0) throw new UsageError(`no such step: ${unknown.join(', ')}`);
   // Any run may be the first on a fresh clone.

@@ -46,7 +46,7 @@ export class StepTimes {
   list(names) {
     const usual = this.#usual();
     const timeOf = name => (usual[name] === undefined ? 'unknown' : `${usual[name]} s`);
-    return names.map(name => `${name.padEnd(21)}${timeOf(name).padStart(7)}\n`).join('');
+    return names.map(name => `${name.padEnd(23)}${timeOf(name).padStart(7)}\n`).join('');
   }
 
   #usual() {

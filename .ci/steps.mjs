@@ -1,9 +1,9 @@
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
-import { BOOTS, checks, INSTALLS, MOUNTS } from './checks.mjs';
-import { root } from './command.mjs';
+import { checks, INSTALLS, MOUNTS, VITEST } from './checks.mjs';
+import { BROKER, broker, CORE, common, DRIVERS, PRODUCT, PROGRAMS, programs, tests } from './concerns.mjs';
 import { lint } from './lint.mjs';
+import { testOnNodeRange } from './node-range.mjs';
+import { RELEASE } from './release-steps.mjs';
+import { FOUND, MORE_SIMULATION, ROUTINE, SIMULATION, SIMULATION_SEARCHES } from './seeded-steps.mjs';
 import { WIDE } from './wide-steps.mjs';
 
 /**
@@ -12,7 +12,13 @@ import { WIDE } from './wide-steps.mjs';
  * @typedef {object} Step
  * @property {string} name
  * @property {string} summary
- * @property {'gate' | 'wide' | 'full'} tier the wide steps repeat parts of the full ones, so `all` and `changed` leave them out
+ * @property {'gate' | 'wide' | 'full' | 'release' | 'search'} tier `all` is the gate and the full steps
+ * @property {number} cores how many cores the step keeps busy, roughly; 1 unless it says otherwise
+ * @property {boolean} [isQuiet] the step judges times, so it runs alone, and waits until other programs leave the machine idle
+ * @property {number} [gigabytes] the step waits until the temporary folder has this much free space
+ * @property {readonly string[]} [holds] what two steps cannot use at once
+ * @property {boolean} [isSearched] `search` runs the step with fresh seeds
+ * @property {number} [seed] replaces the seed of the run
  * @property {number} limitMinutes ends a step that hangs; at most 20
  * @property {string} [needsRoot] the reason, such as "installs Debian packages"
  * @property {number} [shards] divides the test files among this many steps, `NAME-1` and so on
@@ -21,47 +27,8 @@ import { WIDE } from './wide-steps.mjs';
  * @property {readonly string[]} [beside] the step runs in the time that these steps leave idle, if any is selected
  * @property {Checks} [checks]
  * @property {(run: Run, seed: number, vitestFlags?: string[]) => Promise<void>} run
+ * @typedef {Omit<Step, 'tier' | 'cores'> & { cores?: number }} StepDefinition
  */
-
-const common = (...folders) => folders.map(folder => `src/common/${folder}/`);
-const broker = (...folders) => folders.map(folder => `src/broker/${folder}/`);
-const programs = (...folders) => folders.map(folder => `src/programs/${folder}/`);
-const tests = (...folders) => folders.map(folder => `test/${folder}/`);
-
-/** The code that every request passes, and that stores and replicates records. */
-const CORE = [
-  ...common('base', 'runtime', 'config', 'compression', 'protocol', 'record', 'client', 'schemas'),
-  ...broker('log', 'raft', 'metadata', 'controller', 'replication', 'coordinator', 'quorum', 'channels'),
-  ...broker(
-    'access',
-    'membership',
-    'auto-topics',
-    'healing',
-    'delay',
-    'record-checks',
-    'telemetry',
-    'server',
-  ),
-];
-const BROKER = [...CORE, ...common('security'), ...broker('share-delivery', 'tiered', 'backup', 'mirror')];
-/** The programs around the broker. */
-const PROGRAMS = [
-  ...programs(
-    'nodes',
-    'restore',
-    'diagnosis',
-    'decoding',
-    'search',
-    'console',
-    'registry',
-    'local-cluster',
-    'tools',
-  ),
-  'src/cluster/',
-];
-const PRODUCT = [...BROKER, ...PROGRAMS, 'bin/', 'config/', 'src/native/'];
-/** Checks with real programs share the helpers of these folders. */
-const DRIVERS = tests('interop/clients', 'interop/kafka-comparison', 'faults/killed-brokers');
 
 /** One client of each family: kafkajs, librdkafka, Java and Go. */
 const FIRST_CLIENTS = ['kafkajs', 'kcat', 'java-client', 'franz-go'].map(
@@ -78,35 +45,27 @@ const UPGRADES = ['rolling-upgrade', 'mixed-repair', 'older-nodes', 'released-mi
   name => `test/release/compatibility/${name}`,
 );
 
-const GATE_SIMULATION_SEEDS = 10;
-const FULL_SIMULATION_SEEDS = 40;
-const TIERED_SIMULATION_SEEDS = 100;
-const REPLACEMENT_SEEDS = 15;
-const GATE_ROUTINE_SEEDS = 2;
-const FULL_ROUTINE_SEEDS = 60;
-const MONTH_PARTS = 5;
-const MONTHS = 20;
-const GATE_BACKUP_SEEDS = 4;
-const FULL_BACKUP_SEEDS = 60;
-const GATE_MIRROR_SEEDS = 2;
-const FULL_MIRROR_SEEDS = 100;
 const SOAK_MINUTES = 5;
 
-/** @type {readonly Omit<Step, 'tier'>[]} */
+/** @type {readonly StepDefinition[]} */
 const GATE = [
   {
     name: 'install',
-    summary: 'the packages, the build and the addon for this machine; every run begins with it',
+    summary: 'the pinned Node, the packages, the build and the addon; every run begins with it',
     limitMinutes: 10,
     run: async run => {
-      await run(process.execPath, ['bin/build/ensure-built.mjs', '--dev']);
-      await run(process.execPath, ['bin/build/install-codecs.mjs']);
+      await run('node', ['bin/build/pinned-node.mjs']);
+      await run('node', ['--version']);
+      await run('node', ['bin/build/ensure-built.mjs', '--dev']);
+      await run('node', ['bin/build/install-codecs.mjs']);
     },
   },
   {
     name: 'test',
     summary: 'npm test',
     limitMinutes: 10,
+    cores: 2,
+    isSearched: true,
     run: run => run('npm', ['test']),
   },
   {
@@ -122,21 +81,11 @@ const GATE = [
     summary: 'the tests that start processes or draw many cases',
     limitMinutes: 20,
     needsRoot: MOUNTS,
+    cores: 2,
+    isSearched: true,
     run: run => run('npx', [...VITEST, '--project', 'slow', '--project', 'alone']),
   },
-  {
-    name: 'simulation',
-    summary: `the simulator: its canary, ${GATE_SIMULATION_SEEDS} seeds, ${GATE_BACKUP_SEEDS} with a restore, ${GATE_MIRROR_SEEDS} with a mirror and ${GATE_ROUTINE_SEEDS} of routine`,
-    limitMinutes: 10,
-    concerns: [...BROKER, ...tests('simulation')],
-    run: async (run, seed) => {
-      await simulate(run, seed, GATE_SIMULATION_SEEDS);
-      await simulate(run, seed, GATE_BACKUP_SEEDS, '--backup', '--verify', '0');
-      await simulate(run, seed, GATE_MIRROR_SEEDS, '--mirror', '--verify', '0');
-      await simulate(run, seed, GATE_ROUTINE_SEEDS, '--routine', '--verify', '0');
-      await findCanary(run);
-    },
-  },
+  SIMULATION,
   {
     name: 'released',
     summary: 'the data and the surface of the second release',
@@ -155,7 +104,7 @@ const GATE = [
   },
 ];
 
-/** @type {readonly Omit<Step, 'tier'>[]} */
+/** @type {readonly StepDefinition[]} */
 const FULL = [
   {
     name: 'slow-tools',
@@ -189,25 +138,6 @@ const FULL = [
     ...checks({ paths: ['test/release/compatibility/package-install'] }),
   },
   {
-    name: 'installs',
-    summary:
-      'all addons, the executable, Yarn 1, a git URL without scripts, old Nodes, fake timers, Bun and Deno',
-    limitMinutes: 20,
-    concerns: [
-      ...PROGRAMS,
-      ...common('runtime'),
-      'bin/',
-      'config/',
-      'src/native/',
-      ...tests('release/compatibility'),
-    ],
-    ...checks({
-      paths: ['git-url', 'node-versions', 'release', 'test-runners'].map(
-        name => `test/release/compatibility/${name}.check.ts`,
-      ),
-    }),
-  },
-  {
     name: 'clients',
     summary: 'all other clients, old and new, and the tools of Apache Kafka',
     limitMinutes: 20,
@@ -229,6 +159,7 @@ const FULL = [
     name: 'recovery',
     summary: "2,000 partitions after crashes and operators' changes, opened by Odradek and by Apache Kafka",
     limitMinutes: 20,
+    isSearched: true,
     concerns: [...CORE, ...tests('faults/broken-files', 'interop/kafka-comparison')],
     ...checks({ paths: ['test/faults/broken-files/'] }),
   },
@@ -293,6 +224,7 @@ const FULL = [
     summary: 'each fault of docs/operators/RELIABILITY.md once, in a phase that the seed selects',
     limitMinutes: 20,
     needsRoot: `${INSTALLS}, and ${MOUNTS}`,
+    isSearched: true,
     concerns: [...CORE, ...programs('nodes', 'tools'), ...DRIVERS, ...tests('faults/disks-and-networks')],
     ...checks({ paths: ['test/faults/disks-and-networks/faults.check.ts'], env: { QUICK: '1' } }),
   },
@@ -322,27 +254,7 @@ const FULL = [
       env: { QUICK: '1' },
     }),
   },
-  ...Array.from({ length: MONTH_PARTS }, (_, index) => {
-    const [first, end] = [index, index + 1].map(part => Math.round((part * MONTHS) / MONTH_PARTS));
-    const paths = ['test/faults/month-of-routine/'];
-    return {
-      name: `routine-${index + 1}`,
-      shardOf: 'routine',
-      summary: `${MONTHS} seeds of a month of routine events, with real clients (part ${index + 1} of ${MONTH_PARTS})`,
-      limitMinutes: 20,
-      needsRoot: INSTALLS,
-      concerns: [
-        ...BROKER,
-        ...programs('nodes', 'tools'),
-        ...DRIVERS,
-        ...tests('faults/month-of-routine', 'faults/disks-and-networks', 'interop/tiered-storage'),
-        'config/prometheus-rules.yml',
-      ],
-      checks: { paths },
-      run: (run, seed) =>
-        checks({ paths, env: { SEED: `${seed + first}`, SEEDS: `${end - first}` } }).run(run, seed),
-    };
-  }),
+  ROUTINE,
   {
     name: 'migration',
     summary: 'a cluster of Apache Kafka moves to Odradek and back under load, in two scenarios',
@@ -392,43 +304,6 @@ const FULL = [
     ],
     ...checks({ paths: ['test/interop/kerberos/'] }),
   },
-  ...[
-    ['container', 'compose', 'compose files'],
-    ['container-volumes', 'volumes', 'empty, lost and foreign volumes'],
-    ['chart', 'chart', "the Helm chart with Kubernetes' control plane"],
-    ['testcontainers', 'testcontainers', 'Testcontainers in four languages'],
-  ].map(([name, file, subject]) => ({
-    name,
-    summary: `the image in Podman: ${subject}`,
-    needsRoot: `${INSTALLS}, and runs containers`,
-    limitMinutes: 20,
-    concerns: [
-      ...CORE,
-      ...programs('nodes', 'tools'),
-      ...tests('release/container'),
-      'bin/',
-      'config/',
-      'src/native/',
-      'docs/operators/CONTAINERS.md',
-    ],
-    ...checks({ paths: [`test/release/container/${file}.check.ts`] }),
-  })),
-  ...[
-    ['hosts', 'docs/operators/PRODUCTION.md and the runbooks', ['production', 'install', 'runbooks']],
-    [
-      'first-year',
-      'a year of changes to a cluster, and one machine that grows',
-      ['first-year', 'one-machine'],
-    ],
-    ['linux-packages', 'the .deb, the .rpm and the service', ['packages', 'service']],
-  ].map(([name, subject, files]) => ({
-    name,
-    summary: `${subject}, on machines with systemd`,
-    limitMinutes: 20,
-    needsRoot: BOOTS,
-    concerns: [...PRODUCT, ...tests('release/linux-hosts', 'faults/disks-and-networks'), 'docs/operators/'],
-    ...checks({ paths: files.map(file => `test/release/linux-hosts/${file}.check.ts`) }),
-  })),
   {
     name: 'upgrade',
     summary:
@@ -471,34 +346,6 @@ const FULL = [
     ...checks({ paths: ['test/interop/tiered-storage/'] }),
   },
   {
-    name: 'tiered-simulation',
-    summary: `${TIERED_SIMULATION_SEEDS} seeds of the simulator with tiered storage`,
-    limitMinutes: 20,
-    concerns: [...BROKER, ...tests('simulation')],
-    run: (run, seed) => simulate(run, seed, TIERED_SIMULATION_SEEDS, '--tiered'),
-  },
-  {
-    name: 'routine-simulation',
-    summary: `${FULL_ROUTINE_SEEDS} more seeds of the simulator with routine events only, which must leave nothing behind`,
-    limitMinutes: 20,
-    concerns: [...BROKER, ...tests('simulation', 'faults/month-of-routine')],
-    run: (run, seed) => simulate(run, seed + GATE_ROUTINE_SEEDS, FULL_ROUTINE_SEEDS, '--routine'),
-  },
-  {
-    name: 'backup-simulation',
-    summary: `${FULL_BACKUP_SEEDS} more seeds of the simulator with a restore`,
-    limitMinutes: 20,
-    concerns: [...BROKER, ...programs('nodes', 'restore'), ...tests('simulation')],
-    run: (run, seed) => simulate(run, seed + GATE_BACKUP_SEEDS, FULL_BACKUP_SEEDS, '--backup'),
-  },
-  {
-    name: 'mirror-simulation',
-    summary: `${FULL_MIRROR_SEEDS} more seeds of the simulator with a mirror and its promotion`,
-    limitMinutes: 20,
-    concerns: [...BROKER, ...common('client'), ...tests('simulation')],
-    run: (run, seed) => simulate(run, seed + GATE_MIRROR_SEEDS, FULL_MIRROR_SEEDS, '--mirror'),
-  },
-  {
     name: 'console',
     summary: 'the console in a browser and over HTTP, and the decoders with the serializers of real clients',
     limitMinutes: 15,
@@ -526,16 +373,7 @@ const FULL = [
     ],
     ...checks({ paths: ['test/programs/registry/'] }),
   },
-  {
-    name: 'more-simulation',
-    summary: `${FULL_SIMULATION_SEEDS} more seeds of the simulator, and ${REPLACEMENT_SEEDS} with automatic replacement`,
-    limitMinutes: 20,
-    concerns: [...BROKER, ...tests('simulation')],
-    run: async (run, seed) => {
-      await simulate(run, seed + GATE_SIMULATION_SEEDS, FULL_SIMULATION_SEEDS);
-      await simulate(run, seed, REPLACEMENT_SEEDS, '--replacement');
-    },
-  },
+  MORE_SIMULATION,
   {
     name: 'every-byte',
     summary: 'a log cut at every byte of its last 64 KiB',
@@ -547,46 +385,14 @@ const FULL = [
       }),
   },
   {
-    name: 'no-compiler',
-    summary: 'npm ci and the portable codecs on a machine without a compiler',
-    limitMinutes: 10,
-    concerns: [...common('compression'), 'bin/', 'src/native/'],
-    run: installWithoutCompiler,
-  },
-  {
-    name: 'current-node',
-    summary: 'the quick and the slow tests on the newest Node',
-    limitMinutes: 20,
-    needsRoot: MOUNTS,
-    shards: 3,
-    concerns: [
-      ...common('base', 'runtime', 'compression', 'security'),
-      ...programs('local-cluster'),
-      'src/cluster/',
-      'src/broker/server/network/',
-      'bin/',
-    ],
-    run: testOnCurrentNode,
-  },
-  ...[
-    ['windows', "Windows' Node under Wine"],
-    ['arm64', 'Node for arm64 under qemu'],
-    ['musl', "Node for Alpine's C library"],
-  ].map(([name, node]) => ({
-    name,
-    summary: `the package and its addon on ${node}`,
+    name: 'node-range',
+    summary: 'the quick tests and kcat on the oldest and the newest Node that the package supports',
+    limitMinutes: 15,
     needsRoot: INSTALLS,
-    limitMinutes: 20,
-    concerns: [
-      ...common('base', 'runtime', 'compression'),
-      ...programs('nodes', 'local-cluster', 'tools'),
-      ...tests('release/platforms'),
-      'bin/',
-      'config/',
-      'src/native/',
-    ],
-    ...checks({ paths: [`test/release/platforms/${name}.check.ts`] }),
-  })),
+    cores: 2,
+    concerns: [...PRODUCT, 'test/unit/'],
+    run: testOnNodeRange,
+  },
   {
     name: 'bench',
     summary: 'each case of the bench once, small: that it runs, not how fast',
@@ -597,12 +403,34 @@ const FULL = [
   },
 ];
 
+const DEFINED = Object.entries({
+  gate: GATE,
+  wide: WIDE,
+  full: FULL,
+  release: RELEASE,
+  search: SIMULATION_SEARCHES,
+})
+  .flatMap(([tier, steps]) => steps.map(step => ({ cores: 1, ...step, tier })))
+  .flatMap(shardsOf);
+
 /** @type {readonly Step[]} */
-export const STEPS = [
-  ...GATE.map(step => ({ ...step, tier: 'gate' })),
-  ...WIDE.map(step => ({ ...step, tier: 'wide' })),
-  ...FULL.map(step => ({ ...step, tier: 'full' })),
-].flatMap(shardsOf);
+export const STEPS = [...DEFINED, ...withFoundSeeds(DEFINED, FOUND.steps)];
+
+/**
+ * One more full step for each seed with which a step has found a fault.
+ *
+ * @param {readonly Step[]} steps
+ * @param {Record<string, number[]>} found
+ * @returns {Step[]}
+ */
+export function withFoundSeeds(steps, found) {
+  return Object.entries(found).flatMap(([name, seeds]) => {
+    const step = steps.find(each => each.name === name);
+    if (step === undefined) throw new Error(`.ci/found-seeds.json names '${name}', which is no step`);
+    const again = { tier: 'full', isSearched: false, shardOf: undefined, checks: undefined };
+    return seeds.map(seed => ({ ...step, ...again, name: `${name}-seed-${seed}`, seed }));
+  });
+}
 
 /**
  * @param {Step} step
@@ -618,63 +446,4 @@ function shardsOf(step) {
     summary: `${summary} (part ${index + 1} of ${shards})`,
     run: (run, seed) => step.run(run, seed, [`--shard=${index + 1}/${shards}`]),
   }));
-}
-
-const VITEST = ['--no-install', 'vitest', 'run', '--config', 'test/vitest.config.ts'];
-
-function simulate(run, firstSeed, count, ...flags) {
-  return run('npm', ['run', 'simulate', '--', ...flags, '--seeds', `${firstSeed}..${firstSeed + count - 1}`]);
-}
-
-/**
- * The canary is a deliberate defect: the leader answers acks=all alone. A simulator that does not find it proves nothing
- * with its other seeds. Uses the simulator as `simulate` has built it.
- */
-function findCanary(run) {
-  const args = ['--seeds', '1..40', '--mutant', 'canary', '--stop-on-failure', '--must-fail', '--json'];
-  return run(process.execPath, [join(root, '.simulation/test/simulation/simulate.js'), ...args]);
-}
-
-/** Runs `npm ci` and the tests of the codecs in a copy of the checkout, with a PATH that has Node, npm and a shell. */
-async function installWithoutCompiler(run) {
-  const folder = mkdtempSync(join(tmpdir(), 'odradek-no-compiler-'));
-  try {
-    const generated = ['node_modules', 'dist', 'data', '.git', '.tools', '.bench', '.simulation', '.soak'];
-    generated.push('release', 'src/native/node_modules', 'src/native/build');
-    cpSync(root, folder, {
-      recursive: true,
-      filter: path => !generated.some(name => path === join(root, name)),
-    });
-    const bin = join(folder, '.path');
-    mkdirSync(bin);
-    for (const name of ['node', 'npm', 'npx', 'sh', 'env', 'uname', 'dirname', 'readlink', 'sed']) {
-      const candidates = process.env.PATH.split(delimiter).map(path => join(path, name));
-      symlinkSync(candidates.find(existsSync), join(bin, name));
-    }
-    const options = { cwd: folder, env: { PATH: bin } };
-    await run('npm', ['ci', '--no-audit', '--no-fund'], options);
-    await run(
-      'npx',
-      [...VITEST, 'test/unit/common/compression/', 'crc32c', 'test/faults/hostile-input/batches'],
-      options,
-    );
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
-}
-
-/** The npm package `node` brings the binary. Its version is not pinned: the step exists to meet new versions. */
-async function testOnCurrentNode(run, _seed, flags = []) {
-  const folder = join(root, '.tools', 'node-current');
-  mkdirSync(folder, { recursive: true });
-  await run('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', '--no-save', 'node@latest']);
-  const node = join(folder, 'node_modules', 'node', 'bin', 'node');
-  const args = [
-    join(root, 'node_modules', 'vitest', 'vitest.mjs'),
-    'run',
-    '--config',
-    'test/vitest.config.ts',
-    ...flags,
-  ];
-  await run(node, args, { env: { PATH: `${dirname(node)}${delimiter}${process.env.PATH}` } });
 }

@@ -1,13 +1,13 @@
 /*
  * `.ci/run wide`: the checks of each suite that have led to the most changes of the product, as many as fit into 45
- * minutes on a new machine with two cores. Each of them is in a full step too. If a full step finds a fault that these
+ * minutes on a new machine with two cores. Each of them is in a step of `all` or `release` too. If such a step finds a fault that these
  * miss, let its check replace one that has found nothing.
  */
 import { BOOTS, checks, INSTALLS, MOUNTS } from './checks.mjs';
 
 const inFolder = (folder, ...names) => names.map(name => `test/${folder}/${name}.check.ts`);
 
-/** @type {readonly Omit<import('./steps.mjs').Step, 'tier'>[]} */
+/** @type {readonly import('./steps.mjs').StepDefinition[]} */
 export const WIDE = [
   {
     name: 'oracle',

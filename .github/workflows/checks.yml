@@ -35,7 +35,6 @@ jobs:
         include: ${{ fromJSON(needs.plan.outputs.jobs) }}
     env:
       STEP: ${{ matrix.step }}
-      SEED: ${{ matrix.seed }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -45,7 +44,7 @@ jobs:
       - run: docker build --tag checks - < .ci/Dockerfile
       # The checks mount file systems, and use loop devices and cgroups. Podman needs a /tmp that is not an overlay.
       - run: >-
-          docker run --rm --init --privileged --cgroupns host --env SEED
+          docker run --rm --init --privileged --cgroupns host
           --volume /dev:/dev --volume /tmp --volume "$PWD:/odradek" checks .ci/run ${STEP:+"$STEP"}
       - if: failure()
         uses: actions/upload-artifact@v4

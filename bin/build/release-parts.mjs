@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 
 export const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
 
+const CACHE = join(root, '.tools', 'release');
 const NFPM_VERSION = 'v2.47.0';
 /** The files that no program reads, and koffi's addon for musl. */
 const UNREAD = /\.([cm]?ts|map|h|hh|cc|c)$|(^|\/)(readme|changelog)\.md$|\/musl_\w+\//i;
@@ -40,7 +41,7 @@ export function run(file, args, cwd = root, variables = {}) {
 
 /** The folder that `fill` makes. It gets its name only when it is complete. */
 function cached(name, fill) {
-  const path = join(root, '.tools', 'release', name);
+  const path = join(CACHE, name);
   if (fs.existsSync(path)) return path;
   fs.mkdirSync(dirname(path), { recursive: true });
   const unfinished = fs.mkdtempSync(`${path}.`);
@@ -53,14 +54,18 @@ function cached(name, fill) {
   return path;
 }
 
+/** The folder into which {@link fetchNode} puts the binary. */
+export const nodeFolder = (version, arch) => join(CACHE, `node-linux-${arch}-${version}`, 'bin');
+
 /** Returns the paths of Node's binary for Linux and of its license. A release takes them through release-node.mjs. */
 export function fetchNode(version, arch) {
-  const folder = cached(`node-${version}-${arch}`, cwd => {
+  const folder = cached(`node-linux-${arch}-${version}`, cwd => {
     const tarball = run('npm', ['pack', '--silent', `node-linux-${arch}@${version}`], cwd).trim();
-    run('tar', ['-xzf', tarball, '--strip-components=1', 'package/bin/node', 'package/LICENSE'], cwd);
+    // The checks compile the addons of clients against the package's headers.
+    run('tar', ['-xzf', tarball, '--strip-components=1'], cwd);
     fs.rmSync(join(cwd, tarball));
   });
-  return { binary: join(folder, 'bin', 'node'), license: join(folder, 'LICENSE') };
+  return { binary: join(nodeFolder(version, arch), 'node'), license: join(folder, 'LICENSE') };
 }
 
 /** Returns the path of the packager. Building it needs Go. */

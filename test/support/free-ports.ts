@@ -1,5 +1,5 @@
-import { createServer, type Server } from 'node:net';
 import { randomInt } from 'node:crypto';
+import { createServer, type Server } from 'node:net';
 
 const HOST = '127.0.0.1';
 /**
@@ -7,35 +7,54 @@ const HOST = '127.0.0.1';
  * of a node that is down, which could not start again. `fetch` and browsers refuse 10080 and some lower ports.
  */
 const [FIRST_PORT, END_PORT] = [10_100, 32_000];
+/**
+ * A port stays free only until somebody listens there, and tests run in several processes at once. So a process takes its
+ * ports from blocks that it owns until it ends. It owns a block by listening on the block's first port.
+ */
+const BLOCK = 50;
 
-/** What this process was given: a port stays free only until somebody listens there. */
-const given = new Set<number>();
+/** The ports of the owned blocks that nobody has been given. */
+const unused = new Set<number>();
 
 /**
- * TCP ports of 127.0.0.1 that were free a moment ago, none of which this process has been given before. The same holds
- * for the port that lies `offset` above each.
+ * TCP ports of 127.0.0.1 that were free a moment ago, and that no test process is given again while this one runs. The same
+ * holds for the port that lies `offset` above each.
  */
 export async function freePorts(count: number, offset = 0): Promise<number[]> {
   const ports: number[] = [];
-  const servers: Server[] = [];
   while (ports.length < count) {
-    const port = randomInt(FIRST_PORT, END_PORT - offset);
+    const port = [...unused].find(each => unused.has(each + offset));
+    if (port === undefined) {
+      const block = FIRST_PORT + BLOCK * randomInt(Math.floor((END_PORT - FIRST_PORT - offset) / BLOCK));
+      await own(block);
+      await own(block + offset - (offset % BLOCK));
+      continue;
+    }
     const wanted = [...new Set([port, port + offset])];
-    // Checks mask ports in the output of tools, where a round number is more often a rate or a size.
-    if (wanted.some(each => given.has(each) || each % 100 === 0 || each % 1024 === 0)) continue;
-    const bound = (await Promise.all(wanted.map(listen))).filter(server => server !== undefined);
-    servers.push(...bound);
-    if (bound.length < wanted.length) continue;
-    for (const each of wanted) given.add(each);
-    ports.push(port);
+    for (const each of wanted) unused.delete(each);
+    if ((await Promise.all(wanted.map(isFree))).every(Boolean)) ports.push(port);
   }
-  await Promise.all(servers.map(server => new Promise(resolve => server.close(resolve))));
   return ports;
 }
 
 export async function freePort(): Promise<number> {
   const [port] = await freePorts(1);
   return port!;
+}
+
+/** Does nothing if the block has an owner. */
+async function own(block: number): Promise<void> {
+  const server = await listen(block);
+  if (server === undefined) return;
+  server.unref().on('connection', socket => socket.destroy());
+  // Checks mask ports in the output of tools, where a round number is more often a rate or a size.
+  for (let port = block + 1; port < block + BLOCK; port++) if (port % 1024 !== 0) unused.add(port);
+}
+
+async function isFree(port: number): Promise<boolean> {
+  const server = await listen(port);
+  if (server !== undefined) await new Promise(resolve => server.close(resolve));
+  return server !== undefined;
 }
 
 /** Undefined if the port is taken. */

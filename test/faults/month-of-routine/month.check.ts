@@ -22,7 +22,7 @@ import { MONTH_MS } from './fleet.ts';
  * - Every directory and file belongs to a replica, and no file has bytes of a deleted topic or key.
  * - Each broker has made a backup since the last write.
  *
- * KafkaDiskFull watches the real file system, so nothing else may fill it meanwhile.
+ * KafkaDiskFull watches the real file system, so `.ci/run routine` gives the check one of its own.
  *
  * `SEEDS=n` runs n seeds from `SEED` on. A seed fixes the calendar, but not the timing. `KEEP=1` keeps the timeline, the
  * logs and the disks. `UPGRADE=0` leaves all nodes on an earlier release, and so shows that the check can fail.

@@ -2,11 +2,14 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { rootNotice, select, stagesOf } from '../../../.ci/selection.mjs';
-import { STEPS } from '../../../.ci/steps.mjs';
+import { rootNotice, select } from '../../../.ci/selection.mjs';
+import { STEPS, withFoundSeeds } from '../../../.ci/steps.mjs';
 import { projectRoot } from '../../support/project.ts';
 
-const ALL = STEPS.map(({ name }) => name).filter(name => !name.startsWith('wide-'));
+const namesIn = (...tiers: string[]) =>
+  STEPS.filter(({ tier }) => tiers.includes(tier)).map(({ name }) => name);
+const ALL = namesIn('gate', 'full');
+const RELEASE = namesIn('release');
 
 function selected(args: string[], changed: string[] = [], seed?: string) {
   const selection = select(STEPS, args, { seed, changedSince: () => changed });
@@ -26,10 +29,32 @@ test('--list prints the selected steps with their usual times, and runs none', (
   expect(listed).toMatch(/^install +(\d+ s|unknown)\nstress +(\d+ s|unknown)\n$/);
 });
 
-test('the full checks have every step and a fresh seed, unless one is given', () => {
-  expect(selected(['all']).names).toEqual(ALL);
-  expect(new Set([1, 2, 3].map(() => selected(['all']).seed)).size).toBeGreaterThan(1);
+test('all has the gate, the full steps and a fixed seed, unless one is given', () => {
+  expect(selected(['all'])).toEqual({ names: ALL, seed: 7 });
   expect(selected(['all'], [], '99').seed).toBe(99);
+});
+
+test('the containers, platforms and machines are in release, and not in all', () => {
+  expect(selected(['release']).names).toEqual(['install', ...RELEASE]);
+  expect(RELEASE).toEqual(expect.arrayContaining(['container', 'windows', 'first-year']));
+});
+
+test('a search has the steps that draw cases, a fresh seed and a time', () => {
+  const search = (...args: string[]) =>
+    select(STEPS, ['search', ...args], { seed: undefined, changedSince: () => [] });
+  expect(selected(['search']).names).toEqual(
+    expect.arrayContaining(['install', 'slow-tests', 'reliability', 'routine', ...namesIn('search')]),
+  );
+  expect(new Set([1, 2, 3].map(() => search().seed)).size).toBeGreaterThan(1);
+  expect([search(), search('5')]).toMatchObject([{ searchMinutes: 60 }, { searchMinutes: 5 }]);
+  expect(() => search('soon')).toThrow('takes a number of minutes');
+});
+
+test('a seed that has found a fault becomes a full step with that seed', () => {
+  expect(withFoundSeeds(STEPS, { reliability: [1234] })).toMatchObject([
+    { name: 'reliability-seed-1234', tier: 'full', seed: 1234 },
+  ]);
+  expect(() => withFoundSeeds(STEPS, { gone: [1] })).toThrow("'gone', which is no step");
 });
 
 test('the wide checks are files of the main suites, which vitest would pass over if they were renamed', () => {
@@ -45,22 +70,7 @@ test('the wide checks are files of the main suites, which vitest would pass over
     'linux-hosts',
   ])
     expect(files.join()).toContain(`/${suite}/`);
-  expect(names.filter((name: string) => ALL.includes(name))).toEqual(['install']);
-});
-
-test('every step runs once, and only the linters beside others', () => {
-  const stages = (...args: string[]) =>
-    stagesOf(select(STEPS, args, { seed: undefined, changedSince: () => [] }).steps).map(stage => [
-      stage.steps.map(({ name }) => name),
-      stage.background?.name,
-    ]);
-  const alone = (name: string) => [[name], undefined];
-  expect(stages('all')).toEqual([
-    alone('install'),
-    [['test', 'slow-tests'], 'lint'],
-    ...ALL.slice(4).map(alone),
-  ]);
-  expect(stages('lint', 'stress')).toEqual(['install', 'lint', 'stress'].map(alone));
+  expect(names.filter((name: string) => [...ALL, ...RELEASE].includes(name))).toEqual(['install']);
 });
 
 test('no step may take more than 20 minutes', () => {
@@ -119,8 +129,15 @@ describe('the steps for changed files', () => {
 
   test.each(['package-lock.json', 'test/support/broker-process.ts', 'src/new-folder/file.ts'])(
     'are all for %s, which no step claims',
-    file => expect(stepsFor(file)).toEqual(ALL),
+    file => expect(stepsFor(file)).toEqual([...ALL, ...RELEASE]),
   );
+
+  test('have those of a release for the packaging, but not for the broker', () => {
+    expect(stepsFor('bin/build/release.mjs')).toEqual(expect.arrayContaining(RELEASE));
+    expect(
+      stepsFor('src/broker/log/unified-log.ts').filter((name: string) => RELEASE.includes(name)),
+    ).toEqual([]);
+  });
 
   test('are none if nothing has changed', () => expect(stepsFor()).toEqual([]));
 });

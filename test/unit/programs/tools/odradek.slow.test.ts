@@ -81,19 +81,6 @@ function start(until: string, ...args: string[]): Promise<StartedServer> {
   });
 }
 
-/** A free port whose successor is free, too. */
-async function freePortPair(): Promise<number> {
-  for (;;) {
-    const [port] = await freePorts(1);
-    const isFree = await new Promise<boolean>(resolve => {
-      const server = net.createServer();
-      server.on('error', () => resolve(false));
-      server.listen(port! + 1, () => server.close(() => resolve(true)));
-    });
-    if (isFree) return port!;
-  }
-}
-
 function exitCode(child: ChildProcess): Promise<number | null> {
   return new Promise(resolve => child.on('exit', resolve));
 }
@@ -121,7 +108,7 @@ describe('the odradek command', () => {
     ['keeps its data', ['--data-dir', 'here'], ['here']],
     ['keeps nothing with --memory', ['--no-console', '--memory'], []],
   ])('starts a broker by itself, and %s', async (_what, args, left) => {
-    const port = await freePortPair();
+    const [port] = await freePorts(1, 1);
     const { child, output } = await start('kafkajs', ...args, '--port', String(port));
     const bootstrap = `localhost:${port}`;
     expect(output()).toContain(`odradek produce hello 'first record' -b ${bootstrap}`);

@@ -1,0 +1,104 @@
+/* `.ci/run release`: the ways to install the product, its platforms, and long stories on machines with systemd. */
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { BOOTS, checks, INSTALLS, VITEST } from './checks.mjs';
+import { root } from './command.mjs';
+import { common, PACKAGING, tests } from './concerns.mjs';
+
+/** The pages whose commands the machines run. */
+const HOST_PAGES = ['INSTALLING', 'OPERATIONS', 'PRODUCTION', 'RECONFIGURING', 'RESTORE'].map(
+  name => `docs/operators/${name}.md`,
+);
+
+/** @type {readonly import('./steps.mjs').StepDefinition[]} */
+export const RELEASE = [
+  {
+    name: 'installs',
+    summary:
+      'all addons, the executable, Yarn 1, a git URL without scripts, old Nodes, fake timers, Bun and Deno',
+    limitMinutes: 20,
+    concerns: [...PACKAGING, 'src/cluster/', ...tests('release/compatibility')],
+    ...checks({
+      paths: ['git-url', 'node-versions', 'release', 'test-runners'].map(
+        name => `test/release/compatibility/${name}.check.ts`,
+      ),
+    }),
+  },
+  {
+    name: 'no-compiler',
+    summary: 'npm ci and the portable codecs on a machine without a compiler',
+    limitMinutes: 10,
+    concerns: [...PACKAGING, ...common('compression')],
+    run: installWithoutCompiler,
+  },
+  ...[
+    ['container', 'compose', 'compose files'],
+    ['container-volumes', 'volumes', 'empty, lost and foreign volumes'],
+    ['chart', 'chart', "the Helm chart with Kubernetes' control plane"],
+    ['testcontainers', 'testcontainers', 'Testcontainers in four languages'],
+  ].map(([name, file, subject]) => ({
+    name,
+    summary: `the image in Podman: ${subject}`,
+    needsRoot: `${INSTALLS}, and runs containers`,
+    limitMinutes: 20,
+    concerns: [...PACKAGING, ...tests('release/container'), 'docs/operators/CONTAINERS.md'],
+    ...checks({ paths: [`test/release/container/${file}.check.ts`] }),
+  })),
+  ...[
+    ['hosts', 'docs/operators/PRODUCTION.md and the runbooks', ['production', 'install', 'runbooks']],
+    [
+      'first-year',
+      'a year of changes to a cluster, and one machine that grows',
+      ['first-year', 'one-machine'],
+    ],
+    ['linux-packages', 'the .deb, the .rpm and the service', ['packages', 'service']],
+  ].map(([name, subject, files]) => ({
+    name,
+    summary: `${subject}, on machines with systemd`,
+    limitMinutes: 20,
+    needsRoot: BOOTS,
+    concerns: [...PACKAGING, ...tests('release/linux-hosts'), ...HOST_PAGES],
+    ...checks({ paths: files.map(file => `test/release/linux-hosts/${file}.check.ts`) }),
+  })),
+  ...[
+    ['windows', "Windows' Node under Wine"],
+    ['arm64', 'Node for arm64 under qemu'],
+    ['musl', "Node for Alpine's C library"],
+  ].map(([name, node]) => ({
+    name,
+    summary: `the package and its addon on ${node}`,
+    needsRoot: INSTALLS,
+    limitMinutes: 20,
+    concerns: [...PACKAGING, ...common('compression'), ...tests('release/platforms')],
+    ...checks({ paths: [`test/release/platforms/${name}.check.ts`] }),
+  })),
+];
+
+/** Runs `npm ci` and the tests of the codecs in a copy of the checkout, with a PATH that has Node, npm and a shell. */
+async function installWithoutCompiler(run) {
+  const folder = mkdtempSync(join(tmpdir(), 'odradek-no-compiler-'));
+  try {
+    const generated = ['node_modules', 'dist', 'data', '.git', '.tools', '.bench', '.simulation', '.soak'];
+    generated.push('release', 'src/native/node_modules', 'src/native/build');
+    cpSync(root, folder, {
+      recursive: true,
+      filter: path => !generated.some(name => path === join(root, name)),
+    });
+    const bin = join(folder, '.path');
+    mkdirSync(bin);
+    for (const name of ['node', 'npm', 'npx', 'sh', 'env', 'uname', 'dirname', 'readlink', 'sed']) {
+      const candidates = process.env.PATH.split(delimiter).map(path => join(path, name));
+      symlinkSync(candidates.find(existsSync), join(bin, name));
+    }
+    const options = { cwd: folder, env: { PATH: bin } };
+    await run('npm', ['ci', '--no-audit', '--no-fund'], options);
+    await run(
+      'npx',
+      [...VITEST, 'test/unit/common/compression/', 'crc32c', 'test/faults/hostile-input/batches'],
+      options,
+    );
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
