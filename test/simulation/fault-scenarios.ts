@@ -18,6 +18,7 @@ import { beginStartWithoutQuorum } from './start-without-quorum.ts';
 import { beginUnheardCoordinator } from './unheard-coordinator.ts';
 import type { World } from './world.ts';
 import type { ScenarioKind } from './world-options.ts';
+import { reassignmentRequest } from '../support/reassignment-request.ts';
 
 /** A fault that lasts until it is ended. */
 export interface LastingFault {
@@ -225,8 +226,7 @@ export class FaultScenarios {
     const { topic, partition: index } = partition.topicPartition;
     const { replicas, partitionEpoch } = partition.registration;
     const order = [...replicas.slice(1), replicas[0]!];
-    const topics = [{ name: topic, partitions: [{ partitionIndex: index, replicas: order }] }];
-    const request = { timeoutMs: PATIENCE_MS, allowReplicationFactorChange: true, topics };
+    const request = reassignmentRequest(topic, index, order, { timeoutMs: PATIENCE_MS });
     const active = controller.server?.controllerServices?.controller;
     void active?.alterPartitionReassignments(request).catch(() => {});
     steps.soon(() => {

@@ -5,6 +5,7 @@ import type { NodeOptions } from './world-options.ts';
 import type { ClusterNode } from './sim-node.ts';
 import { brokersAndController, testNode, testWorld } from './test-world.ts';
 import { World } from './world.ts';
+import { reassignmentRequest } from '../support/reassignment-request.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const METADATA_LOG = '/disk1/__cluster_metadata-0';
@@ -76,12 +77,9 @@ class Trial {
   }
 
   async reassign(replicas: number[]): Promise<void> {
-    const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, replicas }] }];
-    void this.controller.alterPartitionReassignments({
-      timeoutMs: 5_000,
-      allowReplicationFactorChange: true,
-      topics,
-    });
+    void this.controller.alterPartitionReassignments(
+      reassignmentRequest(TOPIC, 0, replicas, { timeoutMs: 5_000 }),
+    );
     await this.until(() => this.state.replicas.join() === replicas.join());
   }
 

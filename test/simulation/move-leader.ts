@@ -2,6 +2,7 @@ import type { TopicPartition } from '../../src/broker/log/format/topic-partition
 import type { ScenarioSteps } from './scenario-steps.ts';
 import type { ClusterNode } from './sim-node.ts';
 import type { World } from './world.ts';
+import { reassignmentRequest } from '../support/reassignment-request.ts';
 
 const PREFERRED_ELECTION = 0;
 const CALL_MS = 1_000;
@@ -65,10 +66,8 @@ export function moveLeader(
           topicPartitions: [{ topic, partitions: [partition] }],
           timeoutMs: CALL_MS,
         })
-      : active.alterPartitionReassignments({
-          timeoutMs: CALL_MS,
-          allowReplicationFactorChange: true,
-          topics: [{ name: topic, partitions: [{ partitionIndex: partition, replicas }] }],
-        });
+      : active.alterPartitionReassignments(
+          reassignmentRequest(topic, partition, replicas, { timeoutMs: CALL_MS }),
+        );
   void call.catch(() => {});
 }

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { HandoverTrial } from './handover-trial.ts';
 import type { ClusterNode } from './sim-node.ts';
+import { reassignmentRequest } from '../support/reassignment-request.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const KEEP_MS = 20_000;
@@ -26,8 +27,7 @@ async function start(properties = {}) {
   const third = world.activeController()!;
   const [leaves, stays] = world.nodes.filter(node => node !== third) as [ClusterNode, ClusterNode];
   const moveAway = async (): Promise<void> => {
-    const topics = [{ name: 'watched', partitions: [{ partitionIndex: 0, replicas: [third.id, stays.id] }] }];
-    const request = { timeoutMs: 1_000, allowReplicationFactorChange: true, topics };
+    const request = reassignmentRequest('watched', 0, [third.id, stays.id]);
     void trial.controller.alterPartitionReassignments(request);
     await trial.timeUntil(() => trial.partitions[0]!.replicas.length === 2);
   };

@@ -5,9 +5,9 @@ import {
   internalReplicationFactor,
   MIN_ISR_KEYS,
 } from '../controller/topics/internal-topics.ts';
-import { hostOf } from '../controller/partitions/replica-placer.ts';
-import type { BrokerRegistration } from '../metadata/image/broker-registration.ts';
-import type { ClusterImage } from '../metadata/image/cluster-image.ts';
+import { placesFor, refusalOf, type Site, sitesOf } from '../../common/client/reassignment/placement-rule.ts';
+import { isReassigning } from '../controller/partitions/partition-index.ts';
+import { brokerStateIn } from '../controller/partitions/placement-states.ts';
 import { ConfigResourceType } from '../metadata/config-resource.ts';
 import type { MetadataDelta } from '../metadata/image/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/image/metadata-image.ts';
@@ -30,7 +30,7 @@ const RETRY_MS = 60_000;
 interface GrowingTopic {
   readonly name: string;
   readonly factor: number;
-  readonly partitions: { partitionIndex: number; replicas: number[] }[];
+  readonly partitions: { partitionIndex: number; replicas: number[]; plannedFrom: number[] }[];
 }
 
 /**
@@ -46,7 +46,7 @@ export class InternalTopicGrowth implements MetadataPublisher {
   private readonly config: KafkaConfig;
   private readonly nodeId: number;
   private image: MetadataImage | undefined;
-  /** Brokers that have been unfenced since this broker started, and are still registered. */
+  /** Brokers that could take a replica at some time since this broker started, and are still registered. */
   private joined: ReadonlySet<number> = new Set();
   private timer: Timer | undefined;
   private closed = false;
@@ -68,7 +68,7 @@ export class InternalTopicGrowth implements MetadataPublisher {
   onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
     const before = this.image;
     this.image = image;
-    const hasJoined = delta.cluster !== undefined && this.noteBrokers(image.cluster);
+    const hasJoined = (delta.cluster ?? delta.configs) !== undefined && this.noteBrokers(image);
     const isCreated = (name: string): boolean =>
       image.topics.topic(name)?.id !== before?.topics.topic(name)?.id;
     const isNew = delta.topics !== undefined && Object.values(InternalTopic).some(isCreated);
@@ -77,10 +77,12 @@ export class InternalTopicGrowth implements MetadataPublisher {
     if (hasJoined || isNew) this.schedule(GROWTH_DELAY_MS);
   }
 
-  /** Updates the known brokers. Returns whether one of them was unfenced for the first time. */
-  private noteBrokers(cluster: ClusterImage): boolean {
+  /** Updates the known brokers. Returns whether one of them can take replicas for the first time. */
+  private noteBrokers(image: MetadataImage): boolean {
     const before = this.joined;
-    this.joined = new Set([...cluster.brokers.keys()].filter(id => before.has(id) || cluster.isActive(id)));
+    const hasJoined = (id: number): boolean =>
+      before.has(id) || refusalOf(brokerStateIn(image, id)) === undefined;
+    this.joined = new Set([...image.cluster.brokers.keys()].filter(hasJoined));
     return [...this.joined].some(id => !before.has(id));
   }
 
@@ -97,15 +99,14 @@ export class InternalTopicGrowth implements MetadataPublisher {
     });
   }
 
-  private growing({ topics, cluster }: MetadataImage): GrowingTopic[] {
-    const brokers = [...cluster.brokers.values()]
-      .filter(({ id }) => cluster.isActive(id))
-      .sort((a, b) => a.id - b.id);
+  private growing(image: MetadataImage): GrowingTopic[] {
+    const { topics, cluster } = image;
+    const brokers = [...cluster.brokers.keys()].filter(id => cluster.isActive(id));
     return Object.values(InternalTopic).flatMap(name => {
       const topic = topics.topic(name);
       const replication = internalReplicationFactor(name, this.config, brokers.length);
       if (topic === undefined || replication === undefined || replication.isSet) return [];
-      const partitions = growthOf(topic, this.nodeId, brokers, replication.factor);
+      const partitions = growthOf(image, topic, this.nodeId, replication.factor);
       return partitions.length === 0 ? [] : [{ name, factor: replication.factor, partitions }];
     });
   }
@@ -160,43 +161,42 @@ function failOnRefusal(results: readonly { errorCode: number; errorMessage: stri
   if (refused !== undefined) throw new Error(refused.errorMessage ?? errorName(refused.errorCode));
 }
 
-/** Returns the partitions led by `nodeId` that have fewer than `factor` replicas, with their new replicas. */
+/** Returns the partitions led by `nodeId` that have fewer than `factor` replicas and can get more, with the new replicas. */
 function growthOf(
+  image: MetadataImage,
   topic: TopicImage,
   nodeId: number,
-  brokers: readonly BrokerRegistration[],
   factor: number,
 ): GrowingTopic['partitions'] {
-  return topic.partitions.flatMap(
-    ({ leader, replicas, addingReplicas, removingReplicas }, partitionIndex) => {
-      const isMoving = addingReplicas.length > 0 || removingReplicas.length > 0;
-      if (leader !== nodeId || isMoving || replicas.length >= factor) return [];
-      return [{ partitionIndex, replicas: moreReplicas(replicas, partitionIndex, brokers, factor) }];
-    },
-  );
+  const ids = new Set([
+    ...image.cluster.brokers.keys(),
+    ...topic.partitions.flatMap(({ replicas }) => replicas),
+  ]);
+  const sites = sitesOf([...ids].sort((a, b) => a - b).map(id => brokerStateIn(image, id)));
+  return topic.partitions.flatMap((partition, partitionIndex) => {
+    const { leader, replicas: present } = partition;
+    if (leader !== nodeId || isReassigning(partition)) return [];
+    const replicas = moreReplicas(present, partitionIndex, sites, factor);
+    return replicas.length > present.length ? [{ partitionIndex, replicas, plannedFrom: [...present] }] : [];
+  });
 }
 
 /**
- * Adds brokers to `present`, preferably from other racks, then from other hosts. The partitions of a topic get different
- * first replicas, because the first replica is the preferred leader.
+ * Adds the best brokers of the placement rule to `present`. The partitions of a topic get different first replicas,
+ * because the first replica is the preferred leader.
  */
 function moreReplicas(
   present: readonly number[],
   partition: number,
-  brokers: readonly BrokerRegistration[],
+  sites: readonly Site[],
   factor: number,
 ): number[] {
-  const replicas = [...present];
+  const replicas = present.map(id => sites.find(({ broker }) => broker.id === id)!);
   while (replicas.length < factor) {
-    const used = brokers.filter(({ id }) => replicas.includes(id));
-    let candidates = brokers.filter(({ id }) => !replicas.includes(id));
-    if (candidates.length === 0) break;
-    for (const domainOf of [({ rack }: BrokerRegistration) => rack, hostOf]) {
-      const elsewhere = candidates.filter(each => used.every(other => domainOf(other) !== domainOf(each)));
-      if (elsewhere.length > 0) candidates = elsewhere;
-    }
-    replicas.push(candidates[partition % candidates.length]!.id);
+    const { best } = placesFor(sites, replicas, undefined, () => true);
+    if (best.length === 0) break;
+    replicas.push(best[partition % best.length]!);
   }
   const first = partition % replicas.length;
-  return [...replicas.slice(first), ...replicas.slice(0, first)];
+  return [...replicas.slice(first), ...replicas.slice(0, first)].map(({ broker }) => broker.id);
 }

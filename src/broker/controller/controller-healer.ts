@@ -10,6 +10,7 @@ import type { BrokerHeartbeatManager } from './cluster/broker-heartbeat-manager.
 import type { ConfigurationControlManager } from './configs/configuration-control-manager.ts';
 import type { TopicElectionConfigs } from './partitions/partition-changes.ts';
 import type { PartitionIndex } from './partitions/partition-index.ts';
+import type { PlacementStates } from './partitions/placement-states.ts';
 import type { ControllerLogWriter } from './writer/controller-log-writer.ts';
 import type { DrainNodesRequest, DrainOutcome } from '../../common/protocol/messages/30012-drain-nodes.ts';
 import type { StopFinding } from '../metadata/stop-rule.ts';
@@ -20,6 +21,8 @@ import type { VoterSet } from '../raft/voter-set.ts';
 export interface ControllerHealer {
   /** Returns a replica's `Condition`, by which elections prefer healthy replicas. */
   readonly conditionOf: NonNullable<TopicElectionConfigs['conditionOf']>;
+  /** The brokers whose disks or links are failing. */
+  failingBrokers(image: MetadataImage): number[];
   /** Takes the report of a heartbeat. Returns the advice for its answer; null if handovers are switched off. */
   takeHealthReport(brokerId: number, epoch: BrokerEpoch, report: HealthReport | null): HealthAdvice | null;
   /** Notes the free space that a broker's heartbeat tells, in %; -1 if it tells none. */
@@ -64,6 +67,7 @@ export interface HealerParts {
   readonly writer: ControllerLogWriter;
   readonly index: PartitionIndex;
   readonly heartbeats: BrokerHeartbeatManager;
+  readonly placementStates: PlacementStates;
   readonly configs: ConfigurationControlManager;
   readonly electionConfigs: TopicElectionConfigs;
   readonly healing: HealingRecorder | undefined;

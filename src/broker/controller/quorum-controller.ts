@@ -80,6 +80,7 @@ import { NO_PARTITION_CHANGE_QUOTA, type PartitionChangeQuota } from './topics/p
 import { PartitionIndex } from './partitions/partition-index.ts';
 import { type Policies, PolicyChecks } from './policies.ts';
 import { ProducerIdControlManager, type ProducerIdsBlock } from './cluster/producer-id-control-manager.ts';
+import { PlacementStates } from './partitions/placement-states.ts';
 import { ReassignmentControlManager } from './partitions/reassignment-control-manager.ts';
 import { ReplicationControlManager } from './partitions/replication-control-manager.ts';
 import { type AlterScramResult, ScramControlManager } from './access/scram-control-manager.ts';
@@ -186,7 +187,8 @@ export class QuorumController implements MetadataPublisher {
       ),
     );
     this.elections = new ElectionControlManager(electionConfigs, this.index);
-    this.reassignments = new ReassignmentControlManager(electionConfigs, this.index);
+    const placementStates = new PlacementStates(runtime.clock, image => this.healer.failingBrokers(image));
+    this.reassignments = new ReassignmentControlManager(electionConfigs, this.index, placementStates);
     this.features = new FeatureControlManager({
       nodeId: log.nodeId,
       minInsyncReplicas: config.int('min.insync.replicas'),
@@ -202,14 +204,20 @@ export class QuorumController implements MetadataPublisher {
       deleteEnabled: config.boolean('delete.topic.enable'),
       diskIgnoresCase: options.diskIgnoresCase === true,
     };
-    this.topics = new TopicControlManager(runtime.random, topicOptions, this.configs, policies);
+    this.topics = new TopicControlManager(
+      runtime.random,
+      topicOptions,
+      this.configs,
+      policies,
+      placementStates,
+    );
     this.writer = new ControllerLogWriter(runtime, ownLogger, log, committed, this.index, () => {
       this.tasks.stop();
       this.heartbeats.clear();
       this.healer.reset();
     });
     const { heartbeats, brokerStates, elections, tokens, longestLogs, writer, index, configs } = this;
-    const parts = { healing, writer, index, heartbeats, configs, electionConfigs };
+    const parts = { healing, writer, index, heartbeats, configs, electionConfigs, placementStates };
     this.healer = options.createHealer({
       ...parts,
       nodeId: log.nodeId,

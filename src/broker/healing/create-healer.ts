@@ -20,6 +20,7 @@ export function createHealer(parts: HealerParts): ControllerHealer {
         health.findingOf(image, replica)?.condition ?? Condition.HEALTHY,
         isDrained(image.configs, replica.brokerId) ? Condition.FAILING : Condition.HEALTHY,
       ),
+    failingBrokers: image => health.failing(image),
     drainNodes: request => drains.serve(request),
     handOverQuorum: () => drains.handOverQuorum(),
     takeHealthReport: (brokerId, epoch, report) => handovers.onHeartbeat(brokerId, epoch, report),

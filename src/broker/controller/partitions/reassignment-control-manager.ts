@@ -1,3 +1,4 @@
+import { sameList } from '../../../common/base/collections/lists.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import {
   LeaderRecoveryState,
@@ -17,6 +18,7 @@ import { atomicResult, attempt, type ControllerResult, errorFields } from '../co
 import { PartitionChanges, type TopicElectionConfigs } from './partition-changes.ts';
 import { isReassigning, type PartitionIndex } from './partition-index.ts';
 import { reassignmentTo, revertedReassignment } from './partition-reassignment.ts';
+import type { PlacementStates } from './placement-states.ts';
 import { hasUncordonedDirectory } from './replica-placer.ts';
 
 /** How many partitions one request may move: their records are one batch. */
@@ -43,8 +45,10 @@ interface AlterationResults {
 export class ReassignmentControlManager {
   private readonly configs: TopicElectionConfigs;
   private readonly index: PartitionIndex;
+  private readonly states: PlacementStates;
 
-  constructor(configs: TopicElectionConfigs, index: PartitionIndex) {
+  constructor(configs: TopicElectionConfigs, index: PartitionIndex, states: PlacementStates) {
+    this.states = states;
     this.configs = configs;
     this.index = index;
   }
@@ -52,7 +56,7 @@ export class ReassignmentControlManager {
   /**
    * Starts reassignments; an entry without replicas cancels one. Errors per partition: UNKNOWN_TOPIC_OR_PARTITION,
    * INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR if the request forbids changing the factor,
-   * NO_REASSIGNMENT_IN_PROGRESS if there is nothing to cancel.
+   * NO_REASSIGNMENT_IN_PROGRESS if there is nothing to cancel, INVALID_UPDATE_VERSION if a plan is outdated.
    */
   alterPartitionReassignments(
     image: MetadataImage,
@@ -60,9 +64,10 @@ export class ReassignmentControlManager {
   ): ControllerResult<AlterationResults> {
     const changes = new PartitionChanges(image, this.configs);
     const { allowReplicationFactorChange } = request;
+    this.states.markLeaving(image, request.leavingBroker, request.leavingMs);
     const responses = request.topics.map(({ name, partitions }) => ({
       name,
-      partitions: partitions.map(({ partitionIndex, replicas }) => {
+      partitions: partitions.map(({ partitionIndex, replicas, plannedFrom }) => {
         const outcome = attempt(() => {
           const topic = image.topics.topic(name);
           const partition = topic === undefined ? undefined : changes.partition(topic, partitionIndex);
@@ -70,6 +75,7 @@ export class ReassignmentControlManager {
           if (changes.records.length >= MAX_REASSIGNMENTS_PER_REQUEST) throw tooMany();
           if (replicas === null) cancel(changes, topic, partitionIndex, partition);
           else {
+            if (plannedFrom.length > 0) this.checkPlan(partition, plannedFrom, replicas);
             if (!allowReplicationFactorChange) checkFactor(partition, replicas);
             reassign(changes, topic, partitionIndex, partition, replicas);
           }
@@ -85,7 +91,7 @@ export class ReassignmentControlManager {
   listPartitionReassignments(
     image: MetadataImage,
     request: ListPartitionReassignmentsRequest,
-  ): ControllerResult<{ readonly errorMessage: null; readonly topics: OngoingTopic[] }> {
+  ): ControllerResult<Omit<ListPartitionReassignmentsResponse, 'throttleTimeMs' | 'errorCode'>> {
     const topics: OngoingTopic[] = [];
     const list = (topic: TopicImage | undefined, ids: Iterable<number>): void => {
       if (topic === undefined) return;
@@ -111,7 +117,26 @@ export class ReassignmentControlManager {
       for (const { name, partitionIndexes } of request.topics)
         list(image.topics.topic(name), partitionIndexes);
     }
-    return atomicResult([], { errorMessage: null, topics });
+    const states = this.states.all(image);
+    const idsOf = (flag: 'isLeaving' | 'isStopping' | 'isDrained'): number[] =>
+      states.filter(state => state[flag]).map(({ id }) => id);
+    return atomicResult([], {
+      errorMessage: null,
+      topics,
+      leavingBrokers: idsOf('isLeaving'),
+      stoppingBrokers: idsOf('isStopping'),
+      drainedBrokers: idsOf('isDrained'),
+    });
+  }
+
+  /** Checks that a planned move starts from the present state. A repeated request passes, and changes nothing. */
+  private checkPlan(partition: PartitionRegistration, from: readonly number[], to: readonly number[]): void {
+    const outdated = (text: string): KafkaError => new KafkaError(Errors.INVALID_UPDATE_VERSION, text);
+    if (sameList(targetOf(partition), to)) return;
+    if (isReassigning(partition) || !sameList(partition.replicas, from))
+      throw outdated('the partition has been reassigned since the plan was made');
+    const leaving = to.find(id => !from.includes(id) && this.states.isLeaving(id));
+    if (leaving !== undefined) throw outdated(`broker ${leaving} is being decommissioned`);
   }
 }
 
@@ -160,12 +185,14 @@ function cancel(
   });
 }
 
+/** The replicas that the partition has once its reassignment, if any, has ended. */
+function targetOf({ replicas, removingReplicas }: PartitionRegistration): number[] {
+  return replicas.filter(id => !removingReplicas.includes(id));
+}
+
 /** Checks that the replication factor stays the same. During a reassignment, its target's factor counts. */
 function checkFactor(partition: PartitionRegistration, targets: readonly number[]): void {
-  const { replicas, addingReplicas, removingReplicas } = partition;
-  const factor = isReassigning(partition)
-    ? new Set([...replicas, ...addingReplicas].filter(id => !removingReplicas.includes(id))).size
-    : replicas.length;
+  const factor = targetOf(partition).length;
   if (targets.length === factor) return;
   const text = `the replication factor would change from ${factor} to ${targets.length}, which the request forbids`;
   throw new KafkaError(Errors.INVALID_REPLICATION_FACTOR, text);

@@ -1,4 +1,4 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
+import { groupBy, sameList } from '../../../common/base/collections/lists.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { DirectoryId } from '../../metadata/directory-id.ts';
 import type { BrokerRegistration } from '../../metadata/image/broker-registration.ts';
@@ -25,6 +25,8 @@ export interface PartitionAssignment {
 export interface PlacementSpec {
   readonly partitionCount: number;
   readonly replicationFactor: number;
+  /** The brokers that the placement rule refuses, for example because they are drained. Default: none. */
+  readonly avoided?: readonly number[];
 }
 
 /**
@@ -32,7 +34,8 @@ export interface PlacementSpec {
  * as many racks as possible for each partition; as many hosts as possible; the leader on an unfenced broker; leaders
  * and replicas spread evenly over racks, then over the brokers of a rack; a fenced broker only when the others in its
  * rack are used up. A broker that is shutting down counts as fenced, so that topics can be created during a rolling
- * restart. A broker that has only cordoned directories gets no replicas.
+ * restart. A running broker that is to be avoided gets a replica only for a rack or a host that no other broker offers,
+ * or before a fenced one. A broker that has only cordoned directories gets no replicas.
  *
  * Racks are visited in a fixed order, from a start that advances with each partition; so are the brokers of a rack. The
  * next topic continues where the last one ended, so the cost of a topic does not depend on the number of brokers. After
@@ -53,16 +56,21 @@ export class ReplicaPlacer {
    * `KafkaError` INVALID_REPLICATION_FACTOR if there are too few brokers.
    */
   place(brokers: PlaceableBrokers, spec: PlacementSpec): PartitionAssignment[] {
-    const { partitionCount, replicationFactor } = spec;
-    if (this.round?.brokers !== brokers || this.round.partitionsLeft <= 0)
-      this.round = this.nextRound(brokers);
+    const { partitionCount, replicationFactor, avoided = [] } = spec;
+    if (
+      this.round?.brokers !== brokers ||
+      this.round.partitionsLeft <= 0 ||
+      !sameList(this.round.avoided, avoided)
+    )
+      this.round = this.nextRound(brokers, avoided);
     const { round } = this;
     const { byId, racks } = round;
     if (replicationFactor <= 0) throw tooFew('it is not positive');
     if (replicationFactor > byId.size) {
       throw tooFew(`only ${byId.size} broker(s) are registered that take new replicas`);
     }
-    if (!racks.some(rack => rack.unfenced.places.length > 0)) throw tooFew('all brokers are fenced');
+    if (!racks.some(rack => rack.unfenced.places.length + rack.avoided.places.length > 0))
+      throw tooFew('all brokers are fenced');
     const assignments: PartitionAssignment[] = [];
     for (let partition = 0; partition < partitionCount; partition++) {
       const replicas = new PartitionPlacement(racks, round.start).place(replicationFactor);
@@ -73,26 +81,32 @@ export class ReplicaPlacer {
     return assignments;
   }
 
-  private nextRound(brokers: PlaceableBrokers): PlacementRound {
+  private nextRound(brokers: PlaceableBrokers, avoided: readonly number[]): PlacementRound {
     const byId = new Map<number, PlaceableBroker>();
     for (const broker of brokers.values()) if (hasUncordonedDirectory(broker)) byId.set(broker.id, broker);
-    return { brokers, byId, racks: this.racksOf(byId.values()), start: 0, partitionsLeft: byId.size };
+    const racks = this.racksOf(byId.values(), new Set(avoided));
+    return { brokers, avoided, byId, racks, start: 0, partitionsLeft: byId.size };
   }
 
-  private racksOf(brokers: Iterable<PlaceableBroker>): Rack[] {
-    const byName = new Map<string | null, { unfenced: Place[]; fenced: Place[] }>();
+  private racksOf(brokers: Iterable<PlaceableBroker>, avoided: ReadonlySet<number>): Rack[] {
+    const byName = new Map<string | null, Record<keyof Rack, Place[]>>();
     for (const broker of brokers) {
       let rack = byName.get(broker.rack);
       if (rack === undefined) {
-        rack = { unfenced: [], fenced: [] };
+        rack = { unfenced: [], avoided: [], fenced: [] };
         byName.set(broker.rack, rack);
       }
       const isAway = broker.fenced || broker.inControlledShutdown;
-      (isAway ? rack.fenced : rack.unfenced).push({ id: broker.id, host: hostOf(broker) });
+      const ring = isAway ? rack.fenced : avoided.has(broker.id) ? rack.avoided : rack.unfenced;
+      ring.push({ id: broker.id, host: hostOf(broker) });
     }
     const racks = [...byName.entries()]
       .sort(([a], [b]) => ((a ?? '') < (b ?? '') ? -1 : 1))
-      .map(([, rack]) => ({ unfenced: this.ring(rack.unfenced), fenced: this.ring(rack.fenced) }));
+      .map(([, rack]) => ({
+        unfenced: this.ring(rack.unfenced),
+        avoided: this.ring(rack.avoided),
+        fenced: this.ring(rack.fenced),
+      }));
     return this.shuffle(racks);
   }
 
@@ -120,6 +134,7 @@ export class ReplicaPlacer {
 /** The usable brokers in the orders in which they are walked. */
 interface PlacementRound {
   readonly brokers: PlaceableBrokers;
+  readonly avoided: readonly number[];
   readonly byId: ReadonlyMap<number, PlaceableBroker>;
   readonly racks: readonly Rack[];
   /** The rack that the next partition begins with. */
@@ -142,6 +157,7 @@ interface Ring {
 
 interface Rack {
   readonly unfenced: Ring;
+  readonly avoided: Ring;
   readonly fenced: Ring;
 }
 
@@ -161,12 +177,13 @@ class PartitionPlacement {
   }
 
   place(replicationFactor: number): number[] {
-    this.walk(({ unfenced }) => this.leader(unfenced));
+    if (!this.walk(({ unfenced }) => this.leader(unfenced))) this.walk(({ avoided }) => this.leader(avoided));
     while (this.replicas.length < replicationFactor) {
       // Once every rack has a replica, an unused host matters more than the rack order.
       const isFound =
         this.replicas.length >= this.racks.length &&
-        this.walk(({ unfenced }) => this.next(unfenced, { onNewHost: true }));
+        (this.walk(({ unfenced }) => this.next(unfenced, { onNewHost: true })) ||
+          this.walk(({ avoided }) => this.next(avoided, { onNewHost: true })));
       if (!isFound) this.walk(rack => this.nextOf(rack));
     }
     return this.replicas;
@@ -194,12 +211,15 @@ class PartitionPlacement {
   }
 
   /** `undefined` if all brokers of the rack are in use. */
-  private nextOf({ unfenced, fenced }: Rack): Place | undefined {
-    for (const ring of [unfenced, fenced]) {
-      const place = this.next(ring, { onNewHost: true }) ?? this.next(ring, { onNewHost: false });
-      if (place !== undefined) return place;
-    }
-    return undefined;
+  private nextOf({ unfenced, avoided, fenced }: Rack): Place | undefined {
+    const running = (onNewHost: boolean) =>
+      this.next(unfenced, { onNewHost }) ?? this.next(avoided, { onNewHost });
+    return (
+      running(true) ??
+      running(false) ??
+      this.next(fenced, { onNewHost: true }) ??
+      this.next(fenced, { onNewHost: false })
+    );
   }
 
   private next(ring: Ring, { onNewHost }: { readonly onNewHost: boolean }): Place | undefined {

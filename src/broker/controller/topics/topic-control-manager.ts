@@ -31,6 +31,7 @@ import {
 import { atomicResult, attempt, type ControllerResult, errorFields } from '../controller-result.ts';
 import type { PartitionChangeQuota } from './partition-change-quota.ts';
 import type { CreateTopicRequestMetadata, PolicyChecks } from '../policies.ts';
+import type { PlacementStates } from '../partitions/placement-states.ts';
 import {
   defaultDirectory,
   hasUncordonedDirectory,
@@ -70,6 +71,7 @@ export class TopicControlManager {
   private readonly options: TopicControlOptions;
   private readonly configs: ConfigurationControlManager;
   private readonly policies: PolicyChecks;
+  private readonly states: PlacementStates;
   private readonly placer: ReplicaPlacer;
 
   constructor(
@@ -77,7 +79,9 @@ export class TopicControlManager {
     options: TopicControlOptions,
     configs: ConfigurationControlManager,
     policies: PolicyChecks,
+    states: PlacementStates,
   ) {
+    this.states = states;
     this.random = random;
     this.options = options;
     this.configs = configs;
@@ -100,12 +104,13 @@ export class TopicControlManager {
     const total = topics.reduce((sum, topic) => sum + this.partitionsAsked(topic), 0);
     const byName = groupBy(topics, topic => topic.name);
     const spellings = this.options.diskIgnoresCase ? spellingsOf(image) : undefined;
+    const refusedBrokers = this.states.refused(image);
     const plans = Array.from(byName, ([name, entries]) =>
       attempt(() => {
         if (entries.length > 1) throw twice(`topic '${name}'`);
         if (total > MAX_PARTITIONS_PER_REQUEST) throw tooMany();
         checkNewName(image, name);
-        const plan = this.planTopic(image, entries[0]!);
+        const plan = this.planTopic(image, entries[0]!, refusedBrokers);
         if (spellings !== undefined) claimSpelling(spellings, name);
         return plan;
       }),
@@ -205,7 +210,7 @@ export class TopicControlManager {
     return topic.numPartitions === -1 ? this.options.defaultPartitions : Math.max(0, topic.numPartitions);
   }
 
-  private planTopic(image: MetadataImage, topic: CreatableTopic): TopicPlan {
+  private planTopic(image: MetadataImage, topic: CreatableTopic, avoided: readonly number[]): TopicPlan {
     const { name } = topic;
     // As in Kafka, the last value of a key counts, and a null is a bad value rather than a bad request.
     const given = new Map(topic.configs.map(config => [config.name, config.value]));
@@ -219,7 +224,7 @@ export class TopicControlManager {
       { isNewTopic: true },
     );
     const assignments =
-      topic.assignments.length > 0 ? manualAssignments(image, topic) : this.place(image, topic);
+      topic.assignments.length > 0 ? manualAssignments(image, topic) : this.place(image, topic, avoided);
     return { topic, configRecords, assignments };
   }
 
@@ -260,7 +265,11 @@ export class TopicControlManager {
     return { records, result };
   }
 
-  private place(image: MetadataImage, topic: CreatableTopic): PartitionAssignment[] {
+  private place(
+    image: MetadataImage,
+    topic: CreatableTopic,
+    avoided: readonly number[],
+  ): PartitionAssignment[] {
     const { numPartitions, replicationFactor } = topic;
     if (replicationFactor < -1 || replicationFactor === 0) {
       const text = `the replication factor is ${replicationFactor}: it must be positive, or -1 for the default`;
@@ -272,7 +281,7 @@ export class TopicControlManager {
     }
     const partitionCount = numPartitions === -1 ? this.options.defaultPartitions : numPartitions;
     const factor = replicationFactor === -1 ? this.options.defaultReplicationFactor : replicationFactor;
-    return this.placeNew(image, 0, partitionCount, factor);
+    return this.placeNew(image, 0, partitionCount, factor, avoided);
   }
 
   private placeNew(
@@ -280,6 +289,7 @@ export class TopicControlManager {
     start: number,
     count: number,
     factor: number,
+    avoided: readonly number[],
   ): PartitionAssignment[] {
     const fail = (reason: string): KafkaError => {
       return new KafkaError(
@@ -288,7 +298,7 @@ export class TopicControlManager {
       );
     };
     try {
-      const spec = { partitionCount: count, replicationFactor: factor };
+      const spec = { partitionCount: count, replicationFactor: factor, avoided };
       const placed = this.placer.place(image.cluster.brokers, spec);
       for (const [i, { replicas }] of placed.entries()) {
         if (replicas.some(id => image.cluster.isActive(id))) continue;
@@ -348,7 +358,7 @@ export class TopicControlManager {
     quota(additional);
     const placed =
       request.assignments === null
-        ? this.placeNew(image, present, additional, factor)
+        ? this.placeNew(image, present, additional, factor, this.states.refused(image))
         : request.assignments.map((each, i) => manualAssignment(image, present + i, each.brokerIds, factor));
     return placed.map((assignment, i) => newPartition(image, topic.id, present + i, assignment));
   }

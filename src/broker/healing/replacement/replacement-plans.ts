@@ -15,7 +15,7 @@ import {
 } from '../../metadata/image/partition-registration.ts';
 import type { ReplacementMove } from '../../metadata/replacement-marks.ts';
 import { isReassigning, type PartitionLookup } from '../../controller/partitions/partition-index.ts';
-import { hasUncordonedDirectory, hostOf } from '../../controller/partitions/replica-placer.ts';
+import { brokerStateIn } from '../../controller/partitions/placement-states.ts';
 
 /*
  * Chooses the next moves with the planner of `odradek cluster`. A plan covers only a few partitions, so that it holds
@@ -34,6 +34,7 @@ export interface PlanInput {
   /** The brokers whose links or disks are failing, or that do not tell their free space. */
   readonly unhealthy: ReadonlySet<number>;
   hasRoom(brokerId: number): boolean;
+  isLeaving(brokerId: number): boolean;
 }
 
 export interface EvacuationPlan {
@@ -125,7 +126,7 @@ function hasSource({ leader, leaderRecoveryState }: PartitionRegistration): bool
 
 /** All brokers that are registered or have replicas, with the load that they have after the moves in progress. */
 function plannedBrokers(
-  { image, index, moving, unhealthy, hasRoom }: PlanInput,
+  { image, index, moving, unhealthy, hasRoom, isLeaving }: PlanInput,
   planned: readonly PlannedPartition[],
   leaving?: number,
 ): PlannedBroker[] {
@@ -133,22 +134,13 @@ function plannedBrokers(
   const counted = new Map<number, number>();
   for (const id of [...planned.flatMap(({ replicas }) => replicas), ...moving.map(({ from }) => from)])
     counted.set(id, (counted.get(id) ?? 0) + 1);
-  return Array.from(new Set([...brokers.keys(), ...index.brokersWithReplicas()]), id => {
-    const broker = brokers.get(id);
-    const otherReplicas = index.replicaCount(id) - (counted.get(id) ?? 0);
-    if (broker === undefined) return { id, rack: null, isUnregistered: true, otherReplicas };
-    return {
-      id,
-      rack: broker.rack,
-      host: hostOf(broker),
-      isLeaving: id === leaving,
-      isDown: !image.cluster.isActive(id),
-      isCordoned: !hasUncordonedDirectory(broker),
-      isFull: !hasRoom(id),
-      isUnhealthy: unhealthy.has(id),
-      otherReplicas,
-    };
-  });
+  return Array.from(new Set([...brokers.keys(), ...index.brokersWithReplicas()]), id => ({
+    ...brokerStateIn(image, id),
+    isLeaving: id === leaving || isLeaving(id),
+    isFull: !hasRoom(id),
+    isUnhealthy: unhealthy.has(id),
+    otherReplicas: index.replicaCount(id) - (counted.get(id) ?? 0),
+  }));
 }
 
 function movesOf(

@@ -16,6 +16,7 @@ import {
   type PartitionIndex,
   type PartitionLookup,
 } from '../../controller/partitions/partition-index.ts';
+import type { PlacementStates } from '../../controller/partitions/placement-states.ts';
 import { hasUncordonedDirectory } from '../../controller/partitions/replica-placer.ts';
 import { BrokerWatch } from './broker-watch.ts';
 import { ReplacementChanges } from './replacement-changes.ts';
@@ -32,6 +33,7 @@ export interface ReplacerParts {
   readonly index: PartitionIndex;
   readonly heartbeats: BrokerHeartbeatManager;
   readonly health: BrokerHealth;
+  readonly placementStates: PlacementStates;
   readonly healing: HealingRecorder | undefined;
 }
 
@@ -163,7 +165,15 @@ export class ReplicaReplacer {
     const movesMax = changes.hasCancelled ? 0 : MOVES_MAX - moving.length;
     const silent = [...image.cluster.brokers.keys()].filter(id => watch.freePercent(image, id) === undefined);
     const unhealthy = new Set([...round.sick, ...silent]);
-    const input = { image, index, moving, movesMax, unhealthy, hasRoom: (id: number) => hasRoom(round, id) };
+    const input = {
+      image,
+      index,
+      moving,
+      movesMax,
+      unhealthy,
+      hasRoom: (id: number) => hasRoom(round, id),
+      isLeaving: (id: number) => this.parts.placementStates.isLeaving(id),
+    };
     const [away] = watch.away;
     const waitMs = (id: number): number =>
       delayMs - Math.min(watch.settledForMs(id), nowMs - this.operatorMs);

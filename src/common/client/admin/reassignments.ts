@@ -14,6 +14,11 @@ export interface Reassignment extends TopicPartition {
 
 /** The partitions whose replicas are being moved. */
 export async function listReassignments(client: ClusterClient, from?: HostAndPort): Promise<Reassignment[]> {
+  return (await describeReassignments(client, from)).ongoing;
+}
+
+/** The partitions that are being moved, and the states of brokers that only an Odradek controller tells. */
+export async function describeReassignments(client: ClusterClient, from?: HostAndPort) {
   const answer = await client.askAt(
     from,
     'list the reassignments',
@@ -21,7 +26,7 @@ export async function listReassignments(client: ClusterClient, from?: HostAndPor
     { topics: null, timeoutMs: REQUEST_TIMEOUT_MS },
     topLevel,
   );
-  return answer.topics.flatMap(({ name, partitions }) =>
+  const ongoing = answer.topics.flatMap(({ name, partitions }): Reassignment[] =>
     partitions.map(each => ({
       topic: name,
       partition: each.partitionIndex,
@@ -30,11 +35,26 @@ export async function listReassignments(client: ClusterClient, from?: HostAndPor
       removing: each.removingReplicas,
     })),
   );
+  const { leavingBrokers: leaving, stoppingBrokers: stopping, drainedBrokers: drained } = answer;
+  return { ongoing, leaving, stopping, drained };
+}
+
+/** The replicas that a partition has when its reassignment has ended. */
+export function targetOf({ replicas, removing }: Reassignment): number[] {
+  return replicas.filter(id => !removing.includes(id));
+}
+
+/** Tells an Odradek controller that a broker is being decommissioned, for the next `forMs`. A time of 0 ends that. */
+export async function markLeaving(client: ClusterClient, broker: number, forMs: number): Promise<void> {
+  const request = { topics: [], timeoutMs: REQUEST_TIMEOUT_MS, leavingBroker: broker, leavingMs: forMs };
+  await client.ask('reassign partitions', ALTER_PARTITION_REASSIGNMENTS, request, topLevel);
 }
 
 /** The target replicas of a partition. `null` cancels its reassignment. */
 export interface ReplicaTarget extends TopicPartition {
   readonly replicas: readonly number[] | null;
+  /** The replicas that a plan has seen. An Odradek controller refuses an outdated plan: INVALID_UPDATE_VERSION. */
+  readonly plannedFrom?: readonly number[];
 }
 
 /**
@@ -47,9 +67,10 @@ export async function alterReassignments(
 ): Promise<Map<string, KafkaError>> {
   const topics = Array.from(byTopic(targets), ([name, each]) => ({
     name,
-    partitions: each.map(({ partition, replicas }) => ({
+    partitions: each.map(({ partition, replicas, plannedFrom = [] }) => ({
       partitionIndex: partition,
       replicas: replicas && [...replicas],
+      plannedFrom: [...plannedFrom],
     })),
   }));
   const answer = await client.ask(

@@ -1,5 +1,6 @@
 import { removeVoter } from '../admin/quorum.ts';
 import { quorumHealth } from '../admin/quorum-health.ts';
+import { markLeaving } from '../admin/reassignments.ts';
 import { unregisterBroker } from '../admin/unregister-nodes.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { describeCluster } from '../cluster/cluster-nodes.ts';
@@ -8,7 +9,7 @@ import type { Plan } from './plan.ts';
 import { PlanError } from './plan-error.ts';
 import { type ExecutionOptions, ReassignmentExecutor } from './reassignment-executor.ts';
 import { planDecommission, planFewerReplicas, type PlanOptions } from './reassignment-planner.ts';
-import { readSettledCluster } from './settled-cluster.ts';
+import { ifAnswered } from './settled-cluster.ts';
 
 /* The steps that take a node out of a cluster. The cluster holds all progress, so each step can be repeated. */
 
@@ -25,6 +26,34 @@ const UNREGISTER_MS = 10_000;
 /** Apache Kafka and earlier releases try to join the voters every two seconds, by default. */
 const REJOIN_MS = 6_000;
 const POLL_MS = 200;
+/** The time for which the controller keeps the mark of a leaving broker, and the interval at which it is renewed. */
+const MARK_MS = 30_000;
+const RENEW_MS = 3_000;
+
+/** Runs `work` with the broker marked as leaving, so that the controller and other commands give it no replicas. */
+export async function whileLeaving<T>(
+  client: ClusterClient,
+  broker: number,
+  work: () => Promise<T>,
+): Promise<T> {
+  await markLeaving(client, broker, MARK_MS);
+  let renewal: Promise<void> | undefined;
+  const renew = (): void => {
+    // If a renewal fails, the next one repeats it, and `work` reports a cluster that does not answer.
+    renewal ??= markLeaving(client, broker, MARK_MS)
+      .catch(() => {})
+      .then(() => (renewal = undefined));
+    timer = client.runtime.timers.after(RENEW_MS, renew);
+  };
+  let timer = client.runtime.timers.after(RENEW_MS, renew);
+  try {
+    return await work();
+  } finally {
+    timer.cancel();
+    await renewal;
+    await ifAnswered(markLeaving(client, broker, 0));
+  }
+}
 
 /** Moves every replica off a broker, and keeps all replication factors. */
 export async function emptyBroker(
@@ -41,10 +70,9 @@ export async function emptyBroker(
       `there is no broker ${broker} in this cluster; its brokers are ${brokers.map(({ id }) => id).join(', ')}`,
     );
   }
-  await executor.takeOver();
   const leaving = [broker, ...(options.avoided ?? [])];
   for (let round = 0; ; round++) {
-    const plan = planDecommission(await readSettledCluster(client, { leaving }), broker, options);
+    const plan = planDecommission(await executor.readAfterMoves({ leaving }), broker, options);
     if (plan.changes.length === 0) return;
     if (round === ROUNDS_MAX) {
       throw new PlanError(
@@ -53,7 +81,14 @@ export async function emptyBroker(
       );
     }
     options.onPlanned(plan);
-    await executor.execute(plan.changes);
+    try {
+      // Another command may move the same partitions on, which is no failure while they stay off this broker.
+      await executor.execute(plan.changes, replicas => !replicas.includes(broker));
+    } catch (error) {
+      const isOutdated = error instanceof PlanError && error.obstacle.kind === 'outdated';
+      if (!isOutdated || round === ROUNDS_MAX - 1) throw error;
+      options.onNotice(`Planning again, because ${error.message}`);
+    }
   }
 }
 
@@ -67,8 +102,7 @@ export async function lowerReplicationFactors(
   options: ExecutionOptions & { onPlanned(plan: Plan, factorMax: number): void },
 ): Promise<void> {
   const executor = new ReassignmentExecutor(client, options);
-  await executor.takeOver();
-  const cluster = await readSettledCluster(client, { leaving });
+  const cluster = await executor.readAfterMoves({ leaving });
   // Brokers that are down count too, because they will be back.
   const factorMax = cluster.brokers.length - leaving.length;
   const plan = planFewerReplicas(cluster, factorMax);

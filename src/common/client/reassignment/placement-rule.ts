@@ -1,7 +1,8 @@
 /*
- * The rule for where a replica may go. The commands and the controller's replacement of lost replicas all use it.
+ * The rule for where a replica may go. The commands and the controller's replacement of lost replicas use all of it. A
+ * new partition and an internal topic with too few replicas cannot wait, so they do without point 3.
  *
- * 1. A broker takes a replica only if it runs, stays, is healthy, is not cordoned, and has room.
+ * 1. A broker takes a replica only if it runs, stays, is healthy, is neither drained nor cordoned, and has room.
  * 2. Among those brokers, the replica goes to a zone with the fewest other replicas of its partition, and there to a
  *    host with the fewest. The replicas on brokers that are down count like all others.
  * 3. If that is worse than the replica's present place, and a broker that is refused by 1 would be better, the replica
@@ -17,12 +18,18 @@ export interface BrokerState {
   readonly host?: string | undefined;
   /** Partitions name the broker, but the cluster does not know it. It counts as a zone of its own. */
   readonly isUnregistered?: boolean;
+  /** It is being decommissioned. */
   readonly isLeaving?: boolean;
+  /** It is fenced. */
   readonly isDown?: boolean;
-  /** All its log directories are cordoned. */
+  /** It is in its controlled shutdown. */
+  readonly isStopping?: boolean;
+  readonly isDrained?: boolean;
+  /** All its log directories that have not failed are cordoned. */
   readonly isCordoned?: boolean;
   /** It has too little room for any replica. */
   readonly isFull?: boolean;
+  /** Its disks or links are failing, or none of its log directories is online. */
   readonly isUnhealthy?: boolean;
 }
 
@@ -31,6 +38,8 @@ export type Refusal =
   | 'unregistered'
   | 'leaving'
   | 'not running'
+  | 'shutting down'
+  | 'drained'
   | 'cordoned'
   | 'short of space'
   | 'unhealthy';
@@ -61,6 +70,8 @@ export function refusalOf(broker: BrokerState, hasRoom = true): Refusal | undefi
   if (broker.isUnregistered) return 'unregistered';
   if (broker.isLeaving) return 'leaving';
   if (broker.isDown) return 'not running';
+  if (broker.isStopping) return 'shutting down';
+  if (broker.isDrained) return 'drained';
   if (broker.isCordoned) return 'cordoned';
   if (broker.isFull || !hasRoom) return 'short of space';
   return broker.isUnhealthy ? 'unhealthy' : undefined;

@@ -23,9 +23,11 @@ export type PlanObstacle =
   | { readonly kind: 'partition-offline' }
   /** Other reassignments are in progress. */
   | { readonly kind: 'already-moving' }
-  /** The brokers that could hold a replica are down, cordoned, short of space or unhealthy. */
+  /** Another client has changed a partition since the plan was made, or decommissions a broker that it uses. */
+  | { readonly kind: 'outdated' }
+  /** The placement rule refuses the brokers that could hold a replica. */
   | { readonly kind: 'no-place' }
-  /** The brokers that could keep a partition's zones and hosts apart are down, cordoned, short of space or unhealthy. */
+  /** The placement rule refuses the brokers that could keep a partition's zones and hosts apart. */
   | { readonly kind: 'crowded' }
   /** The cluster has refused to start or to throttle a move. */
   | { readonly kind: 'refused' }

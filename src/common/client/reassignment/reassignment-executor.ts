@@ -2,7 +2,7 @@ import { groupBy, sameList } from '../../base/collections/lists.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ElectionType, electLeaders } from '../admin/elections.ts';
 import { moveReplicas } from '../admin/log-dirs.ts';
-import { alterReassignments, listReassignments, reassign } from '../admin/reassignments.ts';
+import { alterReassignments, listReassignments, reassign, targetOf } from '../admin/reassignments.ts';
 import { listPartitions, type PartitionDescription } from '../admin/topics.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { type BrokerDescription, describeCluster } from '../cluster/cluster-nodes.ts';
@@ -16,9 +16,16 @@ import {
   throttledAmong,
 } from './move-throttles.ts';
 import { logsOf, MoveWatch, type Stall, STALLED_MS } from './move-watch.ts';
-import { type PlannedChange, sumOf } from './placement.ts';
+import { type PlannedChange, type PlannedCluster, sumOf } from './placement.ts';
 import { PlanError } from './plan-error.ts';
-import { type DiskReading, ifAnswered, readDisks, reserveOf } from './settled-cluster.ts';
+import {
+  type DiskReading,
+  ifAnswered,
+  readDisks,
+  type ReadOptions,
+  readSettledCluster,
+  reserveOf,
+} from './settled-cluster.ts';
 
 /** Limits on how fast partitions are moved. */
 export interface MoveLimits {
@@ -43,6 +50,11 @@ export interface ExecutionOptions extends MoveLimits {
   onNotice(text: string): void;
 }
 
+/** Whether a partition with these replicas counts as moved. */
+type Goal = (replicas: readonly number[], change: PlannedChange) => boolean;
+
+const AS_PLANNED: Goal = (replicas, { to }) => sameList(replicas, to);
+
 const POLL_MS = 500;
 /** The time between two searches for the causes of stalled moves. */
 const DIAGNOSIS_MS = 2_000;
@@ -54,8 +66,9 @@ const THROTTLED_AHEAD = 500;
  * Runs a plan: moves a few partitions at a time, throttled, and waits for them. The cluster does the moving, so started
  * moves go on, throttled, if this process ends. A later executor resumes with {@link takeOver}.
  *
- * If a move is refused or cannot end, the executor cancels it, starts no further one, lets the others end, puts the
- * throttles back, and rejects with a {@link PlanError}.
+ * A move starts only from the replicas that its plan has seen. If a move is outdated, is refused or cannot end, the
+ * executor gives it up, starts no further one, lets the others end, puts the throttles back, and rejects with a
+ * {@link PlanError}.
  */
 export class ReassignmentExecutor {
   private readonly client: ClusterClient;
@@ -78,11 +91,23 @@ export class ReassignmentExecutor {
   }
 
   /** Moves the partitions, and elects their preferred leaders. Resolves with whether these all lead. */
-  async execute(plan: readonly PlannedChange[]): Promise<boolean> {
+  async execute(plan: readonly PlannedChange[], goal = AS_PLANNED): Promise<boolean> {
     // A change that keeps the replicas and their directories needs only an election.
     const moves = plan.filter(({ from, to, directories }) => !sameList(from, to) || directories.length > 0);
     await this.run(plan, moves);
-    return await this.settle(plan);
+    return await this.settle(plan, goal);
+  }
+
+  /** Reads the cluster for a new plan, once no partition is moving. It also waits for moves that begin meanwhile. */
+  async readAfterMoves(options?: ReadOptions): Promise<PlannedCluster> {
+    for (;;) {
+      await this.takeOver();
+      try {
+        return await readSettledCluster(this.client, options);
+      } catch (error) {
+        if (!(error instanceof PlanError) || error.obstacle.kind !== 'already-moving') throw error;
+      }
+    }
   }
 
   /** Clears the way for a new plan: waits for the moves in progress, and undoes the throttles of earlier commands. */
@@ -126,7 +151,7 @@ export class ReassignmentExecutor {
         await this.start(next);
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
-        this.failure = new PlanError({ kind: 'refused' }, error.message);
+        this.failure = error instanceof PlanError ? error : new PlanError({ kind: 'refused' }, error.message);
       }
       await client.pause(POLL_MS);
       await this.poll();
@@ -136,22 +161,48 @@ export class ReassignmentExecutor {
       options.onProgress({ done: plan.length - open.length, total: plan.length, copiedBytes, totalBytes });
     }
     await this.restore(plan);
-    if (this.failure !== undefined) throw this.failure;
+    const { failure } = this;
+    this.failure = undefined;
+    if (failure !== undefined) throw failure;
   }
 
   private async start(changes: readonly PlannedChange[]): Promise<void> {
     if (changes.length === 0) return;
     const { client } = this;
+    await this.checkUnchanged(changes);
     // A request that fails may have started some of the moves, so all are watched.
     for (const change of changes) this.watch.add(change, this.nowMs);
     // A broker remembers the directory of a replica that it does not have yet.
     await this.moveWithin(changes, change => change.directories);
     const targets = changes
       .filter(({ from, to }) => !sameList(from, to))
-      .map(({ topic, partition, to }) => ({ topic, partition, replicas: to }));
+      .map(({ topic, partition, from, to }) => ({ topic, partition, replicas: to, plannedFrom: from }));
     if (targets.length === 0) return;
-    for (const refusal of (await alterReassignments(client, targets)).values())
+    for (const refusal of (await alterReassignments(client, targets)).values()) {
+      if (refusal.code === Errors.INVALID_UPDATE_VERSION)
+        throw new PlanError({ kind: 'outdated' }, refusal.message);
       if (refusal.code !== Errors.UNKNOWN_TOPIC_OR_PARTITION) throw refusal;
+    }
+  }
+
+  /** Apache Kafka and earlier releases ignore `plannedFrom`. This check leaves them only a moment for a conflict. */
+  private async checkUnchanged(changes: readonly PlannedChange[]): Promise<void> {
+    const { client } = this;
+    const moving = new Set((await listReassignments(client)).map(nameOf));
+    const { topics } = await client.metadata('describe topics', [
+      ...new Set(changes.map(({ topic }) => topic)),
+    ]);
+    const changed = changes.find(change => {
+      const now = topics
+        .find(({ name }) => name === change.topic)
+        ?.partitions.find(({ partitionIndex }) => partitionIndex === change.partition);
+      return moving.has(nameOf(change)) || !sameList(now?.replicaNodes ?? change.from, change.from);
+    });
+    if (changed !== undefined)
+      throw new PlanError(
+        { kind: 'outdated' },
+        `${nameOf(changed)} has been reassigned since the plan was made`,
+      );
   }
 
   private async moveWithin(
@@ -175,7 +226,7 @@ export class ReassignmentExecutor {
   private async poll(): Promise<void> {
     const { client, watch } = this;
     const { changes } = watch;
-    const reassigning = new Set((await listReassignments(client)).map(nameOf));
+    const targets = new Map((await listReassignments(client)).map(each => [nameOf(each), targetOf(each)]));
     const { brokers } = await describeCluster(client);
     const involved = new Set(changes.flatMap(({ from, to }) => [...from, ...to]));
     const disks = await readDisks(
@@ -184,7 +235,9 @@ export class ReassignmentExecutor {
       changes,
     );
     for (const change of changes) {
-      if (reassigning.has(nameOf(change)) || !this.hasLeftDirectories(change, disks)) continue;
+      // A reassignment with another target is another client's, and this executor must not cancel it.
+      if (sameList(targets.get(nameOf(change)) ?? [], change.to) || !this.hasLeftDirectories(change, disks))
+        continue;
       watch.remove(change);
       this.endedMs = this.nowMs;
     }
@@ -259,12 +312,12 @@ export class ReassignmentExecutor {
   }
 
   /** Waits until the metadata shows the whole plan, and elects the preferred leaders. */
-  private async settle(plan: readonly PlannedChange[]): Promise<boolean> {
+  private async settle(plan: readonly PlannedChange[], goal: Goal): Promise<boolean> {
     for (const retry = new RetryTimer(this.client.runtime, SETTLE_MS, POLL_MS); ; await retry.pause()) {
       const now = await this.partitionsByName();
       const wrong = plan.flatMap(change => {
         const replicas = now.get(nameOf(change))?.replicas ?? change.to;
-        if (sameList(replicas, change.to)) return [];
+        if (goal(replicas, change)) return [];
         return [`${nameOf(change)}: replicas ${replicas.join(', ')} instead of ${change.to.join(', ')}`];
       });
       if (wrong.length === 0) return await this.elect(plan);
@@ -303,13 +356,11 @@ export class ReassignmentExecutor {
 /** The partitions that are moving between brokers, or between the log directories of one. */
 export async function movesInProgress(client: ClusterClient): Promise<PlannedChange[]> {
   const disks = await readDisks(client, (await describeCluster(client)).brokers);
-  const changes: PlannedChange[] = (await listReassignments(client)).map(
-    ({ topic, partition, replicas, adding, removing }) => ({
-      ...{ topic, partition, directories: [], bytes: 0 },
-      from: replicas.filter(id => !adding.includes(id)),
-      to: replicas.filter(id => !removing.includes(id)),
-    }),
-  );
+  const changes: PlannedChange[] = (await listReassignments(client)).map(each => ({
+    ...{ topic: each.topic, partition: each.partition, directories: [], bytes: 0 },
+    from: each.replicas.filter(id => !each.adding.includes(id)),
+    to: targetOf(each),
+  }));
   for (const [broker, directories] of disks) {
     for (const { path: to, replicas } of directories) {
       for (const { topic, partition } of replicas.filter(({ isFuture }) => isFuture)) {

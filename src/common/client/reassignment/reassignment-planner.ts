@@ -267,10 +267,13 @@ function noPlace(
     const text = `${subject}${why} has no other place (it needs ${bytesText(partition.bytes)}): ${reasons}`;
     return new PlanError({ kind: 'no-place' }, text);
   }
+  const gone = placement.brokers
+    .filter(each => each === from || each.broker.isLeaving)
+    .map(({ broker }) => broker.id);
   return new PlanError(
     { kind: 'too-few-brokers' },
     `${name} has ${partition.replicas.length} replicas and ${running} other ${running === 1 ? 'broker is' : 'brokers are'} ` +
-      `running: without broker ${from.broker.id} its replication factor cannot be kept`,
+      `running: without broker ${gone.join(', ')} its replication factor cannot be kept`,
   );
 }
 

@@ -1,13 +1,11 @@
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { describeCluster } from '../cluster/cluster-nodes.ts';
 import { RetryTimer } from '../cluster/retry-timer.ts';
-import { partitionKey } from '../cluster/topic-partition.ts';
 import { TIGHT } from './goals.ts';
 import type { Plan } from './plan.ts';
-import { PlanError } from './plan-error.ts';
 import { type ExecutionOptions, movesInProgress, ReassignmentExecutor } from './reassignment-executor.ts';
 import { planRebalance } from './reassignment-planner.ts';
-import { readDisks, readSettledCluster, reserveOf } from './settled-cluster.ts';
+import { readDisks, readSettledCluster, refuseMoving, reserveOf } from './settled-cluster.ts';
 
 /** A broker deletes a replica that has moved after `file.delete.delay.ms`, which is a minute by default. */
 const DELETION_MS = 90_000;
@@ -15,12 +13,7 @@ const POLL_MS = 1_000;
 
 /** Plans an even spread of bytes and leaders, and changes nothing. Rejects while partitions are being moved. */
 export async function previewRebalance(client: ClusterClient): Promise<Plan> {
-  const ongoing = await movesInProgress(client);
-  if (ongoing.length > 0) {
-    const first = partitionKey(ongoing[0]!.topic, ongoing[0]!.partition);
-    const text = `there are ${ongoing.length} partitions that are being moved already, the first is ${first}`;
-    throw new PlanError({ kind: 'already-moving' }, text);
-  }
+  refuseMoving(await movesInProgress(client));
   return planRebalance(await readSettledCluster(client, { withTraffic: true }));
 }
 
@@ -33,8 +26,7 @@ export async function rebalanceCluster(
   options: ExecutionOptions & { onPlanned(plan: Plan): void },
 ): Promise<{ plan: Plan; hasLeaders: boolean }> {
   const executor = new ReassignmentExecutor(client, options);
-  await executor.takeOver();
-  const plan = planRebalance(await readSettledCluster(client, { withTraffic: true }));
+  const plan = planRebalance(await executor.readAfterMoves({ withTraffic: true }));
   options.onPlanned(plan);
   const hasLeaders = plan.changes.length === 0 || (await executor.execute(plan.changes));
   await waitForRoom(client, plan, options);

@@ -3,7 +3,6 @@ import type { ClusterClient } from '../cluster/cluster-client.ts';
 import type { Plan } from './plan.ts';
 import { type ExecutionOptions, ReassignmentExecutor } from './reassignment-executor.ts';
 import { type PlanOptions, planReplicationFactor } from './reassignment-planner.ts';
-import { readSettledCluster } from './settled-cluster.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 
 /** Gives each partition of the topics `factor` replicas, after the moves in progress. */
@@ -20,8 +19,7 @@ export async function changeReplicationFactor(
       await executor.cleanUp();
     throw error;
   });
-  await executor.takeOver();
-  const cluster = await readSettledCluster(client);
+  const cluster = await executor.readAfterMoves();
   const plan = planReplicationFactor(cluster, await minInsyncReplicasOf(client, topics), factor, options);
   if (plan.changes.length === 0) return;
   options.onPlanned(plan);

@@ -4,6 +4,7 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { DESCRIBE_HEALING } from '../../protocol/messages/30002-describe-healing.ts';
 import { ConfigType, describeConfigs } from '../admin/configs.ts';
 import { describeLogDirs, type LogDirDescription } from '../admin/log-dirs.ts';
+import { describeReassignments } from '../admin/reassignments.ts';
 import { listPartitions, type PartitionDescription } from '../admin/topics.ts';
 import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
 import { type BrokerDescription, describeCluster } from '../cluster/cluster-nodes.ts';
@@ -25,13 +26,16 @@ const MARGIN_MIN_BYTES = 1024 * 1024;
 export type DiskReading = ReadonlyMap<number, readonly LogDirDescription[]>;
 
 export interface ReadOptions {
-  /** The brokers that are to leave the cluster. */
+  /** The brokers that are to leave the cluster, beside those that other commands are decommissioning. */
   readonly leaving?: readonly number[];
   /** Reads the log sizes twice, which takes a few seconds. */
   readonly withTraffic?: boolean;
 }
 
-/** Reads all that a plan depends on. */
+/**
+ * Reads all that a plan depends on. Rejects with a {@link PlanError} while partitions are being moved, because their
+ * lists of replicas and the free space are not final then.
+ */
 export async function readSettledCluster(
   client: ClusterClient,
   { leaving = [], withTraffic = false }: ReadOptions = {},
@@ -40,7 +44,7 @@ export async function readSettledCluster(
   const startMs = clock.monotonicMs();
   const earlier = withTraffic ? await readDisks(client, (await describeCluster(client)).brokers) : undefined;
   if (withTraffic) await client.pause(TRAFFIC_MS);
-  const { brokers: described, partitions } = await settledMetadata(client);
+  const { brokers: described, partitions, states } = await settledMetadata(client);
   const seconds = (clock.monotonicMs() - startMs) / 1000;
   const disks = await readDisks(client, described);
   const brokers = await withMachines(client, described);
@@ -61,7 +65,10 @@ export async function readSettledCluster(
         isCordoned,
       }));
     return {
-      ...{ id, rack, host, directories, isDown: fenced, isLeaving: leaving.includes(id) },
+      ...{ id, rack, host, directories, isDown: fenced },
+      isLeaving: leaving.includes(id) || states.leaving.includes(id),
+      isStopping: states.stopping.includes(id),
+      isDrained: states.drained.includes(id),
       isCordoned: online.length > 0 && online.every(({ isCordoned }) => isCordoned),
       isUnhealthy: failing.has(id) || online.length === 0,
     };
@@ -71,6 +78,14 @@ export async function readSettledCluster(
     partitions: measured(partitions, disks, earlier, seconds),
     caveat: unknownMachinesNote(brokers),
   };
+}
+
+/** Throws a {@link PlanError} unless `ongoing` is empty. */
+export function refuseMoving(ongoing: readonly TopicPartition[]): void {
+  if (ongoing.length === 0) return;
+  const first = partitionKey(ongoing[0]!.topic, ongoing[0]!.partition);
+  const text = `there are ${ongoing.length} partitions that are being moved already, the first is ${first}`;
+  throw new PlanError({ kind: 'already-moving' }, text);
 }
 
 /** Reads the log directories of the running ones of `brokers`, with all replicas or with those of `partitions`. */
@@ -117,6 +132,8 @@ async function settledMetadata(client: ClusterClient) {
     await retry.pause();
     const { brokers } = await describeCluster(client, { withMachines: true });
     const partitions = await listPartitions(client);
+    const states = await describeReassignments(client);
+    refuseMoving(states.ongoing);
     const expected = replicasOf(partitions);
     let behind: number | undefined;
     for (const { id, fenced, host, port } of brokers) {
@@ -124,7 +141,7 @@ async function settledMetadata(client: ClusterClient) {
       const own = await ifAnswered(listPartitions(client, { host, port }));
       if (own !== undefined && replicasOf(own) !== expected) behind = id;
     }
-    if (behind === undefined) return { brokers, partitions };
+    if (behind === undefined) return { brokers, partitions, states };
     if (retry.isExpired) {
       throw new PlanError(
         { kind: 'broker-behind', broker: behind },

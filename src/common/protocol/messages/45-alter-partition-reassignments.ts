@@ -15,6 +15,11 @@ export const AlterPartitionReassignmentsRequest = message(
               struct('ReassignablePartition', {
                 partitionIndex: f('int32', '0+'),
                 replicas: f(array('int32'), '0+', { nullable: '0+', default: null, entityType: 'brokerId' }),
+                /**
+                 * Odradek only. The replicas from which a plan starts. The controller answers INVALID_UPDATE_VERSION
+                 * if the partition has other replicas, is moving elsewhere, or would move to a broker that is leaving.
+                 */
+                plannedFrom: f(array('int32'), '0+', { tag: 30_000, tagged: '0+', ignorable: true }),
               }),
             ),
             '0+',
@@ -23,6 +28,9 @@ export const AlterPartitionReassignmentsRequest = message(
       ),
       '0+',
     ),
+    /** Odradek only. A broker that is being decommissioned, for the next `leavingMs`. A time of 0 ends that. */
+    leavingBroker: f('int32', '0+', { default: -1, tag: 30_000, tagged: '0+', ignorable: true }),
+    leavingMs: f('int32', '0+', { tag: 30_001, tagged: '0+', ignorable: true }),
   },
 );
 export type AlterPartitionReassignmentsRequest = Infer<typeof AlterPartitionReassignmentsRequest>;

@@ -45,6 +45,10 @@ export const ListPartitionReassignmentsResponse = message(
       ),
       '0+',
     ),
+    /** Odradek only. The brokers that are being decommissioned, are in their controlled shutdown, or are drained. */
+    leavingBrokers: f(array('int32'), '0+', { tag: 30_000, tagged: '0+', ignorable: true }),
+    stoppingBrokers: f(array('int32'), '0+', { tag: 30_001, tagged: '0+', ignorable: true }),
+    drainedBrokers: f(array('int32'), '0+', { tag: 30_002, tagged: '0+', ignorable: true }),
   },
 );
 export type ListPartitionReassignmentsResponse = Infer<typeof ListPartitionReassignmentsResponse>;

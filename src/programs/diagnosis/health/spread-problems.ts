@@ -7,6 +7,7 @@ import { Errors } from '../../../common/protocol/errors.ts';
 import { counted } from '../counted.ts';
 import { someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
+import { drainedNodesOf } from './drain-problems.ts';
 import { minimumOf } from './partition-problems.ts';
 import { type Problem, problem } from './problem.ts';
 import { given, type Survey } from './survey.ts';
@@ -84,21 +85,23 @@ function* risksOf(survey: Survey): Iterable<{ topic: string; noun: string; place
   }
 }
 
-/** The running brokers with a log directory that takes new replicas, or with unknown directories. */
-function receiversOf({ brokers, reports }: Survey): BrokerDescription[] {
+/** The running brokers that are not drained, with a log directory that takes new replicas or with unknown ones. */
+function receiversOf(survey: Survey): BrokerDescription[] {
+  const { brokers, reports } = survey;
+  const drained = drainedNodesOf(survey);
   const open = reports.filter(({ directories, fullDirectories }) => {
     const known = given(directories) ?? [];
     const usable = known.filter(({ errorCode, isCordoned }) => errorCode === Errors.NONE && !isCordoned);
     return known.length === 0 || usable.some(({ path }) => !fullDirectories.includes(path));
   });
   const ids = new Set(open.map(({ broker }) => broker.id));
-  return brokers.filter(({ id }) => ids.has(id));
+  return brokers.filter(({ id }) => ids.has(id) && !drained.includes(id));
 }
 
 function cordonedOf({ reports }: Survey): Set<number> {
   const cordoned = reports.filter(({ directories }) => {
-    const known = given(directories) ?? [];
-    return known.length > 0 && known.every(({ isCordoned }) => isCordoned);
+    const online = given(directories)?.filter(({ errorCode }) => errorCode === Errors.NONE) ?? [];
+    return online.length > 0 && online.every(({ isCordoned }) => isCordoned);
   });
   return new Set(cordoned.map(({ broker }) => broker.id));
 }

@@ -1,6 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, expect, test } from 'vitest';
 import { silentLogger } from '../../../../src/common/base/logger.ts';
+import { drainRecords } from '../../../../src/broker/metadata/drain-marks.ts';
 import { MetadataDelta } from '../../../../src/broker/metadata/image/metadata-delta.ts';
 import { MetadataImage } from '../../../../src/broker/metadata/image/metadata-image.ts';
 import type { MetadataRecord } from '../../../../src/broker/metadata/records/metadata-record.ts';
@@ -106,14 +107,25 @@ test('replicas are added when a broker joins, on other racks and hosts first, an
     ),
   ).toEqual([]);
   expect(await publish(broker(3, { rack: 'b', fenced: true }))).toEqual([]);
-  expect(await publish(broker(3, { rack: 'b' }))).toEqual([[{ partitionIndex: 0, replicas: [1, 2, 3] }]]);
+  expect(await publish(broker(3, { rack: 'b' }))).toEqual([
+    [{ partitionIndex: 0, replicas: [1, 2, 3], plannedFrom: [1, 2] }],
+  ]);
   expect(await publish(partition(offsets, 0, three))).toEqual([]);
   expect(await publish(partition(offsets, 0, { replicas: [1] }))).toEqual([]);
   expect(await publish(broker(3, { rack: 'b', epoch: 9 }))).toEqual([]);
-  expect(await publish(broker(4, { rack: 'a' }))).toEqual([[{ partitionIndex: 0, replicas: [1, 3, 2] }]]);
+  expect(await publish(broker(4, { rack: 'a' }))).toEqual([
+    [{ partitionIndex: 0, replicas: [1, 3, 2], plannedFrom: [1] }],
+  ]);
   // Broker 2 now shares the host of broker 1.
   expect(await publish(broker(2, { rack: 'a', host: 'host1' }), broker(5, { rack: 'a' }))).toEqual([
-    [{ partitionIndex: 0, replicas: [1, 3, 4] }],
+    [{ partitionIndex: 0, replicas: [1, 3, 4], plannedFrom: [1] }],
   ]);
+  // A cordoned broker and a drained one are passed over, although each has a rack of its own.
+  const drain = (isWanted: boolean) => drainRecords(image.configs, [7], isWanted);
+  const cordoned = broker(6, { rack: 'c', logDirs: [offsets], cordonedLogDirs: [offsets] });
+  expect(
+    await publish(cordoned, broker(7, { rack: 'd' }), ...drain(true), broker(8, { rack: 'a' })),
+  ).toMatchObject([[{ replicas: [1, 3, 4] }]]);
+  expect(await publish(...drain(false))).toMatchObject([[{ replicas: [1, 3, 7] }]]);
   growth.close();
 });

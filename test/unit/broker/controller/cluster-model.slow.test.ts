@@ -8,6 +8,7 @@ import type { MetadataRecord } from '../../../../src/broker/metadata/records/met
 import type { PartitionRegistration } from '../../../../src/broker/metadata/image/partition-registration.ts';
 import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { ControllerHarness, heartbeat } from './support/controller-harness.ts';
+import { reassignmentRequest } from '../../../support/reassignment-request.ts';
 
 const BROKERS = [1, 2, 3, 4];
 const SAFE = 'safe';
@@ -167,12 +168,9 @@ class ClusterModel {
       case 'cancel': {
         const all = BROKERS.slice(a % 4).concat(BROKERS.slice(0, a % 4));
         const replicas = action === 'cancel' ? null : all.slice(0, 1 + (b % 4));
-        const partitions = [{ partitionIndex: partition, replicas }];
-        await controller.alterPartitionReassignments({
-          topics: [{ name: topic, partitions }],
-          allowReplicationFactorChange: c % 3 > 0,
-          timeoutMs: 1000,
-        });
+        await controller.alterPartitionReassignments(
+          reassignmentRequest(topic, partition, replicas, { allowReplicationFactorChange: c % 3 > 0 }),
+        );
         break;
       }
       case 'min.insync.replicas': {

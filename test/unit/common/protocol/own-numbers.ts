@@ -5,6 +5,9 @@
 
 /** Our tagged fields in Apache Kafka's messages and records. Each struct numbers its tags by itself. */
 export const OWN_TAGS: Readonly<Record<string, number>> = {
+  'AlterPartitionReassignmentsRequest.leavingBroker': 30_000,
+  'AlterPartitionReassignmentsRequest.leavingMs': 30_001,
+  'AlterPartitionReassignmentsRequest.topics.partitions.plannedFrom': 30_000,
   'AlterShareGroupOffsetsRequest.restoreMark': 30_000,
   'AssignReplicasToDirsRequest.foundLogs': 10_030,
   'BrokerHeartbeatRequest.freePercent': 10_021,
@@ -33,6 +36,9 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
   'FetchRequest.isRepair': 30_001,
   'FetchResponse.responses.partitions.removals': 30_000,
   'ListOffsetsRequest.ignoresDelay': 30_000,
+  'ListPartitionReassignmentsResponse.drainedBrokers': 30_002,
+  'ListPartitionReassignmentsResponse.leavingBrokers': 30_000,
+  'ListPartitionReassignmentsResponse.stoppingBrokers': 30_001,
   'OffsetCommitRequest.restoreMark': 30_000,
   'OffsetCommitRequest.topics.partitions.replacedOffset': 30_000,
   'RequestHeader.stamp': 30_000,

@@ -11,6 +11,7 @@ import {
   alterReassignments,
   listReassignments,
   type Reassignment,
+  targetOf,
 } from '../../../../common/client/admin/reassignments.ts';
 import {
   clearBrokerThrottles,
@@ -187,9 +188,13 @@ async function generate(context: ToolContext, client: ClusterClient, options: Op
     );
   }
   const placer = new ReplicaPlacer(client.runtime.random);
+  const ongoing = await listReassignments(client);
   const proposed = names.flatMap(topic => {
     const partitions = current.filter(each => each.topic === topic);
-    const spec = { partitionCount: partitions.length, replicationFactor: partitions[0]!.replicas.length };
+    // A moving partition lists its old and its new replicas.
+    const moving = ongoing.find(each => each.topic === topic && each.partition === partitions[0]!.partition);
+    const replicationFactor = (moving === undefined ? partitions[0]!.replicas : targetOf(moving)).length;
+    const spec = { partitionCount: partitions.length, replicationFactor };
     const places = placer.place(brokers, spec);
     return partitions.map(({ partition }, index) => ({
       topic,

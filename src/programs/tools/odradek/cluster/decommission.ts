@@ -10,6 +10,7 @@ import {
   emptyBroker,
   leaveQuorum,
   unregisterEmptyBroker,
+  whileLeaving,
 } from '../../../../common/client/reassignment/decommission.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../../common/client/cluster/cluster-nodes.ts';
@@ -63,10 +64,13 @@ export async function decommission(
         onProgress: progressPrinter(context),
       }),
     );
-  await empty();
-  const doubts = await checkEmptiedDisks(context, client, node, empty);
-  await stop?.();
-  await withPlanAdvice(unregisterEmptyBroker(client, node));
+  const doubts = await whileLeaving(client, node, async () => {
+    await empty();
+    const found = await checkEmptiedDisks(context, client, node, empty);
+    await stop?.();
+    await withPlanAdvice(unregisterEmptyBroker(client, node));
+    return found;
+  });
   const isRunning = stop === undefined && leaving?.fenced === false;
   const advice = isRunning && !isVoter(quorum, node) ? ` ${STOP_ADVICE}` : '';
   for (const each of doubts) context.print(each);

@@ -5,7 +5,7 @@ import {
 } from '../../../../common/client/reassignment/plan-error.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 
-const MEND = 'Start, uncordon or repair such a broker, or free space on it';
+const MEND = 'Start, undrain, uncordon or repair such a broker, or free space on it';
 const STALL_ADVICE: Readonly<Record<StallCause, string>> = {
   down: 'Run this again: the new plan gives nothing to a broker that is down',
   full: 'Run this again: the new plan gives nothing to a disk that is short of space',
@@ -45,6 +45,8 @@ function adviceFor(obstacle: PlanObstacle): string {
       );
     case 'already-moving':
       return ': wait for the end of that, then ask again';
+    case 'outdated':
+      return '. No further move was started. Run this again for a new plan';
     case 'no-place':
       return `. ${MEND}, or add a broker. Then run this again`;
     case 'crowded':

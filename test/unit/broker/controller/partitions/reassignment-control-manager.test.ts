@@ -2,20 +2,19 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { errorName } from '../../../../../src/common/protocol/errors.ts';
 import { ControllerHarness, heartbeat } from '../support/controller-harness.ts';
 import { epochOf, partitionOf, withReplicas } from '../support/topics.ts';
+import { reassignmentRequest } from '../../../../support/reassignment-request.ts';
 
 describe('ReassignmentControlManager', () => {
   let harness: ControllerHarness;
 
   const reassign = async (
     replicas: number[] | null,
-    options: { topic?: string; id?: number; fixedFactor?: boolean } = {},
+    options: { topic?: string; id?: number; fixedFactor?: boolean; plannedFrom?: number[] } = {},
   ): Promise<string> => {
-    const { topic = 't', id = 0, fixedFactor = false } = options;
-    const response = await harness.controller.alterPartitionReassignments({
-      topics: [{ name: topic, partitions: [{ partitionIndex: id, replicas }] }],
-      allowReplicationFactorChange: !fixedFactor,
-      timeoutMs: 1000,
-    });
+    const { topic = 't', id = 0, fixedFactor = false, plannedFrom = [] } = options;
+    const response = await harness.controller.alterPartitionReassignments(
+      reassignmentRequest(topic, id, replicas, { allowReplicationFactorChange: !fixedFactor, plannedFrom }),
+    );
     expect(response.allowReplicationFactorChange).toBe(!fixedFactor);
     return errorName(response.responses![0]!.partitions![0]!.errorCode!);
   };
@@ -52,6 +51,45 @@ describe('ReassignmentControlManager', () => {
     await harness.controller.processBrokerHeartbeat(heartbeat(4, epochOf(harness, 4), cordoned));
     expect(await reassign([1, 2, 4])).toBe('INVALID_REPLICA_ASSIGNMENT');
     expect(await reassign([1, 2, 5])).toBe('NONE');
+  });
+
+  it('starts a planned move only from the replicas that the plan has seen, and takes the same request twice', async () => {
+    const plannedFrom = [1, 2, 3];
+    expect(await reassign([1, 2, 4], { plannedFrom })).toBe('NONE');
+    expect(await reassign([1, 2, 4], { plannedFrom })).toBe('NONE');
+    expect(await reassign([1, 5, 3], { plannedFrom })).toBe('INVALID_UPDATE_VERSION');
+    expect(await reassign([1, 5, 4, 3], { plannedFrom: [1, 2, 4, 3] })).toBe('INVALID_UPDATE_VERSION');
+    await setIsr(1, 2, 3, 4);
+    expect(await reassign([1, 5, 3], { plannedFrom })).toBe('INVALID_UPDATE_VERSION');
+    expect(partitionOf(harness, 't').replicas).toEqual([1, 2, 4]);
+  });
+
+  it('gives a leaving broker no planned replica and no new partition, until its mark ends', async () => {
+    const { controller } = harness;
+    const mark = (leavingBroker: number, leavingMs: number) =>
+      controller.alterPartitionReassignments({
+        ...reassignmentRequest('t', 0, null),
+        topics: [],
+        leavingBroker,
+        leavingMs,
+      });
+    const leaving = async () =>
+      (await controller.listPartitionReassignments({ topics: null, timeoutMs: 1000 })).leavingBrokers;
+    for (const id of [4, 5, 77]) await mark(id, 1000);
+    expect(await leaving()).toEqual([4, 5]);
+    expect(await reassign([1, 2, 4], { plannedFrom: [1, 2, 3] })).toBe('INVALID_UPDATE_VERSION');
+    const topics = [{ name: 'new', numPartitions: 10, replicationFactor: 2, assignments: [], configs: [] }];
+    await controller.createTopics({ topics, timeoutMs: 1000, validateOnly: false });
+    const used = controller
+      .image()
+      .topics.topic('new')!
+      .partitions.flatMap(({ replicas }) => replicas);
+    expect(new Set(used)).toEqual(new Set([1, 2, 3]));
+    await mark(5, 0);
+    expect(await leaving()).toEqual([4]);
+    await harness.clock.advance(1000);
+    expect(await leaving()).toEqual([]);
+    expect(await reassign([1, 2, 4], { plannedFrom: [1, 2, 3] })).toBe('NONE');
   });
 
   it('adds first, and takes away when all targets are in sync', async () => {

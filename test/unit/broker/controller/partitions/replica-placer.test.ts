@@ -208,3 +208,26 @@ describe('ReplicaPlacer', () => {
     }
   });
 });
+
+describe('a broker that is to be avoided', () => {
+  const place = (brokers: BrokerRegistration[], replicationFactor: number, avoided: number[]) =>
+    new ReplicaPlacer(new ManualRuntime().random)
+      .place(brokers, { partitionCount: 12, replicationFactor, avoided })
+      .map(({ replicas }) => replicas);
+  const usedBy = (placed: (readonly number[])[]) => [...new Set(placed.flat())].sort();
+
+  it('gets no replica while others do as well, and gets one before a fenced broker', () => {
+    expect(usedBy(place([broker(1), broker(2), broker(3)], 2, [2]))).toEqual([1, 3]);
+    expect(usedBy(place([broker(1), broker(2), broker(3, null, true)], 2, [2, 3]))).toEqual([1, 2]);
+  });
+
+  it('follows where it keeps racks or hosts apart', () => {
+    const hosts = [onHost(broker(1), 'a'), onHost(broker(2), 'a'), onHost(broker(3), 'b')];
+    for (const brokers of [[broker(1, 'a'), broker(2, 'a'), broker(3, 'b')], hosts])
+      expect(place(brokers, 2, [3]).map(([, follower]) => follower)).toEqual(Array(12).fill(3));
+  });
+
+  it('leads if no other broker runs', () => {
+    expect(usedBy(place([broker(1), broker(2, null, true)], 1, [1, 2]))).toEqual([1]);
+  });
+});

@@ -7,6 +7,7 @@ import { errorName } from '../../../../../src/common/protocol/errors.ts';
 import type { AlterPartitionRequest } from '../../../../../src/common/protocol/messages/56-alter-partition.ts';
 import { ControllerHarness, heartbeat, OWN_INCARNATION_ID } from '../support/controller-harness.ts';
 import { epochOf, errorOf, partitionOf, withReplicas } from '../support/topics.ts';
+import { reassignmentRequest } from '../../../../support/reassignment-request.ts';
 
 const NOBODY = 'zzzzzzzzQzzzzzzzzzzzzA';
 
@@ -156,11 +157,7 @@ describe('alterPartition', () => {
   ])(
     'tells the leader that its request ended a reassignment away from it, version %i: %s',
     async (version, code) => {
-      await harness.controller.alterPartitionReassignments({
-        topics: [{ name: 't', partitions: [{ partitionIndex: 0, replicas: [4, 2] }] }],
-        allowReplicationFactorChange: true,
-        timeoutMs: 1000,
-      });
+      await harness.controller.alterPartitionReassignments(reassignmentRequest('t', 0, [4, 2]));
       const { leaderEpoch } = partitionOf(harness, 't');
       expect(await codeOf({ isr: [1, 2, 4] }, version)).toBe(code);
       expect(partitionOf(harness, 't')).toMatchObject({

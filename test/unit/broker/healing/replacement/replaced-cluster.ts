@@ -3,6 +3,7 @@ import { CauseJournal } from '../../../../../src/common/base/cause-journal.ts';
 import type { Uuid } from '../../../../../src/common/base/uuid.ts';
 import { ControllerHarness, heartbeat } from '../../controller/support/controller-harness.ts';
 import { epochOf, partitionOf, withReplicas } from '../../controller/support/topics.ts';
+import { reassignmentRequest } from '../../../../support/reassignment-request.ts';
 
 export const DELAY_MS = 60_000;
 const ROUND_MS = 2_000;
@@ -129,12 +130,9 @@ export class ReplacedCluster {
 
   /** An operator's request. `null` cancels. */
   async reassign(partitionIndex: number, replicas: number[] | null): Promise<void> {
-    const topics = [{ name: 't', partitions: [{ partitionIndex, replicas }] }];
-    await this.harness.controller.alterPartitionReassignments({
-      timeoutMs: 1000,
-      allowReplicationFactorChange: true,
-      topics,
-    });
+    await this.harness.controller.alterPartitionReassignments(
+      reassignmentRequest('t', partitionIndex, replicas),
+    );
   }
 
   /** Sets a key of one broker, or of all with the name ''. */

@@ -29,6 +29,7 @@ import type { ToolContext } from '../../../../../../src/programs/tools/frame/too
 import { temporaryFolder } from '../../../../../support/broker-target.ts';
 import { createTopicsWithLeaders } from '../../../../../support/kafkajs-topics.ts';
 import { TestBroker } from '../../../../../support/test-broker.ts';
+import { until } from '../../../../../support/until.ts';
 import { runTool } from '../../../../../support/tool-runner.ts';
 import {
   type RateNote,
@@ -241,6 +242,77 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     await decommission(context, tool, 1, LIMITS);
     expect((await listPartitions(tool)).flatMap(({ replicas }) => replicas)).not.toContain(1);
     expect(printed.at(-1)).toContain('Broker 1 holds nothing');
+  });
+
+  test('two decommissions at once empty both brokers, and keep the replication factor', async () => {
+    const { kafka, admin, tool, context } = await start({ brokers: 5 });
+    await fill(kafka, admin, 'orders', [
+      [1, 4, 5],
+      [4, 5, 2],
+      [5, 1, 2],
+      [4, 1, 2],
+      [1, 2, 3],
+    ]);
+    await write(kafka, 2);
+    const limits = { ...LIMITS, throttle: 1_000_000, concurrency: 2 };
+    expect(await Promise.all([4, 5].map(id => decommission(context, tool, id, limits)))).toEqual([
+      true,
+      true,
+    ]);
+    const replicas = (await listPartitions(tool)).map(each => each.replicas.toSorted());
+    expect(replicas).toEqual(Array(5).fill([1, 2, 3]));
+  });
+
+  test('a plan starts no move of a partition that has changed since', async () => {
+    const { kafka, admin, tool } = await start({ brokers: 4 });
+    await fill(kafka, admin, 'orders', [[1, 2, 3]]);
+    const executor = new ReassignmentExecutor(tool, { ...LIMITS, onNotice() {}, onProgress() {} });
+    const change = { topic: 'orders', partition: 0, from: [1, 2], to: [1, 4], directories: [], bytes: 0 };
+    await expect(executor.execute([change])).rejects.toThrow(
+      'orders-0 has been reassigned since the plan was made',
+    );
+    expect((await listPartitions(tool))[0]!.replicas).toEqual([1, 2, 3]);
+  });
+
+  test('a drained broker gets no replica of a plan or of a new topic, until it is undrained', async () => {
+    const { cluster, kafka, admin, tool, context } = await start({ brokers: 3 });
+    await fill(kafka, admin, 'orders', [[1, 2]]);
+    const node = (verb: string) => runTool(['node', verb, '3', '-b', cluster.bootstrapServers]);
+    expect(await node('drain')).toMatchObject({ exitCode: 0 });
+    await expect(decommission(context, tool, 2, LIMITS)).rejects.toThrow(
+      'broker 3 is drained. Start, undrain,',
+    );
+    await createTopicsWithLeaders(admin, [{ topic: 'new', numPartitions: 6, replicationFactor: 2 }]);
+    expect((await listPartitions(tool)).flatMap(({ replicas }) => replicas)).not.toContain(3);
+    expect(await node('undrain')).toMatchObject({ exitCode: 0 });
+    expect(await decommission(context, tool, 2, LIMITS)).toBe(true);
+  });
+
+  test('kafka-reassign-partitions proposes the replication factor with which a moving partition will end', async () => {
+    const { cluster, kafka, admin, tool } = await start({ brokers: 4 });
+    await fill(kafka, admin, 'orders', [[1, 2]]);
+    await cluster.brokers[3]!.stop();
+    await reassign(tool, [{ topic: 'orders', partition: 0, replicas: [1, 4] }]);
+    for (const broker of cluster.brokers.slice(0, 3))
+      await until(
+        'the move is known',
+        async () => (await listPartitions(tool, broker))[0]!.replicas.length === 3,
+      );
+    const folder = temporaryFolder('generate');
+    open.push(folder.remove);
+    const file = `${folder.path}/topics.json`;
+    writeFileSync(file, JSON.stringify({ version: 1, topics: [{ topic: 'orders' }] }));
+    const { stdout } = await runTool([
+      'kafka-reassign-partitions',
+      '--bootstrap-server',
+      cluster.bootstrapServers,
+      '--generate',
+      '--broker-list',
+      '1,2,3',
+      '--topics-to-move-json-file',
+      file,
+    ]);
+    expect(JSON.parse(stdout.trim().split('\n').at(-1)!).partitions[0].replicas).toHaveLength(2);
   });
 
   test('decommission refuses what would lower a replication factor, and a broker that is not there', async () => {
