@@ -32,6 +32,14 @@ groups:
           summary: "Node {{ $labels.node_id }} is down, and the cluster needs it"
           description: "Its partitions have one copy fewer, or the quorum is one failure from its end. odradek cluster status says which."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkaredundancylost"
+      - alert: KafkaNodeDrainedForLong
+        expr: max by (node_id) (odradek_node_drained_seconds) > 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.node_id }} has been drained for {{ $value | humanizeDuration }}"
+          description: "Other brokers lead its partitions, and their restarts may be refused. odradek node undrain ends the drain."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkanodedrainedforlong"
       # Separate controllers that are down publish nothing. The metadata log of the brokers then stands still.
       - alert: KafkaNoActiveController
         expr: >-
@@ -91,7 +99,7 @@ groups:
           summary: "The cluster cannot heal itself: {{ $labels.act }}"
           description: "odradek why healing says what is blocked, and what to do."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkahealingblocked"
-      # Routine acts, such as a single handover, are counted in odradek_healing_routine_acts_total instead.
+      # Routine acts, such as a single move of leaders away from an unhealthy broker, are counted in odradek_healing_routine_acts_total instead.
       - alert: KafkaHealedItself
         expr: sum by (act) (increase(odradek_healing_acts_total[1h])) > 0
         labels: { severity: info }

@@ -35,7 +35,7 @@ roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
   - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }} }
 ---
-# Replaces the outdated pods of both StatefulSets, each when the cluster can spare it. It runs the image of the nodes,
+# Replaces the outdated pods of both StatefulSets, each when its stop is safe. It runs the image of the nodes,
 # so an image that does not start stops no node.
 apiVersion: apps/v1
 kind: Deployment

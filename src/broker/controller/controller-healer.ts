@@ -31,10 +31,10 @@ export interface ControllerHealer {
   onReassignment(image: MetadataImage, records: readonly MetadataRecord[]): MetadataRecord[];
   /** Runs one round of automatic replacement. Called once in each heartbeat interval. */
   replaceReplicas(): void;
-  /** Drains nodes if the cluster can spare them, or ends their drain. */
+  /** Drains nodes if they may stop, or ends their drain. */
   drainNodes(request: DrainNodesRequest): Promise<DrainAnswer>;
-  /** Gives up the quorum's leadership if this node is drained. Called once in each heartbeat interval. */
-  handOverQuorum(): void;
+  /** Keeps the start times of drains, and resigns if this node is drained. Called once in each heartbeat interval. */
+  checkDrains(): void;
   /** Forgets all observations. Called when this controller stops being active. */
   reset(): void;
 }

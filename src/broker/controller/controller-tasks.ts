@@ -91,7 +91,7 @@ export class ControllerTasks {
     this.every(LAST_RESORT_CHECK_MS, () => this.endWaitsForLogs());
     this.every(config.int('broker.heartbeat.interval.ms'), () => {
       this.healer.replaceReplicas();
-      this.healer.handOverQuorum();
+      this.healer.checkDrains();
     });
     if (this.tokens.isEnabled) {
       this.every(config.long('delegation.token.expiry.check.interval.ms'), () => this.removeExpiredTokens());

@@ -22,7 +22,10 @@ export function createHealer(parts: HealerParts): ControllerHealer {
       ),
     failingBrokers: image => health.failing(image),
     drainNodes: request => drains.serve(request),
-    handOverQuorum: () => drains.handOverQuorum(),
+    checkDrains() {
+      drains.updateTimes();
+      drains.handOverQuorum();
+    },
     takeHealthReport: (brokerId, epoch, report) => handovers.onHeartbeat(brokerId, epoch, report),
     takeFreeSpace: (brokerId, epoch, percent) => replacer.takeFreeSpace(brokerId, epoch, percent),
     onReassignment: (image, records) => replacer.onReassignment(image, records),

@@ -1,38 +1,69 @@
-import { DRAINED_KEY } from '../../common/config/dynamic/dynamic-broker-keys.ts';
-import { ConfigResourceType } from './config-resource.ts';
+import {
+  DRAIN_KEYS,
+  DRAINED_KEY,
+  DRAINED_SINCE_KEY,
+} from '../../common/config/dynamic/dynamic-broker-keys.ts';
 import type { ConfigurationsImage } from './image/configurations-image.ts';
 import type { MetadataImage } from './image/metadata-image.ts';
-import { type MetadataRecord, metadataRecord } from './records/metadata-record.ts';
+import type { MetadataRecord } from './records/metadata-record.ts';
+import { markRecord } from './replacement-marks.ts';
 
 /*
- * The stored state of drains: one dynamic value of each drained node. Apache Kafka and earlier releases ignore it, but
- * their controllers can delete it, so a rollback need not leave it behind.
+ * The stored state of drains: two dynamic values of each drained node, the mark and its start time. Apache Kafka and
+ * 0.1.0 ignore both, but their controllers can delete them, so a rollback need not leave them behind. 0.2.0 sets and
+ * deletes only the mark, and reports any value of it that is not a boolean.
  */
 
 export function isDrained(configs: ConfigurationsImage, nodeId: number): boolean {
   return configs.broker(nodeId).has(DRAINED_KEY);
 }
 
-/** The ids of the drained nodes, ascending. `voterIds` are needed where controllers do not register. */
-export function drainedNodes({ cluster, configs }: MetadataImage, voterIds: Iterable<number> = []): number[] {
-  const ids = new Set([...cluster.brokers.keys(), ...cluster.controllers.keys(), ...voterIds]);
-  return [...ids].filter(id => isDrained(configs, id)).sort((a, b) => a - b);
+/** The start of a node's drain, in ms since the epoch; `undefined` if it is not drained, or the time is not stored. */
+export function drainedSinceMs(configs: ConfigurationsImage, nodeId: number): number | undefined {
+  const sinceMs = Number(configs.broker(nodeId).get(DRAINED_SINCE_KEY));
+  return isDrained(configs, nodeId) && Number.isSafeInteger(sinceMs) && sinceMs > 0 ? sinceMs : undefined;
 }
 
-/** The records that give the nodes the wanted state. A node that has it already gets none. */
+/** The ids of all nodes, ascending. `voterIds` are needed where controllers do not register. */
+export function nodeIdsOf({ cluster }: MetadataImage, voterIds: Iterable<number>): number[] {
+  const ids = new Set([...cluster.brokers.keys(), ...cluster.controllers.keys(), ...voterIds]);
+  return [...ids].sort((a, b) => a - b);
+}
+
+/** The ids of the drained nodes, ascending. */
+export function drainedNodes(image: MetadataImage, voterIds: Iterable<number> = []): number[] {
+  return nodeIdsOf(image, voterIds).filter(id => isDrained(image.configs, id));
+}
+
+/** The records that drain the nodes. A node that is drained already keeps its start time. */
 export function drainRecords(
   configs: ConfigurationsImage,
   nodeIds: readonly number[],
-  isWanted: boolean,
+  nowMs: number,
 ): MetadataRecord[] {
   return nodeIds
-    .filter(id => isDrained(configs, id) !== isWanted)
-    .map(id =>
-      metadataRecord('ConfigRecord', {
-        resourceType: ConfigResourceType.BROKER,
-        resourceName: String(id),
-        name: DRAINED_KEY,
-        value: isWanted ? 'true' : null,
-      }),
-    );
+    .filter(id => !isDrained(configs, id))
+    .flatMap(id => [markRecord(id, DRAINED_KEY, 'true'), timeRecord(id, nowMs)]);
+}
+
+export function undrainRecords(configs: ConfigurationsImage, nodeIds: readonly number[]): MetadataRecord[] {
+  return nodeIds.flatMap(id =>
+    DRAIN_KEYS.filter(name => configs.broker(id).has(name)).map(name => markRecord(id, name, null)),
+  );
+}
+
+/** The records that give `nowMs` to each drain without a start time, and delete the time of each drain that has ended. */
+export function drainTimeRecords(
+  configs: ConfigurationsImage,
+  nodeIds: readonly number[],
+  nowMs: number,
+): MetadataRecord[] {
+  return nodeIds.flatMap(id => {
+    if (!isDrained(configs, id)) return undrainRecords(configs, [id]);
+    return drainedSinceMs(configs, id) === undefined ? [timeRecord(id, nowMs)] : [];
+  });
+}
+
+function timeRecord(nodeId: number, sinceMs: number): MetadataRecord {
+  return markRecord(nodeId, DRAINED_SINCE_KEY, String(Math.floor(sinceMs)));
 }

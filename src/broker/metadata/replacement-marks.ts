@@ -58,7 +58,8 @@ export function fillRecord(brokerId: number, isWanted: boolean): MetadataRecord 
   return markRecord(brokerId, FILL_KEY, isWanted ? 'true' : null);
 }
 
-function markRecord(brokerId: number, name: string, value: string | null): MetadataRecord {
+/** The record that sets a dynamic value of one node, or deletes it. */
+export function markRecord(brokerId: number, name: string, value: string | null): MetadataRecord {
   const resource = { resourceType: ConfigResourceType.BROKER, resourceName: String(brokerId) };
   return metadataRecord('ConfigRecord', { ...resource, name, value });
 }

@@ -2,9 +2,16 @@ import type { NodeTrouble, StopCause } from '../../common/protocol/messages/3001
 
 /*
  * The one rule for stopping nodes. The controller grants drains by it, and the commands and the chart apply it to a
- * survey. Nodes can be spared unless their stop takes `min.insync.replicas` from a partition that has spare replicas,
- * or the majority from a quorum that has spare voters. Without spare members, a partition or the quorum pauses at every
- * stop, so waiting cannot help. A node that is down takes nothing, and can always be restarted.
+ * survey. A stop is refused if it takes from clients what another order of stops would keep:
+ *
+ * | the partition has                        | these healthy replicas must remain | so clients can     |
+ * |------------------------------------------|------------------------------------|--------------------|
+ * | more replicas than `min.insync.replicas` | `min.insync.replicas`              | write and read     |
+ * | two or more, but not more than that      | one                                | read               |
+ * | one replica                              | none                               | only wait          |
+ *
+ * The quorum must keep its majority, unless it loses that at any stop. Nodes that are down can always be stopped,
+ * and so can all brokers at once, as on a single machine.
  */
 
 export interface StopPartition {
@@ -23,13 +30,15 @@ export interface StopPartition {
 export interface StopFacts {
   /** At least all partitions that have a replica on the nodes in question, each once. */
   readonly partitions: Iterable<StopPartition>;
+  /** The registered brokers. */
+  readonly brokerIds: readonly number[];
   /** Why the cluster cannot count on a broker; `undefined` if it can. */
   troubleOf(brokerId: number): NodeTrouble | undefined;
   /** For each voter, why the metadata quorum cannot count on it; `undefined` if it can. */
   readonly voters: ReadonlyMap<number, NodeTrouble | undefined>;
 }
 
-/** A reason against a stop, or a pause that the stop causes. */
+/** A reason against a stop, or an interruption of clients that no order of stops avoids. */
 export interface StopFinding {
   readonly cause: StopCause;
   /** The node that has the trouble; -1 if the cause is no {@link NodeTrouble}. */
@@ -38,7 +47,7 @@ export interface StopFinding {
   readonly topics: { readonly name: string; readonly partitions: number[] }[];
 }
 
-/** Whether a finding is a pause, which does not forbid the stop. */
+/** Whether a finding is an unavoidable interruption, which does not forbid the stop. JSON calls it a `pause`. */
 export function isPause({ cause }: { readonly cause: string }): boolean {
   return cause === 'alone' || cause === 'no-spare';
 }
@@ -48,15 +57,18 @@ export function keepsMajority(voters: number, absent: number): boolean {
   return 2 * (voters - absent) > voters;
 }
 
-/** Judges a stop of all `nodeIds` at once. They can be spared if all findings are pauses. */
+/** Judges a stop of all `nodeIds` at once. They may stop if {@link isPause} holds for all findings. */
 export function judgeStop(facts: StopFacts, nodeIds: readonly number[]): StopFinding[] {
   const found = new Map<string, { cause: StopCause; nodeId: number; topics: Map<string, number[]> }>();
+  const isLast = facts.brokerIds.every(id => nodeIds.includes(id) || facts.troubleOf(id) === 'down');
   for (const { topic, partition, replicas, isr, adding, stalled, minimum } of facts.partitions) {
     if (!isr.some(id => nodeIds.includes(id) && facts.troubleOf(id) !== 'down')) continue;
     const members = replicas.filter(id => isr.includes(id) || !adding.includes(id));
     const troubleOf = (id: number): NodeTrouble | undefined =>
       facts.troubleOf(id) ?? (stalled.includes(id) ? 'stalled' : isr.includes(id) ? undefined : 'behind');
-    for (const { cause, nodeId } of judgeGroup(members, minimum, nodeIds, troubleOf)) {
+    const ofWrites = judgeGroup(members, minimum, nodeIds, troubleOf);
+    const ofReads = ofWrites.some(isPause) ? judgeReads(members, nodeIds, troubleOf, isLast) : [];
+    for (const { cause, nodeId } of ofReads.length > 0 ? ofReads : ofWrites) {
       const key = `${cause} ${nodeId}`;
       if (!found.has(key)) found.set(key, { cause, nodeId, topics: new Map() });
       const { topics } = found.get(key)!;
@@ -87,6 +99,20 @@ export function judgeRemoval(voters: StopFacts['voters'], removed: number): Stop
 function judgeQuorum({ voters }: StopFacts, nodeIds: readonly number[]) {
   if (!nodeIds.some(id => voters.has(id) && voters.get(id) !== 'down')) return [];
   return judgeGroup([...voters.keys()], Math.floor(voters.size / 2) + 1, nodeIds, id => voters.get(id));
+}
+
+/**
+ * The reasons against a stop that would take a partition offline. `isLast` says that no other broker runs after the
+ * stop.
+ */
+function judgeReads(
+  members: readonly number[],
+  stopping: readonly number[],
+  troubleOf: (id: number) => NodeTrouble | undefined,
+  isLast: boolean,
+): Pick<StopFinding, 'cause' | 'nodeId'>[] {
+  if (members.some(id => !stopping.includes(id))) return judgeGroup(members, 1, stopping, troubleOf);
+  return members.length > 1 && !isLast ? [{ cause: 'together', nodeId: -1 }] : [];
 }
 
 /** Judges the replicas of a partition, or the voters: a group that works while `needed` of its members do. */

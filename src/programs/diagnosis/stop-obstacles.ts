@@ -13,8 +13,7 @@ export function stopObstacle(finding: StopFinding, nodeIds: readonly number[]): 
     )
     .sort((a, b) => a.rank - b.rank || a.slot - b.slot)
     .map(({ name, partition }) => partitionKey(name, partition));
-  const reason =
-    names.length === 0 ? ofQuorum(finding, nodeIds) : `${ofPartitions(finding, nodeIds)} ${someOf(names)}`;
+  const reason = names.length === 0 ? ofQuorum(finding, nodeIds) : ofPartitions(finding, nodeIds, names);
   return { kind, reason, names };
 }
 
@@ -23,32 +22,42 @@ export function nodesText(noun: string, ids: readonly number[]): string {
   return `${noun}${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`;
 }
 
-function ofPartitions({ cause, nodeId }: StopFinding, nodeIds: readonly number[]): string {
-  const own = nodesText('broker', nodeIds);
+function ofPartitions(
+  { cause, nodeId }: StopFinding,
+  nodeIds: readonly number[],
+  names: readonly string[],
+): string {
+  const partitions = someOf(names);
+  const [is, has] = names.length === 1 ? ['is', 'it has'] : ['are', 'they have'];
   switch (cause) {
     case 'alone':
-      return nodeIds.length === 1 ? `${own} has the only replica of` : `${own} have all replicas of`;
+      return `${partitions} ${is} unavailable ${whileDown('broker', nodeIds)}, because ${has} no replica on another broker`;
     case 'no-spare':
-      return `without ${own}, min.insync.replicas refuses writes with acks=all to`;
+      return `writes with acks=all to ${partitions} fail ${whileDown('broker', nodeIds)}, because fewer than min.insync.replicas replicas remain`;
     case 'together':
-      return `${own} together have more replicas than can be spared of`;
+      return `${partitions} would have too few in-sync replicas without ${nodesText('broker', nodeIds)}`;
     case 'down':
-      return `broker ${nodeId} is down, and is a replica of`;
+      return `broker ${nodeId} is down, and is a replica of ${partitions}`;
     case 'silent':
-      return `broker ${nodeId} does not answer, and is a replica of`;
+      return `broker ${nodeId} does not answer, and is a replica of ${partitions}`;
     case 'drained':
-      return `broker ${nodeId} is drained, and is a replica of`;
+      return `broker ${nodeId} is drained, and is a replica of ${partitions}`;
     case 'stalled':
-      return `broker ${nodeId} has a full or stalled disk with a replica of`;
+      return `broker ${nodeId} has a full or stalled disk with a replica of ${partitions}`;
     default:
-      return `broker ${nodeId} is not in sync for`;
+      return `broker ${nodeId} is not in sync for ${partitions}`;
   }
 }
 
+function whileDown(noun: string, ids: readonly number[]): string {
+  return `while ${nodesText(noun, ids)} ${ids.length === 1 ? 'is' : 'are'} down`;
+}
+
 function ofQuorum({ cause, nodeId }: StopFinding, nodeIds: readonly number[]): string {
-  const lost = `the metadata quorum has no majority without ${nodesText('node', nodeIds)}`;
-  if (isPause({ cause })) return `${lost}, so no leader is elected meanwhile`;
-  if (cause === 'together') return lost;
+  if (isPause({ cause }))
+    return `the controller quorum has no majority ${whileDown('node', nodeIds)}, so no leader can be elected and no topic can be changed`;
+  if (cause === 'together')
+    return `the controller quorum would lose its majority without ${nodesText('node', nodeIds)}`;
   if (cause === 'drained') return `controller ${nodeId} is drained`;
   return `controller ${nodeId} is down, or has not caught up with the metadata log`;
 }

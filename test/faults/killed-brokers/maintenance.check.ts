@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { readDrainedNodes } from '../../../src/programs/diagnosis/health/ask-drains.ts';
+import type { Problem } from '../../../src/programs/diagnosis/health/problem.ts';
 import { withCluster } from '../../../src/programs/tools/frame/with-cluster.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
@@ -14,6 +15,7 @@ import { odradek } from '../../support/odradek-process.ts';
 import { releasedOdradek } from '../../support/released-odradek.ts';
 import { runTool, toolContext } from '../../support/tool-runner.ts';
 import { Arena } from '../../support/traffic/arena.ts';
+import { untilPasses } from '../../support/until.ts';
 
 /* `odradek node drain` and `undrain` around the stop of real processes. `ROUNDS` repeats the rolling restart. */
 
@@ -82,7 +84,7 @@ test.for([
     const refused = await tool(cluster, 'node drain 2 --timeout 1');
     cluster.node(1).process.resume();
     expect(refused.stderr).toMatch(
-      /broker 1 does not answer, and is a replica of orders-.*Mend node 1 first/,
+      /broker 1 does not answer, and is a replica of orders-.*Bring node 1 back in sync first/,
     );
     expect(refused.exitCode).toBe(1);
     const granted = await tool(cluster, 'node drain 2 --json');
@@ -92,6 +94,41 @@ test.for([
     expect(drained).toEqual(name === 'this version' ? [2] : []);
     expect(await tool(cluster, 'node undrain 2')).toMatchObject({ exitCode: 0, stderr: '' });
   },
+);
+
+test(
+  'a drain of release 2ce9b21c gets an age, and that release ends a drain that has one',
+  async () => {
+    const [release, current] = [await releasedOdradek('2ce9b21c'), odradek()];
+    const cluster = await started([
+      { id: 11, roles: ['controller'], launch: release },
+      { id: 1, roles: ['broker'], launch: release },
+      ...[2, 3].map((id): NodeOptions => ({ id, roles: ['broker'], launch: current })),
+    ]);
+    const shows = (drainedNodes: number[], timed: number[]) =>
+      untilPasses(
+        async () => {
+          const status = JSON.parse((await tool(cluster, 'cluster status --json')).stdout);
+          expect(status).toMatchObject({ drainedNodes, drainTimes: timed.map(nodeId => ({ nodeId })) });
+          expect(status.problems.map(({ kind }: Problem) => kind)).toEqual(drainedNodes.map(() => 'drained'));
+        },
+        { timeout: 60_000 },
+      );
+    const switchController = async (launch: typeof release) => {
+      const { process } = cluster.node(11);
+      await process.stop();
+      process.switchTo(launch);
+      await process.start();
+    };
+    expect(await tool(cluster, 'node drain 1')).toMatchObject({ exitCode: 0 });
+    await shows([1], []);
+    await switchController(current);
+    await shows([1], [1]);
+    await switchController(release);
+    expect(await tool(cluster, 'node undrain 1')).toMatchObject({ exitCode: 0 });
+    await shows([], []);
+  },
+  TEST_MS,
 );
 
 test(

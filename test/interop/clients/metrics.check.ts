@@ -182,9 +182,11 @@ test('every alert looks at something that is there', async () => {
   const selectors = queries.flatMap(
     query => query.match(/\b(?:kafka|odradek|nodejs)_\w+(?:\{.*?\})?/g) ?? [],
   );
-  // This family has samples only while a node is down, which alerts.check.ts stages.
-  const ofIncident = 'odradek_node_missing';
+  // These families have samples only while a node is down or drained, which alerts.check.ts stages.
+  const ofIncidents = ['odradek_node_missing', 'odradek_node_drained_seconds'];
   const page = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
-  expect(page).toContain(`# TYPE ${ofIncident} gauge\n`);
-  await expectData([...queries, ...selectors].filter(query => !query.includes(ofIncident)));
+  for (const name of ofIncidents) expect(page).toContain(`# TYPE ${name} gauge\n`);
+  await expectData(
+    [...queries, ...selectors].filter(query => !ofIncidents.some(name => query.includes(name))),
+  );
 });

@@ -43,6 +43,18 @@ const CASES: readonly (readonly [string, Series, number, Readonly<Record<string,
     6,
     { KafkaRedundancyLost: 'critical' },
   ],
+  [
+    'a node has been drained for hours',
+    { 'odradek_node_drained_seconds{node_id="3"}': '80000+60x90' },
+    80,
+    {},
+  ],
+  [
+    'a drain is forgotten',
+    { 'odradek_node_drained_seconds{node_id="3"}': '86400+60x9' },
+    7,
+    { KafkaNodeDrainedForLong: 'warning' },
+  ],
   ['no controller is active', { [ACTIVE]: '0x9' }, 2, { KafkaNoActiveController: 'critical' }],
   [
     'all separate controllers are down',

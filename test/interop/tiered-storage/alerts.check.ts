@@ -308,6 +308,18 @@ describe('three nodes', () => {
   });
 });
 
+describe('a node in maintenance', () => {
+  beforeAll(() => start('maintained', [ports[0]!], []));
+  afterAll(() => site.stop());
+
+  trouble('its drain is forgotten', ['KafkaNodeDrainedForLong'], {
+    prepare: () => succeed(`odradek node drain 1 -b ${target.address}`),
+    cause: () => {
+      skippedMs += 2 * DAY_MS;
+    },
+  });
+});
+
 describe('a node with a busy event loop', () => {
   beforeAll(() => start('busy', [patientPort], []));
   afterAll(() => site.stop());

@@ -276,7 +276,7 @@ END`);
   await expect(install(NEXT_VERSION, FIRST)).rejects.toThrow('the node does not run');
   expect(await lastStart()).toBe(before);
   await producer.advances();
-  await expect(install(RELEASE, FIRST)).rejects.toThrow('Mend node 200 first');
+  await expect(install(RELEASE, FIRST)).rejects.toThrow('Bring node 200 back in sync first');
   await install(RELEASE, ['kafka-2', 'kafka-1']);
   await machines
     .get('kafka-2')

@@ -22,7 +22,7 @@ import {
 } from '../controller-result.ts';
 import { checkFeatures } from './feature-check.ts';
 import type { ChangeProgress, ReplicationControlManager } from '../partitions/replication-control-manager.ts';
-import { drainRecords } from '../../metadata/drain-marks.ts';
+import { undrainRecords } from '../../metadata/drain-marks.ts';
 
 export interface ClusterControlOptions {
   /** The incarnation id of this process, which its broker shares. */
@@ -132,7 +132,7 @@ export class ClusterControlManager {
     if (!isLast) return { records, rest: next => this.unregisterBroker(next, brokerId, progress) };
     this.heartbeats.remove(brokerId);
     const gone = metadataRecord('UnregisterBrokerRecord', { brokerId, brokerEpoch: broker.epoch });
-    return splittableResult([...records, ...drainRecords(image.configs, [brokerId], false), gone], undefined);
+    return splittableResult([...records, ...undrainRecords(image.configs, [brokerId]), gone], undefined);
   }
 
   registerController(image: MetadataImage, request: ControllerRegistrationRequest): ControllerResult<void> {
@@ -165,7 +165,7 @@ export class ClusterControlManager {
       const text = `controller ${controllerId} is not registered`;
       throw new KafkaError(Errors.CONTROLLER_ID_NOT_REGISTERED, text);
     }
-    return atomicResult([...drainRecords(image.configs, [controllerId], false), record], undefined);
+    return atomicResult([...undrainRecords(image.configs, [controllerId]), record], undefined);
   }
 
   private checkDuplicate(existing: BrokerRegistration | undefined, incarnationId: Uuid, nowMs: number): void {

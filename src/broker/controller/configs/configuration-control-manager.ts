@@ -1,7 +1,7 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { hasReference } from '../../../common/config/properties/config-references.ts';
 import {
-  DRAINED_KEY,
+  DRAIN_KEYS,
   KEPT_BY_LEGACY_ALTER,
   LISTENER_SET_KEYS,
   MIRROR_STATE_KEY,
@@ -406,10 +406,11 @@ function checkTakeOver(alterations: readonly ConfigAlteration[], isForwarded: bo
 
 /** Only the stop rule grants a drain. */
 function checkDrainMark(old: ReadonlyMap<string, string>, values: ReadonlyMap<string, string>): void {
-  if (!values.has(DRAINED_KEY) || values.get(DRAINED_KEY) === old.get(DRAINED_KEY)) return;
+  const name = DRAIN_KEYS.find(each => values.has(each) && values.get(each) !== old.get(each));
+  if (name === undefined) return;
   throw new KafkaError(
     Errors.INVALID_CONFIG,
-    `only 'odradek node drain' sets ${DRAINED_KEY}, and 'odradek node undrain' removes it`,
+    `only 'odradek node drain' sets ${name}, and 'odradek node undrain' removes it`,
   );
 }
 

@@ -8,7 +8,14 @@ import type {
 } from '../../../common/protocol/messages/30012-drain-nodes.ts';
 import type { DrainAnswer, HealerParts } from '../../controller/controller-healer.ts';
 import { atomicResult, type ControllerDecision } from '../../controller/controller-result.ts';
-import { drainedNodes, drainRecords, isDrained } from '../../metadata/drain-marks.ts';
+import {
+  drainedNodes,
+  drainRecords,
+  drainTimeRecords,
+  isDrained,
+  nodeIdsOf,
+  undrainRecords,
+} from '../../metadata/drain-marks.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { metadataRecord } from '../../metadata/records/metadata-record.ts';
 import {
@@ -78,7 +85,16 @@ export class Drains {
     return answer;
   }
 
-  /** Resigns if this node is drained, has handed its partitions over, and another voter can win the election. */
+  /** Adds and removes the start times that a controller of an earlier release has not kept. */
+  updateTimes(): void {
+    const { writer, clock } = this.parts;
+    writer.unasked('updateDrainTimes', ({ image }) => {
+      const records = drainTimeRecords(image.configs, nodeIdsOf(image, this.voterIds()), clock.wallMs());
+      if (records.length > 0) writer.append(records, true);
+    });
+  }
+
+  /** Resigns if this node is drained, leads no partition that could move, and another voter can win the election. */
   handOverQuorum(): void {
     const { writer, quorum, clock, logger, nodeId } = this.parts;
     const nowMs = clock.monotonicMs();
@@ -93,7 +109,7 @@ export class Drains {
     if (highWatermark < active.nextOffset || !this.successors(active.image).some(isReady)) return;
     if (this.handovers.hasMovable(active.image, [nodeId])) return;
     this.resignedMs = nowMs;
-    logger.info('this node is drained, and hands the leadership of the quorum over');
+    logger.info('this node is drained, and resigns as the active controller');
     quorum.resign(active.epoch, this.drained(active.image));
   }
 
@@ -115,7 +131,9 @@ export class Drains {
     if (!findings.every(isPause)) return atomicResult([], answer('refused', before, findings));
 
     for (const id of nodeIds) this.changes.set(id, (this.changes.get(id) ?? 0) + 1);
-    const records = drainRecords(image.configs, nodeIds, request.isDrained);
+    const records = request.isDrained
+      ? drainRecords(image.configs, nodeIds, this.parts.clock.wallMs())
+      : undrainRecords(image.configs, nodeIds);
     const others = before.filter(id => !nodeIds.includes(id));
     if (!request.isDrained) return atomicResult(records, answer('done', others));
     const leadsQuorum = nodeIds.includes(this.parts.nodeId) && this.successors(image).length > 0;
@@ -124,8 +142,8 @@ export class Drains {
     return atomicResult(records, answer(isDone ? 'done' : 'handing-over', after, findings));
   }
 
-  private knownNodes({ cluster }: MetadataImage, request: DrainNodesRequest): number[] {
-    const known = new Set([...cluster.brokers.keys(), ...cluster.controllers.keys(), ...this.voterIds()]);
+  private knownNodes(image: MetadataImage, request: DrainNodesRequest): number[] {
+    const known = new Set(nodeIdsOf(image, this.voterIds()));
     const unknown = request.isDrained ? request.nodeIds.find(id => !known.has(id)) : undefined;
     if (unknown !== undefined)
       throw new KafkaError(Errors.INVALID_REQUEST, `the cluster has no node with the id ${unknown}`);
@@ -172,6 +190,7 @@ export class Drains {
       trouble ?? (drained.has(id) ? 'drained' : undefined);
     return {
       partitions: this.partitionsOf(image, nodeIds),
+      brokerIds: [...brokers.keys()],
       troubleOf: id => (brokers.has(id) ? withDrain(id, brokers.get(id)) : 'down'),
       voters: new Map(Array.from(voters, ([id, trouble]) => [id, withDrain(id, trouble)])),
     };

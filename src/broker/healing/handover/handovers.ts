@@ -95,11 +95,14 @@ export class Handovers {
     const outputs = { logger: this.logger, healing: this.parts.healing };
     const ofDrains = handovers.filter(({ finding }) => finding === DRAINED);
     for (const [brokerId, { length: partitions }] of groupBy(ofDrains, ({ from }) => from))
-      this.logger.info('a drained broker has handed partitions over', { brokerId, partitions });
+      this.logger.info('the leaderships of a drained broker have moved to other replicas', {
+        brokerId,
+        partitions,
+      });
     for (const handover of handovers.filter(({ finding }) => finding !== DRAINED)) {
       const { topic, partition, from, to, finding } = handover;
       if (finding.condition === Condition.UNFIT) {
-        const message = 'a replica that is unfit to lead has handed its partition over';
+        const message = 'the leadership of a partition has moved away from a replica that cannot lead';
         const evidence = { topic, partition, from, to, reason: finding.reason };
         // The replica's own broker raises the alert if the cause is corruption.
         logHealing(outputs, 'handover', { type: 'topic', name: topic }, message, evidence, 'routine');
@@ -116,7 +119,7 @@ export class Handovers {
         first: all.slice(0, NAMED_MAX).map(({ topic, partition }) => `${topic}-${partition}`),
         to: [...new Set(all.map(({ to }) => to))],
       };
-      const message = 'an unhealthy broker has handed partitions over';
+      const message = 'leaderships have moved away from an unhealthy broker';
       logHealing(outputs, 'handover', subject, message, evidence, 'occasional');
     }
   }
@@ -141,7 +144,7 @@ export class Handovers {
         act: 'handover',
         state: 'blocked',
         subject,
-        message: 'an unhealthy broker keeps partitions, because they have no healthy replica in sync',
+        message: 'an unhealthy broker still leads partitions, because they have no healthy replica in sync',
         evidence: { ...evidence, partitions },
         advice: "Repair the broker's network or disk, or free disk space. It needs no restart.",
       };

@@ -5,7 +5,7 @@ import type { BrokerServices } from '../services/broker-services.ts';
 import type { NodeServices } from '../services/node-services.ts';
 import type { ControllerEndpoint } from '../../quorum/quorum-access.ts';
 import { defineControllerHandler, defineHandler } from './handler.ts';
-import { drainedNodes } from '../../metadata/drain-marks.ts';
+import { drainedNodes, drainedSinceMs } from '../../metadata/drain-marks.ts';
 
 const VOTER_TIMEOUT_MS = 2_000;
 
@@ -24,10 +24,7 @@ export const describeHealth = defineHandler({
       certificates: certificatesOf(broker),
       fullDirectories: broker.logManager.logDirsShortOfSpace,
       hiddenTopics,
-      drainedNodes: drainedNodes(
-        broker.metadata(),
-        broker.quorum.voterEndpoints().map(({ id }) => id),
-      ),
+      ...drainsOf(broker),
       keptBackupStates: broker.tier?.backup.keptStates ?? 0,
       failedTierReadAgeMs: ageOf(broker, broker.tier?.readerStats.lastErrorMs),
       voters: await Promise.all(voters.map(voter => askVoter(broker, voter))),
@@ -51,6 +48,20 @@ function certificatesOf({ tls, runtime }: NodeServices) {
     listener,
     expiresInMs: Math.round(expiresMs - runtime.clock.wallMs()),
   }));
+}
+
+function drainsOf({ metadata, quorum, runtime }: BrokerServices) {
+  const image = metadata();
+  const ids = drainedNodes(
+    image,
+    quorum.voterEndpoints().map(({ id }) => id),
+  );
+  const drainTimes = ids.flatMap(nodeId => {
+    const sinceMs = drainedSinceMs(image.configs, nodeId);
+    if (sinceMs === undefined) return [];
+    return [{ nodeId, sinceMs, ageMs: Math.max(0, Math.round(runtime.clock.wallMs() - sinceMs)) }];
+  });
+  return { drainedNodes: ids, drainTimes };
 }
 
 /** `atMs` is on the monotonic clock. */

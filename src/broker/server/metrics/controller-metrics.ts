@@ -2,6 +2,7 @@ import { diff64 } from '../../../common/base/int64.ts';
 import { metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
 import type { QuorumController } from '../../controller/quorum-controller.ts';
+import { drainedNodes, drainedSinceMs } from '../../metadata/drain-marks.ts';
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import type { TopicsImage } from '../../metadata/image/topics-image.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
@@ -27,7 +28,8 @@ export function controllerMetrics(
       }
     | undefined;
   return function* write(page) {
-    const { cluster, topics, provenance } = node.metadata();
+    const image = node.metadata();
+    const { cluster, topics, provenance } = image;
     if (counted?.topics !== topics) {
       let offline = 0;
       let imbalanced = 0;
@@ -61,12 +63,22 @@ export function controllerMetrics(
     page.open(
       'odradek_node_missing',
       'gauge',
-      'On the active controller, 1 for each fenced broker with replicas, and each silent voter that the quorum cannot spare.',
+      'On the active controller, 1 for each fenced broker with replicas, and each silent voter if one more would end the majority.',
     );
     if (controller.isActive()) {
       const away = [...counted.holders].filter(id => cluster.broker(id)?.fenced !== false);
       for (const id of new Set([...away, ...missedVoters(node.quorum.status())]))
         page.add(1, metricLabels({ node_id: id }));
+    }
+    page.open(
+      'odradek_node_drained_seconds',
+      'gauge',
+      'On the active controller, the time for which each drained node has been drained.',
+    );
+    for (const id of controller.isActive() ? drainedNodes(image, node.quorum.status().voters.ids) : []) {
+      const nowMs = clock.wallMs();
+      const ageMs = Math.max(0, nowMs - (drainedSinceMs(image.configs, id) ?? nowMs));
+      page.add(Math.floor(ageMs / 1_000), metricLabels({ node_id: id }));
     }
     const { activity } = controller;
     const lagMs = isActive === 1 ? 0 : Math.max(0, diff64(clock.wallMs(), provenance.lastContainedLogTimeMs));

@@ -35,6 +35,11 @@ export const FILL_KEY = 'healing.replacement.fill';
 /** The key of one node that marks it as drained. A request for configurations can only delete it. */
 export const DRAINED_KEY = 'node.drained';
 
+/** The key of one node with the start time of its drain. A request for configurations can only delete it. */
+export const DRAINED_SINCE_KEY = 'node.drained.since.ms';
+
+export const DRAIN_KEYS: readonly string[] = [DRAINED_KEY, DRAINED_SINCE_KEY];
+
 /** The keys that the cluster sets by itself. A legacy AlterConfigs that omits one of them does not remove it. */
 export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([
   RESTORED_FROM_KEY,
@@ -44,11 +49,11 @@ export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([
   RETENTION_PAUSED_KEY,
   INCOMING_KEY,
   FILL_KEY,
-  DRAINED_KEY,
+  ...DRAIN_KEYS,
 ]);
 
 const RATE = { check: atLeast(0) };
-const OF_ONE_BROKER: readonly string[] = [INCOMING_KEY, FILL_KEY, DRAINED_KEY];
+const OF_ONE_BROKER: readonly string[] = [INCOMING_KEY, FILL_KEY, ...DRAIN_KEYS];
 
 /** Dynamic-only broker keys, which no file may set. */
 export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
@@ -114,6 +119,12 @@ export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
       'LOW',
       'Set by odradek node drain: the node leads only the partitions that no other broker can lead. odradek node ' +
         'undrain removes it.',
+    ),
+    long(
+      DRAINED_SINCE_KEY,
+      0,
+      'LOW',
+      'Set by the controller: the start of the drain of this node, in ms since 1970.',
     ),
   ].map(key => [
     key.name,

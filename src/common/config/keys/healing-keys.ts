@@ -10,14 +10,14 @@ export const HEALING_KEYS = [
     'healing.handover.enable',
     true,
     'MEDIUM',
-    'Whether a leader with a failing network or disk, or with corrupt records, hands its partitions over to a healthy ' +
+    'Whether leaderships move from a broker with a failing network or disk, or with corrupt records, to a healthy ' +
       'replica. The active controller reads it.',
   ),
   int(
     'healing.handover.timeout.ms',
     5000,
     'LOW',
-    "The time in ms for which a broker's network or disk must fail before it hands its partitions over. The active " +
+    "The time in ms for which a broker's network or disk must fail before its leaderships are moved. The active " +
       'controller reads it.',
     { check: between(100, 3_600_000) },
   ),

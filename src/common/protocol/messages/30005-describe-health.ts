@@ -64,6 +64,18 @@ export const DescribeHealthResponse = message(
     voters: f(array(VOTER), '0+'),
     rack: RACK,
     drainedNodes: f(array('int32'), '0+', { tag: 2, tagged: '0+' }),
+    /** The drains whose start is known. The age is by the clock of the answering broker. */
+    drainTimes: f(
+      array(
+        struct('HealthDrainTime', {
+          nodeId: f('int32', '0+'),
+          sinceMs: f('int64', '0+'),
+          ageMs: f('int64', '0+'),
+        }),
+      ),
+      '0+',
+      { tag: 3, tagged: '0+' },
+    ),
   },
 );
 export type DescribeHealthResponse = Infer<typeof DescribeHealthResponse>;

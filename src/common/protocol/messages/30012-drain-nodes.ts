@@ -16,11 +16,11 @@ export type NodeTrouble = 'down' | 'silent' | 'drained' | 'behind' | 'stalled';
 /**
  * The trouble of another node, or a cause that lies in the placement of a partition's replicas or of the voters.
  *
- * | cause      | meaning                                                                     | the stop   |
- * |------------|-----------------------------------------------------------------------------|------------|
- * | `alone`    | all members are on the nodes in question                                    | is a pause |
- * | `no-spare` | all members are needed                                                      | is a pause |
- * | `together` | one member could be spared, but the nodes in question have too many of them | is refused |
+ * | cause      | meaning                                                                 | the stop               |
+ * |------------|-------------------------------------------------------------------------|------------------------|
+ * | `alone`    | all members are on the nodes in question                                | has a warning          |
+ * | `no-spare` | all members are needed for writes                                       | has a warning          |
+ * | `together` | the nodes in question could stop one at a time, but not all at once     | is refused             |
  */
 export type StopCause = NodeTrouble | 'alone' | 'no-spare' | 'together';
 
@@ -28,7 +28,7 @@ export type StopCause = NodeTrouble | 'alone' | 'no-spare' | 'together';
  * | outcome        | meaning                                                                     |
  * |----------------|-----------------------------------------------------------------------------|
  * | `outdated`     | the request has another revision, and has changed nothing                   |
- * | `refused`      | the nodes cannot be spared now. Nodes that were drained before stay drained |
+ * | `refused`      | the nodes may not stop now. Nodes that were drained before stay drained     |
  * | `handing-over` | the nodes are drained, and still have leaderships that others can take      |
  * | `done`         | the nodes may be stopped, or are no longer drained                          |
  */

@@ -68,7 +68,7 @@ export function* partitionProblems(survey: Survey, suggest: Suggest): Iterable<P
   yield* report(
     'no-redundancy',
     each => each.isr.length <= minimumOf(survey, each),
-    'no replica to spare',
+    'no more in-sync replicas than min.insync.replicas',
     'Clients are served, but writes with acks=all fail whenever the broker of a replica stops.',
     ({ topic }) =>
       `Give the topics more replicas than their min.insync.replicas. To see both, run: ${suggest('odradek topic describe', [topic])}`,

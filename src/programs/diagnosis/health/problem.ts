@@ -34,7 +34,7 @@ export const PROBLEM_KINDS = {
   'duplicate-id': ['warning', 'KafkaHealingBlocked'],
   'spare-node-down': ['warning', 'KafkaNodeDown'],
   'under-replicated': ['warning', 'KafkaUnderReplicated'],
-  drained: ['warning', null],
+  drained: ['warning', 'KafkaNodeDrainedForLong'],
   'not-voting': ['warning', null],
   'voter-behind': ['warning', null],
   'healing-blocked': ['warning', 'KafkaHealingBlocked'],

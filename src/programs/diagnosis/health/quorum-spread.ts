@@ -18,8 +18,9 @@ interface Place {
 }
 
 /**
- * A quorum that cannot lose a zone or a host, although the cluster has nodes in three. The advice is the next step
- * towards an odd number of voters that are evenly spread. `probed` has the voters as the brokers see them.
+ * A quorum that cannot lose a zone or a host, although the cluster has nodes in three. The advice lists the steps
+ * towards an odd number of voters that are evenly spread, with the command of the first. `probed` has
+ * the voters as the brokers see them.
  */
 export function* quorumSpreadProblems(
   quorum: QuorumHealth,
@@ -56,16 +57,22 @@ export function* quorumSpreadProblems(
     if (keepsMajority(count, sizeOf(fullest))) continue;
     const crowd = votersAt.get(fullest)!;
     const surplus = crowd.findLast(id => id !== quorum.leaderId)!;
-    const steps = [
-      ...(quorum.isDynamic ? [] : ['make the voters dynamic']),
-      ...(count % 2 === 1 ? [`add a controller ${noun === 'zone' ? 'in' : 'on'} ${noun} ${emptiest}`] : []),
-      `remove controller ${surplus}: ${suggest('odradek quorum remove', [surplus])}`,
-    ];
+    const steps = [`remove controller ${surplus}`];
+    let first = `This is the last step: ${suggest('odradek quorum remove', [surplus])}`;
+    if (count % 2 === 1) {
+      steps.unshift(`add a controller ${noun === 'zone' ? 'in' : 'on'} ${noun} ${emptiest}`);
+      const add = suggest('odradek quorum add', [], { config: 'FILE' });
+      first = `Start the new controller, and run this on its machine, with its configuration file as FILE: ${add}`;
+    }
+    if (!quorum.isDynamic) {
+      steps.unshift('make the voters dynamic');
+      first = `Begin with this command, which cannot be undone: ${suggest('odradek feature set', ['kraft.version=1'])}`;
+    }
     yield problem(
       'no-redundancy',
       `The quorum cannot lose ${noun} ${fullest}, which has ${crowd.length} of its ${count} controllers: ${crowd.join(', ')}`,
       `Clients are served, but the quorum is lost whenever that ${noun} stops.`,
-      `As ZONES.md describes, ${steps.join(', then ')}`,
+      `As ZONES.md describes, ${steps.join(', then ')}. ${first}`,
     );
     return;
   }

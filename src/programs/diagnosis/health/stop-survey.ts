@@ -71,6 +71,7 @@ export async function surveyForStop(client: ClusterClient): Promise<StopSurvey> 
     survey,
     quorum: given(quorum),
     partitions: merged(survey, views),
+    brokerIds: survey.brokers.map(({ id }) => id),
     troubleOf: id => (!running.has(id) ? 'down' : present.has(id) ? ifDrained(id, drained) : 'silent'),
     voters: quorum instanceof KafkaError ? reportedTroubles(survey, drained) : voterTroubles(quorum, drained),
     gaps: [...new Map(errors.map(obstacleOf).map(gap => [gap.reason, gap])).values()],

@@ -71,13 +71,13 @@ export function featureFindings(levels: ReadonlyMap<string, number>): MigrationF
   return [{ result: 'ok', subject, detail }];
 }
 
-/** Reports the gaps of the survey, the nodes that are behind, and the pauses that stops will cause. */
+/** Reports the gaps of the survey, the nodes that are behind, and the interruptions that stops will cause. */
 function stateFindings(survey: MigrationSurvey): MigrationFinding[] {
   const subject = 'cluster';
   const waitAdvice =
     "Bring all nodes in sync. Until then, 'odradek migrate status' may let no other node stop.";
   const pauseAdvice =
-    "Add replicas or voters, or accept the pauses with 'odradek migrate status --allow-pause'. Any restart causes them.";
+    "Add replicas or voters, or accept the interruption with 'odradek migrate status --allow-pause'. Any restart causes it.";
   const pauses = survey.nodes.flatMap(({ id }) =>
     judgeStop(survey, [id])
       .filter(isPause)
@@ -90,7 +90,7 @@ function stateFindings(survey: MigrationSurvey): MigrationFinding[] {
       return { result: 'warning', subject, detail: reason, names, advice };
     }),
   ];
-  const detail = `all ${survey.nodes.length} nodes are in sync, and each can be stopped without a pause`;
+  const detail = `all ${survey.nodes.length} nodes are in sync, and each can be stopped without interrupting clients`;
   return findings.length > 0 ? findings : [{ result: 'ok', subject, detail }];
 }
 

@@ -35,10 +35,7 @@ const LINK_ADVICE: ReadonlyMap<string, string> = new Map([
 ]);
 const PRODUCERS_SHOWN = 5;
 const REFUSAL_ADVICE: ReadonlyMap<string, string> = new Map([
-  [
-    REFUSED_RECORDS_CAUSE,
-    "Mend the producer's serializer, or register its schema under the topic's subject.",
-  ],
+  [REFUSED_RECORDS_CAUSE, "Fix the producer's serializer, or register its schema under the topic's subject."],
   [
     UNCHECKED_RECORDS_CAUSE,
     'If batches still cannot be checked, see that the topic _schemas exists and has a leader, and that brokers may read it.',

@@ -1,6 +1,6 @@
 import { alterConfigs, ConfigType } from '../../../common/client/admin/configs.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
-import { DRAINED_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
+import { DRAIN_KEYS } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { DrainNodesResponse } from '../../../common/protocol/messages/30012-drain-nodes.ts';
 import { askDrains, sendDrain } from '../../diagnosis/health/ask-drains.ts';
@@ -54,7 +54,7 @@ export class DrainRequests {
         this.client,
         ConfigType.broker,
         `${id}`,
-        new Map([[DRAINED_KEY, null]]),
+        new Map(DRAIN_KEYS.map(name => [name, null])),
         address,
       );
       await (isMarked ? deleted : orRefusal(deleted));

@@ -9,7 +9,7 @@ import { isRefusal, orRefusal } from '../../diagnosis/refusals.ts';
 import { nodesText, stopObstacle } from '../../diagnosis/stop-obstacles.ts';
 import type { NodeContext } from '../node-context.ts';
 import { DrainRequests } from './drain-requests.ts';
-import { lackOfSync, returnLeaderships } from './node-sync.ts';
+import { checkSync, returnLeaderships, type Synced } from './node-sync.ts';
 import { type Lack, waitPatiently } from './patient-wait.ts';
 
 /** The end of a drain is tried for this long, because a controller may just be elected. */
@@ -18,7 +18,7 @@ const UNDRAIN_SECONDS = 30;
 export interface DrainResult {
   /** False if the controller knows no drains, and the command has applied the stop rule itself. */
   readonly isDrained: boolean;
-  /** The partitions, or the quorum, that pause while the nodes are down. */
+  /** The interruptions of partitions, or of the quorum, while the nodes are down. */
   readonly pauses: readonly Obstacle[];
 }
 
@@ -48,6 +48,7 @@ export class Maintenance {
   private readonly name: string;
   /** Whether a controller has marked the nodes as drained, or may have. */
   private isMarked = false;
+  private phase: 'draining' | 'restarting' | 'returning' | 'undrained' = 'returning';
 
   /** `client` needs `HELD_APIS`. */
   constructor(
@@ -64,8 +65,24 @@ export class Maintenance {
     this.name = nodesText('node', nodeIds);
   }
 
+  /** The lines that tell an operator who interrupts the command what is left. `undrain` is the command that ends a drain. */
+  linesOfInterruption(undrain: string): string[] {
+    const { phase, name } = this;
+    if (phase === 'undrained') return [];
+    const state = phase === 'restarting' ? `The restart of ${name} may still go on.` : 'Nothing was stopped.';
+    // The controller may still grant a request that is on its way.
+    const mayBeDrained = phase === 'returning' || this.requests.wereDrained !== undefined;
+    if (!mayBeDrained) return [`Interrupted. ${state}`];
+    const drain = this.isMarked ? `The drain of ${name} stays` : `A drain of ${name} may be`;
+    return [
+      `Interrupted. ${state} ${drain} in place, and can hold up the restart of other nodes.`,
+      `To end it, run: ${undrain}`,
+    ];
+  }
+
   /** Resolves when the nodes may be stopped. If it fails, nodes that were not drained before are not drained. */
   async drain(): Promise<DrainResult> {
+    this.phase = 'draining';
     let result: DrainResult | undefined;
     const first = {
       reason: `${this.name} cannot be stopped yet: the cluster does not answer`,
@@ -82,21 +99,27 @@ export class Maintenance {
       if (this.isMarked && this.requests.wereDrained === false) await this.undrainAfterFailure();
       throw error;
     }
-    for (const { reason } of result!.pauses) this.context.print(`This stop is a pause: ${reason}`);
+    for (const { reason } of result!.pauses) this.context.print(`Warning: ${reason}.`);
     return result!;
   }
 
   /** Waits until the nodes are running and in sync. */
-  async awaitSync({ awaited, lack, status }: Return): Promise<void> {
+  async awaitSync({ awaited, lack, status }: Return): Promise<Synced> {
+    let synced: Synced | undefined;
     const has = this.nodeIds.length > 1 ? 'have' : 'has';
     const first = { reason: `${this.name} ${has} not come back`, advice: 'The log of the node says why.' };
     await waitPatiently(this.context, this.seconds, first, async () => {
-      const found = (await lack?.()) ?? (await orRefusal(lackOfSync(this.client, awaited)));
+      const found = (await lack?.()) ?? (await orRefusal(checkSync(this.client, awaited)));
+      if ('brokerIds' in found) {
+        synced = found;
+        return undefined;
+      }
       if (!(found instanceof KafkaError)) return found;
       const told = isRefusal(found) ? undefined : await status?.();
       if (!told) throw found;
       return { reason: `${first.reason}: ${found.message}. Its status is "${told}"` };
     });
+    return synced!;
   }
 
   /** Ends the drain, and gives the nodes their partitions back. */
@@ -105,7 +128,7 @@ export class Maintenance {
     const failure = await returnLeaderships(this.client, this.nodeIds);
     if (failure !== undefined)
       this.context.complain(
-        `Warning: the partitions return at the next preferred election: ${failure.message}`,
+        `Warning: the leaderships return only with the next preferred leader election: ${failure.message}`,
       );
   }
 
@@ -114,6 +137,7 @@ export class Maintenance {
    * the rule counts a node that is down anyway, and the next command may be of a version that knows no drains.
    */
   async restart(restart: Restart): Promise<void> {
+    this.phase = 'restarting';
     try {
       await restart.run();
       await this.awaitSync(restart);
@@ -139,7 +163,7 @@ export class Maintenance {
     const findings = answer.findings as StopFinding[];
     this.isMarked ||= answer.outcome !== 'refused';
     if (answer.outcome === 'handing-over')
-      return { reason: `${this.name} hands its leaderships over`, step: '' };
+      return { reason: `the leaderships of ${this.name} are moving to other nodes`, step: '' };
     return this.lackOf(findings, answer.drainedNodes, []) ?? this.resultOf(true, findings);
   }
 
@@ -166,10 +190,16 @@ export class Maintenance {
       each => each.reason,
     );
     if (reasons.length === 0) return undefined;
-    if (against.some(({ cause }) => cause === 'together')) {
+    const together = against.filter(({ cause }) => cause === 'together');
+    if (together.length > 0) {
+      const lines = together.map(({ topics }) =>
+        topics.length > 0
+          ? "If these brokers share a machine, 'odradek cluster rebalance' spreads the replicas over the machines."
+          : 'If these controllers share a machine, move one of them to another machine, as ZONES.md describes.',
+      );
       throw new ToolError(
-        `${this.name} cannot be stopped together: ${reasons.join('; ')}. Nothing was stopped. Spread the replicas with ` +
-          "'odradek cluster rebalance', or stop one node at a time, as 'odradek host restart' does.",
+        `${this.name} cannot be stopped together: ${reasons.join('; ')}. Nothing was stopped.\n` +
+          `Stop one node at a time. 'odradek host restart' does that for the nodes of one service.\n${lines.join('\n')}`,
       );
     }
     const reason = `${this.name} cannot be stopped yet: ${reasons.join('; ')}`;
@@ -178,21 +208,27 @@ export class Maintenance {
     const [busy, broken] = [ids.filter(id => drained.includes(id)), ids.filter(id => !drained.includes(id))];
     const advice =
       broken.length > 0
-        ? `Mend ${nodesText('node', broken)} first. To roll a version back, begin there.`
-        : `End the maintenance of ${nodesText('node', busy)} first: odradek node undrain ${busy.join(' ')}`;
+        ? `Bring ${nodesText('node', broken)} back in sync first. If you are rolling back an upgrade, begin the rollback there.`
+        : `Finish the maintenance of ${nodesText('node', busy)} first, and then run: odradek node undrain ${busy.join(' ')}`;
     const isStuck = busy.length === 0 && against.every(({ cause }) => cause !== 'behind');
-    return { reason, advice: `Nothing was stopped. ${advice}`, step: ids.join(), isStuck };
+    return {
+      reason,
+      advice: `Nothing was stopped, because too few in-sync replicas or controllers would remain. ${advice}`,
+      step: ids.join(),
+      isStuck,
+    };
   }
 
-  private unmark(): Promise<void> {
+  private async unmark(): Promise<void> {
     const first = {
       reason: `${this.name} may still be drained`,
       advice: `When the cluster answers again, run: odradek node undrain --no-wait ${this.nodeIds.join(' ')}`,
     };
-    return waitPatiently(this.context, UNDRAIN_SECONDS, first, async () => {
+    await waitPatiently(this.context, UNDRAIN_SECONDS, first, async () => {
       await this.requests.undrain(this.isMarked);
       return undefined;
     });
+    this.phase = 'undrained';
   }
 
   private async undrainAfterFailure(): Promise<void> {

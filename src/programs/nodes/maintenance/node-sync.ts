@@ -15,14 +15,17 @@ import { METADATA } from '../../../common/protocol/messages/03-metadata.ts';
 
 /* The return of a node to its cluster after a stop. */
 
+/** The roles of nodes that are running and in sync. A node in neither list has nothing to catch up with. */
+export interface Synced {
+  readonly brokerIds: readonly number[];
+  readonly voterIds: readonly number[];
+}
+
 /**
- * Why one of the nodes is not running and in sync; `undefined` if all are. Replicas that cannot catch up by themselves
- * do not count: those without a leader or on a failed disk, and those that a reassignment is adding.
+ * Says why one of the nodes is not running and in sync, or else which roles they have. Replicas that cannot catch up by
+ * themselves do not count: those without a leader or on a failed disk, and those that a reassignment is adding.
  */
-export async function lackOfSync(
-  client: ClusterClient,
-  nodeIds: readonly number[],
-): Promise<Lack | undefined> {
+export async function checkSync(client: ClusterClient, nodeIds: readonly number[]): Promise<Lack | Synced> {
   const { from, answer } = await enterCluster(client);
   const brokers = answer.brokers.filter(({ id }) => nodeIds.includes(id));
   for (const broker of brokers) {
@@ -43,11 +46,12 @@ export async function lackOfSync(
     );
     if (missing !== undefined) return { reason: `node ${missing} has not joined the cluster` };
   }
-  if (voterIds.length === 0) return undefined;
+  const synced = { brokerIds: brokers.map(({ id }) => id), voterIds };
+  if (voterIds.length === 0) return synced;
   const { current } = await watchQuorum(client, from, voterIds);
   const behind = voterIds.find(id => !current.includes(id));
   return behind === undefined
-    ? undefined
+    ? synced
     : { reason: `controller ${behind} has not caught up with the metadata log` };
 }
 

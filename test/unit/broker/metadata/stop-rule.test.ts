@@ -13,15 +13,17 @@ interface Case {
   readonly adding?: number[];
   readonly stalled?: number[];
   readonly minimum?: number;
+  readonly brokerIds?: number[];
   readonly voters?: number[];
   readonly troubles?: Record<number, NodeTrouble | undefined>;
 }
 
 function factsOf(given: Case): StopFacts {
   const { replicas = [1, 2, 3], isr = replicas, adding = [], stalled = [], minimum = 2 } = given;
-  const { voters = [], troubles = {} } = given;
+  const { brokerIds = replicas, voters = [], troubles = {} } = given;
   return {
     partitions: [{ topic: 'orders', partition: 0, replicas, isr, adding, stalled, minimum }],
+    brokerIds,
     troubleOf: id => troubles[id],
     voters: new Map(voters.map(id => [id, troubles[id]])),
   };
@@ -58,14 +60,15 @@ test.for<[string, Case, number[], string[]]>([
     ['alone -1'],
   ],
   ['an added replica counts once it is in sync', { replicas: [1, 2], adding: [2], minimum: 1 }, [1], []],
-  [
-    'no spare replica is a pause, whatever else is wrong',
-    { replicas: [1, 2], isr: [1] },
-    [1],
-    ['no-spare -1'],
-  ],
+  ['a stop is allowed if every order would cost the writes', { replicas: [1, 2] }, [1], ['no-spare -1']],
+  ['the last replica in sync keeps the reads', { replicas: [1, 2], isr: [1] }, [1], ['behind 2']],
+  ['one replica is enough for reads', { minimum: 3, troubles: { 2: 'down' } }, [1], ['no-spare -1']],
+  ['the replica for reads must be healthy', { minimum: 3, troubles: { 3: 'silent' } }, [1, 2], ['silent 3']],
   ['two replicas on one machine are refused', {}, [1, 2], ['together -1']],
-  ['all replicas on one machine are a pause', {}, [1, 2, 3], ['alone -1']],
+  ['all brokers can stop at once', {}, [1, 2, 3], ['alone -1']],
+  ['so can all that run', { brokerIds: [1, 2, 3, 4], troubles: { 4: 'down' } }, [1, 2, 3], ['alone -1']],
+  ['all replicas cannot while other brokers run', { brokerIds: [1, 2, 3, 4] }, [1, 2, 3], ['together -1']],
+  ['a single replica can', { replicas: [1], brokerIds: [1, 2, 3] }, [1, 2], ['alone -1']],
   [
     'a missing voter holds the others',
     { voters: [7, 8, 9], troubles: { 9: 'down' } },
@@ -82,10 +85,10 @@ test.for<[string, Case, number[], string[]]>([
   expect(words).toEqual(expected);
 });
 
-test('in every small cluster, drains go on exactly until a further one would cost min.insync.replicas', () => {
+test('in every small cluster, drains go on exactly until a further one would cost writes or reads that it can keep', () => {
   for (let factor = 2; factor <= 5; factor++) {
     const replicas = Array.from({ length: factor }, (_, id) => id);
-    for (let minimum = 1; minimum < factor; minimum++) {
+    for (let minimum = 1; minimum <= factor + 1; minimum++) {
       for (let downs = 0; downs < 2 ** factor; downs++) {
         const isr = replicas.filter(id => (downs & (1 << id)) === 0);
         const troubles: Case['troubles'] = Object.fromEntries(
@@ -95,7 +98,8 @@ test('in every small cluster, drains go on exactly until a further one would cos
           if (judgeStop(factsOf({ replicas, isr, minimum, troubles }), [id]).every(isPause))
             troubles[id] = 'drained';
         }
-        expect(isr.filter(id => troubles[id] === undefined)).toHaveLength(Math.min(minimum, isr.length));
+        const kept = minimum < factor ? minimum : 1;
+        expect(isr.filter(id => troubles[id] === undefined)).toHaveLength(Math.min(kept, isr.length));
       }
     }
   }

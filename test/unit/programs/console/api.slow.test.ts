@@ -160,7 +160,10 @@ test('the console of a cluster shows what is wrong when a broker and the control
       },
       { severity: 'error', message: expect.stringMatching(/^Broker 2 at .* is not running/) },
       { severity: 'warning', why: { question: 'isr', topic: 'copied' } },
-      { severity: 'warning', message: expect.stringContaining('no replica to spare') },
+      {
+        severity: 'warning',
+        message: expect.stringContaining('no more in-sync replicas than min.insync.replicas'),
+      },
     ]);
   expect((await api.call('GET /api/why', { question: 'isr', topic: 'copied' })).advice).toContain(
     'Start broker 2.',

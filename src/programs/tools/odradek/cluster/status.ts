@@ -17,7 +17,7 @@ import { printJson, printLines, printTable } from '../../frame/output.ts';
 import { printProblems } from '../../frame/print-problems.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, clusterAddress, toolErrorOf } from '../../frame/with-cluster.ts';
-import { drainedNodesOf } from '../../../diagnosis/health/drain-problems.ts';
+import { drainedNodesOf, drainTimesOf } from '../../../diagnosis/health/drain-problems.ts';
 
 /** The most partitions that are listed one by one. */
 const LISTED_MAX = 20;
@@ -111,6 +111,7 @@ function factsOf(survey: Survey) {
     },
     hostRisks: hostRisksOf(survey),
     drainedNodes: drainedNodesOf(survey),
+    drainTimes: drainTimesOf(survey),
   };
 }
 

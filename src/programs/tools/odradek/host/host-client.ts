@@ -20,6 +20,8 @@ export interface HostLogin {
   readonly security: ConnectionSecurity;
   /** Whether the credentials are those of the node's own file. */
   readonly isOwn: boolean;
+  /** The file of `--command-config`. */
+  readonly file?: string | undefined;
 }
 
 export interface HostAccess {
@@ -62,7 +64,8 @@ export async function hostLogin(
   const protocol =
     (security.sasl === undefined ? '' : 'SASL_') + (security.tls === undefined ? 'PLAINTEXT' : 'SSL');
   const listener = config.advertisedListeners.find(({ securityProtocol }) => securityProtocol === protocol);
-  if (listener !== undefined) return { listenerName: listener.listenerName, security, isOwn: false };
+  if (listener !== undefined)
+    return { listenerName: listener.listenerName, security, isOwn: false, file: commandConfig };
   const offered = new Set(config.advertisedListeners.map(({ securityProtocol }) => securityProtocol));
   throw new ToolError(
     `${commandConfig}: security.protocol is ${protocol}, but the brokers have only ${[...offered].join(' and ')}. ` +

@@ -1,5 +1,8 @@
 import { VERSION } from '../../../../common/base/version.ts';
 import { versionOf } from '../../../../common/client/admin/describe-broker.ts';
+import { formatHostAndPort } from '../../../../common/config/listeners.ts';
+import { suggestFor } from '../../../diagnosis/suggest.ts';
+import { withLastWords } from '../../frame/last-words.ts';
 import { ifGiven } from '../../../diagnosis/refusals.ts';
 import { processOf, supervisorOf } from '../../../nodes/host/host-nodes.ts';
 import { Maintenance } from '../../../nodes/maintenance/maintenance.ts';
@@ -49,7 +52,18 @@ export async function restartInTurn(
       ...running.filter((_, slot) => !inSync[slot]),
       ...running.filter((_, slot) => inSync[slot]),
     ];
-    for (const node of inOrder) await restartOne(context, host, node, timeout);
+    for (const node of inOrder) {
+      const { nodeId } = node.config;
+      const maintenance = new Maintenance(context, host.client, [nodeId], timeout);
+      const bootstrapServer = formatHostAndPort(host.addressOf(node));
+      const commandConfig = login.isOwn ? 'ADMIN_FILE' : login.file;
+      const undrain = suggestFor({ bootstrapServer, commandConfig })('odradek node undrain', [nodeId]);
+      await withLastWords(
+        context,
+        () => maintenance.linesOfInterruption(undrain),
+        () => restartOne(context, host, node, maintenance),
+      );
+    }
   });
 }
 
@@ -57,10 +71,9 @@ async function restartOne(
   context: ToolContext,
   host: HostClient,
   node: SupervisedNode,
-  seconds: number,
+  maintenance: Maintenance,
 ): Promise<void> {
   const { nodeId } = node.config;
-  const maintenance = new Maintenance(context, host.client, [nodeId], seconds);
   await maintenance.drain();
   const before = processOf(context, node);
   await maintenance.restart({

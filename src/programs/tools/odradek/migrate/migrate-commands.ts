@@ -28,7 +28,8 @@ const status = command({
     'allow-pause': {
       type: 'boolean',
       default: false,
-      describe: 'Accept that partitions or a quorum without a spare replica pause while the node is down',
+      describe:
+        'Accept that partitions or a quorum with too few replicas are interrupted while the node is down',
     },
   },
   run: async (context, args) => (await import('./show-status.ts')).showStatus(context, args),

@@ -103,7 +103,7 @@ function conclusionOf({ answer, next, obstacles }: MigrationStatus, { target }: 
     case 'done':
       return `All nodes run ${PRODUCT_NAMES[target]} and are in sync.`;
     case 'stop':
-      return `Node ${next} may be stopped${obstacles.length === 0 ? '.' : ', with the pauses that you have allowed:'}`;
+      return `Node ${next} may be stopped${obstacles.length === 0 ? '.' : ', with the interruptions that you have allowed:'}`;
     case 'wait':
       return next === null ? 'The cluster is not in sync yet:' : `Do not stop node ${next} yet:`;
     case 'pause':

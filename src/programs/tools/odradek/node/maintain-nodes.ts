@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { groupBy } from '../../../../common/base/collections/lists.ts';
 import { someOf } from '../../../diagnosis/some-of.ts';
 import {
   machineOf,
@@ -17,10 +18,12 @@ import { NodeAdministration } from '../../../../common/runtime/node/platform/nod
 import { enterCluster, HELD_APIS, locate } from '../../../diagnosis/health/survey.ts';
 import { ifGiven, isRefusal, orRefusal } from '../../../diagnosis/refusals.ts';
 import { nodesText } from '../../../diagnosis/stop-obstacles.ts';
+import { suggestFor } from '../../../diagnosis/suggest.ts';
 import type { HostFile } from '../../../nodes/host/host-nodes.ts';
-import { SERVICE } from '../../../nodes/layout.ts';
+import { CONFIGURATION_PATH, SERVICE } from '../../../nodes/layout.ts';
 import { runs } from '../../../nodes/install/service.ts';
 import { Maintenance } from '../../../nodes/maintenance/maintenance.ts';
+import type { Synced } from '../../../nodes/maintenance/node-sync.ts';
 import {
   asService,
   awaitedIds,
@@ -29,6 +32,7 @@ import {
   serviceRestart,
 } from '../../../nodes/maintenance/service-restart.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
+import { withLastWords } from '../../frame/last-words.ts';
 import { printJson } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { withCluster } from '../../frame/with-cluster.ts';
@@ -52,11 +56,11 @@ export async function drainNodes(caller: ToolContext, args: MaintenanceArguments
     const name = nodesText('Node', nodeIds);
     if (isDrained) {
       caller.print(`${name} may be stopped now. The drain lasts until 'odradek node undrain'.`);
-      return caller.print('Before any later stop, run this again: it checks the cluster anew.');
+      return caller.print('If you do not stop right away, run this command again before the stop.');
     }
-    caller.print(`${name} may be stopped now. The stop itself hands the partitions over.`);
+    caller.print(`${name} may be stopped now. The leaderships move during the controlled shutdown.`);
     caller.print(
-      'The active controller knows no drains, so nothing keeps others from stopping a second node.',
+      'The active controller does not support drains. Make sure that nobody stops another node meanwhile.',
     );
   });
   return 0;
@@ -68,15 +72,32 @@ export async function undrainNodes(
   args: MaintenanceArguments & { readonly wait: boolean },
 ): Promise<number> {
   await withNodes(caller, args, async (maintenance, nodeIds, awaited) => {
-    if (args.wait)
-      await maintenance
-        .awaitSync({ awaited })
-        .catch(withAdvice('To end the drain all the same, add --no-wait.'));
+    const synced = args.wait
+      ? await maintenance
+          .awaitSync({ awaited })
+          .catch(withAdvice('To end the drain without waiting, add --no-wait.'))
+      : undefined;
     await maintenance.undrain();
     if (args.json) printJson(caller, { nodeIds });
-    else caller.print(`${nodesText('Node', nodeIds)}: ${args.wait ? 'in sync, and ' : ''}not drained.`);
+    else for (const line of undrainedLines(nodeIds, awaited, synced)) caller.print(line);
   });
   return 0;
+}
+
+/** Calls a node in sync only in a role that it has. `synced` is `undefined` if the command has not waited. */
+function undrainedLines(
+  nodeIds: readonly number[],
+  awaited: readonly number[],
+  synced: Synced | undefined,
+): string[] {
+  const lineOf = (id: number): string => {
+    if (synced === undefined || !awaited.includes(id)) return 'not drained.';
+    if (synced.brokerIds.includes(id)) return 'in sync, and not drained.';
+    return synced.voterIds.includes(id)
+      ? 'not drained. The controller has caught up with the metadata log. No broker with that id is registered.'
+      : 'not drained. The cluster has no registered broker and no voter with that id, as after a decommission.';
+  };
+  return Array.from(groupBy(nodeIds, lineOf), ([line, ids]) => `${nodesText('Node', ids)}: ${line}`);
 }
 
 /** `odradek node restart`. */
@@ -90,12 +111,28 @@ export async function restartNode(caller: ToolContext, args: MaintenanceArgument
   await withOwnCluster(context, args, nodes, isRunning, async (client, nodeIds) => {
     const maintenance = new Maintenance(context, client, nodeIds, args.timeout);
     const override = `To restart it although clients may be interrupted: sudo systemctl restart ${SERVICE}`;
-    const { pauses = [] } = isRunning ? await maintenance.drain().catch(withAdvice(override)) : {};
-    await maintenance.restart(restart);
-    if (args.json) printJson(caller, { nodeIds, pauses });
-    else caller.print(`${nodesText('Node', nodeIds)}: restarted, and in sync.`);
+    await withLastWords(
+      caller,
+      () => maintenance.linesOfInterruption(undrainCommand(args, nodeIds)),
+      async () => {
+        const { pauses = [] } = isRunning ? await maintenance.drain().catch(withAdvice(override)) : {};
+        await maintenance.restart(restart);
+        if (args.json) printJson(caller, { nodeIds, pauses });
+        else caller.print(`${nodesText('Node', nodeIds)}: restarted, and in sync.`);
+      },
+    );
   });
   return 0;
+}
+
+/** The command that undrains the nodes, with the address, the login and the file that this command was given. */
+function undrainCommand(args: MaintenanceArguments, nodeIds: readonly number[]): string {
+  const { nodes = [], bootstrapServer, commandConfig, config, override } = args;
+  const suggest = suggestFor({ bootstrapServer: DEFAULT_BOOTSTRAP_SERVER, commandConfig });
+  const address = { 'bootstrap-server': bootstrapServer };
+  if (nodes.length > 0) return suggest('odradek node undrain', nodeIds, address);
+  const file = { config: config === CONFIGURATION_PATH ? undefined : config, override };
+  return `sudo ${suggest('odradek node undrain', [], { ...address, ...file })}`;
 }
 
 function withAdvice(advice: string): (error: unknown) => never {
@@ -120,8 +157,11 @@ async function withNodes(
   args: MaintenanceArguments,
   run: (maintenance: Maintenance, nodeIds: readonly number[], awaited: readonly number[]) => Promise<void>,
 ): Promise<void> {
-  const runOn = (client: ClusterClient, ids: readonly number[], awaited = ids): Promise<void> =>
-    run(new Maintenance(progressContext(caller, args), client, ids, args.timeout), ids, awaited);
+  const runOn = (client: ClusterClient, ids: readonly number[], awaited = ids): Promise<void> => {
+    const maintenance = new Maintenance(progressContext(caller, args), client, ids, args.timeout);
+    const lines = () => maintenance.linesOfInterruption(undrainCommand(args, ids));
+    return withLastWords(caller, lines, () => run(maintenance, ids, awaited));
+  };
   const { nodes: names = [], bootstrapServer = DEFAULT_BOOTSTRAP_SERVER } = args;
   if (names.length > 0) {
     const address = { ...args, bootstrapServer, separateApis: HELD_APIS };

@@ -42,8 +42,7 @@ const restart = command({
 
 const drain = command({
   usage: 'drain [nodes..]',
-  summary:
-    'wait until the cluster can spare nodes, and hand their leaderships over, so that they may be stopped',
+  summary: 'wait until nodes can be stopped safely, and move their leaderships to other nodes',
   positionals: POSITIONALS,
   options: OPTIONS,
   run: async (context, args) => (await load()).drainNodes(context, args),
@@ -51,14 +50,14 @@ const drain = command({
 
 const undrain = command({
   usage: 'undrain [nodes..]',
-  summary: 'wait until drained nodes are in sync, and give them their partitions back',
+  summary: 'wait until drained nodes are in sync, end the drain, and elect them as preferred leaders',
   positionals: POSITIONALS,
   options: {
     ...OPTIONS,
     wait: {
       type: 'boolean',
       default: true,
-      describe: 'With --no-wait the drain of a node that is down ends too',
+      describe: 'Wait until the nodes are in sync. Use --no-wait for a node that is down',
     },
   },
   run: async (context, args) => (await load()).undrainNodes(context, args),

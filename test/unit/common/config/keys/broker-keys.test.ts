@@ -44,6 +44,7 @@ const OWN_DYNAMIC_KEYS = [
   'backup.replaces',
   'backup.retention.paused',
   'node.drained',
+  'node.drained.since.ms',
 ];
 
 test('the keys of groups are those of Apache Kafka, with its types, and those of key order and back-off', () => {

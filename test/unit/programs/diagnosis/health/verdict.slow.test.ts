@@ -13,7 +13,7 @@ import { wordsOfAdvice } from '../../../../support/suggested-commands.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { TestCluster, type TestClusterOptions } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
-import { until } from '../../../../support/until.ts';
+import { until, untilPasses } from '../../../../support/until.ts';
 import { scrape } from '../../../../support/scrape.ts';
 
 /* The verdict on real nodes, through `cluster status` and `doctor`. Only the free space of the disks is not real. */
@@ -219,11 +219,13 @@ test('a quorum that cannot lose a zone is named, and the advice spreads it', asy
   const advice = async () =>
     (await check()).problems.find(({ message }) => message.startsWith('The quorum cannot lose zone a'))?.next;
   await expect.poll(advice, PATIENCE).toContain('make the voters dynamic');
-  await succeed('feature set kraft.version=1');
+  const firstStep = await wordsOfAdvice((await advice())!);
+  await untilPasses(async () => expect(await runTool(firstStep)).toMatchObject({ exitCode: 0 }), PATIENCE);
   await succeed('quorum remove 4');
   await expect
     .poll(advice, PATIENCE)
     .toContain('describes, add a controller in zone c, then remove controller');
+  expect((await wordsOfAdvice((await advice())!)).slice(0, 4)).toEqual(['quorum', 'add', '--config', 'FILE']);
   await succeed('quorum add 4');
   await expect.poll(advice, PATIENCE).toContain('describes, remove controller');
   const words = await wordsOfAdvice((await advice())!);

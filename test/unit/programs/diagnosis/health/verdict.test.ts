@@ -210,7 +210,7 @@ test.each<[string, number[], RegExp | undefined]>([
   [
     'a1 a2 b3 c4',
     [1, 2, 3],
-    /^As ZONES.md describes, make .* dynamic, then add a controller in zone c, then remove controller 2/,
+    /^As ZONES.md describes, make .* dynamic, then add a controller in zone c, then remove controller 2\. .*: odradek feature set kraft.version=1/,
   ],
   ['a1 a2 b3 c4', [1, 2, 3, 4], /dynamic, then remove controller 2/],
   ['a1 a2 b3 c4', [1, 3, 4], undefined],

@@ -36,6 +36,7 @@ function ask(
       clusterId: 'id',
       nodes,
       partitions: orders([1, 2, 3]),
+      brokerIds: nodes.map(({ id }) => id),
       troubleOf: id => (nodes.find(each => each.id === id)?.broker === 'down' ? 'silent' : undefined),
       voters: new Map(
         voters.map(({ id, controller }) => [id, controller === 'behind' ? 'silent' : undefined]),
@@ -100,10 +101,10 @@ describe('a node must wait', () => {
 });
 
 test.each([
-  ['has the only replica of orders-0', { partitions: orders([2]) }],
-  ['refuses writes with acks=all to orders-0', { partitions: orders([1, 2]) }],
+  ['orders-0 is unavailable while broker 2 is down', { partitions: orders([2]) }],
+  ['writes with acks=all to orders-0 fail while broker 2 is down', { partitions: orders([1, 2]) }],
   [
-    'no majority without node 2',
+    'no majority while node 2 is down',
     { nodes: [node(1), node(2), node(3, { controller: null, software: OURS })] },
   ],
 ])('a pause needs --allow-pause: %s', (text, survey) => {

@@ -158,7 +158,9 @@ describe('with one secured node', PATIENT, () => {
     await expect.poll(topicIdFiles).toHaveLength(2);
     const before = files();
     const { exitCode, stdout } = await migrate('reader', 'check', '-c', propertiesFile('node', node));
-    expect(stdout).toMatch(/^warning +cluster +broker 1 has the only replica of orders-0, payroll-0$/m);
+    expect(stdout).toMatch(
+      /^warning +cluster +orders-0, payroll-0 are unavailable while broker 1 is down, because /m,
+    );
     expect(stdout).toMatch(/^ok +node 1 +the directories belong to this node and this cluster/m);
     expect(stdout).toContain('The cluster and this node are ready.');
     expect(exitCode).toBe(0);

@@ -1,15 +1,22 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../../../../src/cluster/create-cluster.ts';
 import { topLevel } from '../../../../../../src/common/client/cluster/cluster-client.ts';
 import { DRAIN_NODES } from '../../../../../../src/common/protocol/messages/30012-drain-nodes.ts';
 import { withCluster } from '../../../../../../src/programs/tools/frame/with-cluster.ts';
 import { temporaryFolder } from '../../../../../support/broker-target.ts';
+import { builtFile } from '../../../../../support/built-program.ts';
+import { scrape } from '../../../../../support/scrape.ts';
 import { wordsOfAdvice } from '../../../../../support/suggested-commands.ts';
 import { TestCluster, type TestClusterOptions } from '../../../../../support/test-cluster.ts';
 import { runTool, toolContext } from '../../../../../support/tool-runner.ts';
+import { until } from '../../../../../support/until.ts';
 
+const PROGRAM = builtFile('../bin/odradek.mjs');
 const PATIENT = { timeout: 120_000 };
 const POLL = { timeout: 60_000 };
 const BOTH = 'broker,controller';
@@ -61,13 +68,18 @@ function siteOf(cluster: TestCluster) {
 
 describe('a drain', PATIENT, () => {
   test('takes all leaderships from a node, outlasts restarts, and ends by the advice of the verdict', async () => {
-    const properties = { 'leader.imbalance.check.interval.seconds': '1', 'healing.handover.enable': 'false' };
+    const properties = {
+      'leader.imbalance.check.interval.seconds': '1',
+      'healing.handover.enable': 'false',
+      'metrics.listener': '127.0.0.1:0',
+    };
     await withOrders({ properties }, async ({ cluster, tool, json, leaders, inSync, drained, create }) => {
       const { id } = cluster.activeController!;
       expect(await json(`node drain ${id}`)).toEqual({ nodeIds: [id], isDrained: true, pauses: [] });
       expect(cluster.activeController!.id).not.toBe(id);
       expect(leaders()).not.toContain(id);
       expect(inSync()).toEqual([3, 3, 3]);
+      const [{ sinceMs }] = (await json('cluster status')).drainTimes;
 
       await cluster.node(id).restart();
       await expect.poll(inSync, POLL).toEqual([3, 3, 3]);
@@ -79,15 +91,26 @@ describe('a drain', PATIENT, () => {
       await create('later', `${id}:${(id % 3) + 1}`);
       await expect.poll(() => leaders('later'), POLL).toEqual([(id % 3) + 1]);
 
-      const { problems } = await json('cluster status');
+      await json(`node drain ${id}`);
+      const { problems, drainTimes } = await json('cluster status');
+      expect(drainTimes).toMatchObject([{ nodeId: id, sinceMs }]);
+      const ages = async () =>
+        [...(await scrape(cluster.activeController!.server.metricsPort!))].filter(([name]) =>
+          name.startsWith('odradek_node_drained_seconds'),
+        );
+      const [[series, seconds]] = (await ages()) as [[string, number]];
+      expect(series).toContain(`{node_id="${id}"}`);
+      expect(seconds).toBeGreaterThanOrEqual(Math.floor(drainTimes[0].ageMs / 1_000));
       const problem = problems.find(({ kind }: { kind: string }) => kind === 'drained');
       expect(problem).toMatchObject({
         severity: 'warning',
-        message: `Node ${id} is drained for maintenance.`,
+        message: expect.stringMatching(
+          `^Node ${id} is drained for maintenance, since [\\d-]+ [\\d:]+ \\(\\d+ \\w+ ago\\)\\.$`,
+        ),
       });
       expect(await runTool(await wordsOfAdvice(problem.next))).toMatchObject({ exitCode: 0 });
       expect([leaders()![id - 1], leaders('later')]).toEqual([id, [id]]);
-      expect(await drained()).toEqual([]);
+      expect([await drained(), await ages()]).toEqual([[], []]);
     });
   });
 
@@ -105,34 +128,82 @@ describe('a drain', PATIENT, () => {
     });
   });
 
-  test('names the node to mend, is granted to that node, and is not held up by a topic with one replica', async () => {
+  test('names the node that is missing, is granted to that node, and is not held up by a topic with one replica', async () => {
     await withOrders({}, async ({ cluster, tool, json, create, drained, inSync }) => {
       await create('scratch', '1');
       await cluster.node(3).server.stop();
       const refused = await tool('node drain 1 --timeout 1');
       expect(refused.exitCode).toBe(1);
-      expect(refused.stderr).toMatch(/broker 3 is down, and is a replica of orders-0.*Mend node 3 first/);
+      expect(refused.stderr).toMatch(
+        /broker 3 is down, and is a replica of orders-0.*Bring node 3 back in sync first/,
+      );
       expect(await drained()).toEqual([]);
 
       expect(await json('node drain 3')).toMatchObject({ isDrained: true, pauses: [] });
       await cluster.node(3).restart();
       await expect.poll(inSync, POLL).toEqual([3, 3, 3]);
       const second = await tool('node drain 1 --timeout 1');
-      expect(second.stderr).toMatch(/broker 3 is drained.*first: odradek node undrain 3$/m);
+      expect(second.stderr).toMatch(/broker 3 is drained.*first, and then run: odradek node undrain 3$/m);
       expect(await tool('node undrain 3')).toMatchObject({ exitCode: 0 });
 
       const { pauses } = await json('node drain 1');
       expect(pauses).toEqual([
-        { kind: 'pause', reason: 'broker 1 has the only replica of scratch-0', names: ['scratch-0'] },
+        {
+          kind: 'pause',
+          reason:
+            'scratch-0 is unavailable while broker 1 is down, because it has no replica on another broker',
+          names: ['scratch-0'],
+        },
       ]);
     });
+  });
+
+  test('leaves a replica for reads where every stop fails writes, and says at Ctrl-C how it ends', async () => {
+    await withOrders(
+      { roles: ['broker', 'broker', 'broker', 'controller'] },
+      async ({ cluster, bootstrap, tool, create, drained }) => {
+        await tool('config set topic orders min.insync.replicas=1');
+        await create('pair', '1:2');
+        expect((await tool('node drain 1 2')).stderr).toMatch(/cannot be stopped together: pair-0/);
+        expect((await tool('node drain 1')).stdout).toContain(
+          'writes with acks=all to pair-0 fail while broker 1 is down',
+        );
+        expect((await tool('node drain 2 --timeout 1')).stderr).toContain(
+          'broker 1 is drained, and is a replica of pair-0.',
+        );
+        await cluster.node(1).server.stop();
+
+        const child = spawn(process.execPath, [PROGRAM, 'node', 'drain', '2', '-b', bootstrap]);
+        onTestFinished(() => void child.kill('SIGKILL'));
+        const [stderr, closed] = [text(child.stderr), once(child, 'close')];
+        let stdout = '';
+        child.stdout.on('data', chunk => {
+          stdout += chunk;
+        });
+        await until(
+          'the drain waits',
+          () => stdout.includes('broker 1 is down, and is a replica of pair-0'),
+          POLL,
+        );
+        child.kill('SIGINT');
+        expect(await closed).toEqual([null, 'SIGINT']);
+        expect(await stderr).toContain('Interrupted. Nothing was stopped. A drain of node 2 may be in place');
+        expect(await runTool(await wordsOfAdvice((await stderr).trim()))).toMatchObject({ exitCode: 0 });
+        expect(await drained()).toEqual([1]);
+      },
+    );
   });
 
   test('of a host, of an unknown node or by a configuration key is refused, and changes nothing', async () => {
     await withOrders(
       { roles: ['broker', 'broker', 'broker', 'controller'] },
       async ({ tool, drained, json }) => {
-        expect((await tool('node drain 1 2')).stderr).toMatch(/cannot be stopped together.*orders-0/);
+        expect((await tool('node drain 1 2')).stderr).toMatch(
+          /cannot be stopped together.*orders-0.*cluster rebalance/s,
+        );
+        expect((await tool('config set broker 1 node.drained.since.ms=1600000000000')).stderr).toContain(
+          "only 'odradek node drain'",
+        );
         expect((await tool('node drain 9')).stderr).toContain('has no node with the id or the host 9');
         expect((await tool('config set broker 1 node.drained=true')).stderr).toContain(
           "only 'odradek node drain'",
@@ -167,6 +238,12 @@ describe('a drain', PATIENT, () => {
       await cluster.node(4).server.stop();
       await tool('kafka-cluster unregister --id 4');
       expect(cluster.node(1).server.metadata()!.configs.broker(4).size).toBe(0);
+      expect(await tool('node undrain 3 4')).toMatchObject({
+        exitCode: 0,
+        stdout: expect.stringMatching(
+          /^Node 3: in sync.*\nNode 4: not drained. The cluster has no registered broker/,
+        ),
+      });
     });
   });
 
@@ -202,6 +279,9 @@ describe('a drain', PATIENT, () => {
     });
     onTestFinished(() => cluster.close());
     const { tool } = siteOf(cluster);
+    const { stderr } = await tool('node drain 1 2');
+    expect(stderr).toMatch(/quorum would lose its majority.*move one of them to another machine/s);
+    expect(stderr).not.toContain('rebalance');
     await expect.poll(() => tool('feature set kraft.version=1'), POLL).toMatchObject({ exitCode: 0 });
     expect(await tool('node drain 3')).toMatchObject({ exitCode: 0 });
     await cluster.node(4).server.stop();
