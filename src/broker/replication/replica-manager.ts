@@ -519,12 +519,13 @@ export class ReplicaManager {
 
   /**
    * Reads the partitions of `context` that are due. `onComplete` gets what was read, in memory, as soon as `minBytes`
-   * are there or `maxWaitMs` are over. Returns a function that ends the wait without an answer.
+   * are there or `maxWaitMs` are over. Returns a function that ends the wait without an answer. `onComplete` returns
+   * `withheld` if it does not send the records.
    */
   fetch(
     params: FetchParams,
     context: FetchContext,
-    onComplete: (reads: readonly TargetRead[]) => void,
+    onComplete: (reads: readonly TargetRead[]) => unknown,
   ): (() => void) | undefined {
     const steps: FetchSteps = {
       read: targets => this.reader.readAll(params, context, targets),
@@ -532,8 +533,10 @@ export class ReplicaManager {
       tierWaitMs: () => this.options.config().int('remote.fetch.max.wait.ms'),
     };
     const fetch = new DelayedFetch(this.runtime, context, params, steps, reads => {
-      this.reader.recordSent(params, reads);
-      onComplete(params.replicaId === CONSUMER ? this.corruptionPatience.soften(reads) : reads);
+      const outcome = onComplete(
+        params.replicaId === CONSUMER ? this.corruptionPatience.soften(reads) : reads,
+      );
+      this.reader.recordSent(params, reads, outcome === 'withheld');
     });
     fetch.start();
     return fetch.isDone ? undefined : () => fetch.cancel();

@@ -262,7 +262,20 @@ class DecoderCompiler extends Compiler {
   }
 }
 
+/** The fields of responses that hold an error's message, each with the field that holds its code. */
+const CODE_FIELDS: ReadonlyMap<string, string> = new Map([
+  ['errorMessage', 'errorCode'],
+  ['acknowledgeErrorMessage', 'acknowledgeErrorCode'],
+]);
+
 class EncoderCompiler extends Compiler {
+  private readonly addsSentences: boolean;
+
+  constructor(message: Message, version: number, addsSentences: boolean) {
+    super(message, version);
+    this.addsSentences = addsSentences;
+  }
+
   compile(message: Message): (writer: ByteWriter, value: unknown) => void {
     const main = this.structFunction(message.fields, message.name);
     const source = `'use strict';\n${this.functions.join('\n')}\nreturn ${main};`;
@@ -275,7 +288,7 @@ class EncoderCompiler extends Compiler {
     const tagged: { plan: FieldPlan; variable: string; isDefault: string }[] = [];
     for (const plan of this.plans(fields, path)) {
       const variable = this.id('v');
-      lines.push(`const ${variable} = o[${JSON.stringify(plan.name)}];`);
+      lines.push(`const ${variable} = ${this.fieldValue(plan)};`);
       const isDefault = () =>
         `${variable} === undefined || ${this.isDefault(variable, plan.type, plan.options)}`;
       if (!plan.present) {
@@ -291,6 +304,13 @@ class EncoderCompiler extends Compiler {
     if (this.flexible) lines.push(...this.taggedSection(tagged));
     this.functions.push(`function ${name}(w, o) {\n${lines.join('\n')}\n}`);
     return name;
+  }
+
+  /** An expression for the value of a field in the struct `o`. */
+  private fieldValue({ name, present }: FieldPlan): string {
+    const value = `o[${JSON.stringify(name)}]`;
+    const code = this.addsSentences && present ? CODE_FIELDS.get(name) : undefined;
+    return code === undefined ? value : `${value} && H.withSentence(o.${code}, ${value})`;
   }
 
   private taggedSection(tagged: { plan: FieldPlan; variable: string; isDefault: string }[]): string[] {
@@ -395,6 +415,7 @@ export function compileStartDecoder(message: Message, version: number): (reader:
 export function compileEncoder(
   message: Message,
   version: number,
+  addsSentences = false,
 ): (writer: ByteWriter, value: unknown) => void {
-  return new EncoderCompiler(message, version).compile(message);
+  return new EncoderCompiler(message, version, addsSentences).compile(message);
 }

@@ -1,6 +1,7 @@
 import { type ByteReader, MalformedError } from '../base/bytes/byte-reader.ts';
 import { ByteWriter, utf8Size } from '../base/bytes/byte-writer.ts';
 import type { RecordsInput } from './schema.ts';
+import { withSentence } from './error-sentences.ts';
 
 /** A value that the chosen version of a message has no field for. */
 export class UnsupportedFieldError extends Error {
@@ -139,6 +140,7 @@ const spareFieldWriters: ByteWriter[] = [];
 export const encodeSupport = {
   noNullValue,
   EncodedList,
+  withSentence,
 
   string(writer: ByteWriter, text: string): void {
     const size = utf8Size(text);

@@ -1,5 +1,6 @@
 import type { ByteReader } from '../base/bytes/byte-reader.ts';
 import type { ByteWriter } from '../base/bytes/byte-writer.ts';
+import { OWN_APIS_FROM } from './api-keys.ts';
 import { compileDecoder, compileEncoder, compileStartDecoder } from './codec-compiler.ts';
 import type { Infer, Input, Message } from './schema.ts';
 
@@ -18,6 +19,8 @@ export interface Codec<M extends Message> {
   decodeStart(reader: ByteReader): Infer<M>;
   /** Throws `UnsupportedFieldError` for a value that this version cannot carry. */
   encode(writer: ByteWriter, value: Input<M>): void;
+  /** As `encode`, for a node's response. In Apache Kafka's APIs, error messages begin with its standard sentences. */
+  encodeAnswer(writer: ByteWriter, value: Input<M>): void;
 }
 
 class CompiledCodec<M extends Message> implements Codec<M> {
@@ -27,6 +30,7 @@ class CompiledCodec<M extends Message> implements Codec<M> {
   private decoder: ((reader: ByteReader) => unknown) | undefined;
   private startDecoder: ((reader: ByteReader) => unknown) | undefined;
   private encoder: ((writer: ByteWriter, value: unknown) => void) | undefined;
+  private answerEncoder: ((writer: ByteWriter, value: unknown) => void) | undefined;
 
   constructor(message: M, version: number) {
     this.message = message;
@@ -47,6 +51,12 @@ class CompiledCodec<M extends Message> implements Codec<M> {
   encode(writer: ByteWriter, value: Input<M>): void {
     const encoder = (this.encoder ??= compileEncoder(this.message, this.version));
     encoder(writer, value);
+  }
+
+  encodeAnswer(writer: ByteWriter, value: Input<M>): void {
+    const { message, version } = this;
+    this.answerEncoder ??= compileEncoder(message, version, (message.apiKey ?? 0) < OWN_APIS_FROM);
+    this.answerEncoder(writer, value);
   }
 }
 

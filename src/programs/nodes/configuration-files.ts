@@ -1,6 +1,7 @@
 import { join, resolve } from 'node:path';
 import { type ConfigInput, ConfigError, loadKafkaConfig } from '../../common/config/loader/config-loader.ts';
 import { type ConfigMessage, formatConfigMessage } from '../../common/config/config-message.ts';
+import type { BrokerKeyName } from '../../common/config/keys/broker-keys.ts';
 import type { ConfigSurroundings, KafkaConfig } from '../../common/config/kafka-config.ts';
 import { parsePropertiesFile, type PropertiesFile } from '../../common/config/properties/properties-file.ts';
 import { readFile, type NodeContext } from './node-context.ts';
@@ -53,8 +54,30 @@ export function loadConfig(
   overrides: readonly string[] = [],
   bytes = readFile(context, path),
 ): { config: KafkaConfig; warnings: readonly ConfigMessage[] } {
+  return loaded(configInput(context, path, overrides, bytes));
+}
+
+/** The keys that say which node a file is for. */
+export const IDENTITY_KEYS = ['node.id', 'broker.id', 'process.roles'] as const;
+/** As {@link IDENTITY_KEYS}, with the node's directories. */
+export const STORAGE_KEYS = [...IDENTITY_KEYS, 'log.dirs', 'log.dir', 'metadata.log.dir'] as const;
+
+/**
+ * As {@link loadConfig}, for a command that needs only `onlyKeys`. The operator's shell may lack the variables and the
+ * secret files to which the other keys refer.
+ */
+export function loadKeys(
+  context: NodeContext,
+  onlyKeys: readonly BrokerKeyName[],
+  path: string,
+  overrides: readonly string[] = [],
+): KafkaConfig {
+  return loaded({ ...configInput(context, path, overrides), onlyKeys }).config;
+}
+
+function loaded(input: ConfigInput): ReturnType<typeof loadKafkaConfig> {
   try {
-    return loadKafkaConfig(configInput(context, path, overrides, bytes));
+    return loadKafkaConfig(input);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new ToolError(error.problems.map(formatConfigMessage).join('\n'));

@@ -7,12 +7,19 @@ import { otherDirectoryOf } from '../../common/runtime/node/platform/processes.t
 import { LockedError } from '../../common/runtime/runtime.ts';
 import type { NodeContext } from './node-context.ts';
 
-/** Returns the id of the process that has locked one of `directories`, or an empty list if none has. */
+/**
+ * Returns the id of the process that has locked one of `directories`, or an empty list if none has. A directory whose
+ * disk fails is an error only if no other directory names the process.
+ */
 export function holders(context: NodeContext, directories: readonly string[]): number[] {
+  let failure: ToolError | undefined;
   for (const directory of directories) {
-    const pid = holderOf(context, join(directory, LOCK_FILE));
-    if (pid !== undefined) return [pid];
+    const path = join(directory, LOCK_FILE);
+    const refusal = refusalOf(context, path);
+    if (refusal instanceof LockedError) return [pidOf(path, refusal)];
+    if (refusal !== undefined) failure ??= uncheckedError(path, refusal);
   }
+  if (failure !== undefined) throw failure;
   return [];
 }
 
@@ -23,12 +30,18 @@ export function holders(context: NodeContext, directories: readonly string[]): n
 export function holderOf(context: NodeContext, path: string): number | undefined {
   const refusal = refusalOf(context, path);
   if (refusal === undefined) return undefined;
-  if (!(refusal instanceof LockedError)) {
-    throw new ToolError(
-      `${path}: cannot check whether a node uses this directory (${refusal.message}). The check writes a file there, ` +
-        "so run the command as the directory's owner, on a disk that is writable and not full",
-    );
-  }
+  if (refusal instanceof LockedError) return pidOf(path, refusal);
+  throw uncheckedError(path, refusal);
+}
+
+function uncheckedError(path: string, refusal: Error): ToolError {
+  return new ToolError(
+    `${path}: cannot check whether a node uses this directory (${refusal.message}). The check writes a file there, ` +
+      "so run the command as the directory's owner, on a disk that is writable and not full",
+  );
+}
+
+function pidOf(path: string, refusal: LockedError): number {
   if (refusal.holderPid !== undefined) {
     const original = otherDirectoryOf(refusal.holderPid, path);
     if (original === undefined) return refusal.holderPid;
@@ -49,9 +62,8 @@ export function isInUse(context: NodeContext, directory: string): boolean {
 }
 
 function refusalOf({ runtime: { disk } }: NodeContext, path: string): Error | undefined {
-  if (disk.statSync(path) === undefined) return undefined;
   try {
-    checkLock(path);
+    if (disk.statSync(path) !== undefined) checkLock(path);
     return undefined;
   } catch (error) {
     if (error instanceof LockedError || isDiskError(error)) return error;

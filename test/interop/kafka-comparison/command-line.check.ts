@@ -141,6 +141,9 @@ async function sameWithInput(input: string, tool: string, ...words: string[]): P
   const ours = await runTool([tool, ...run('side-a')], { input });
   const theirs = await tools.run(MAIN_CLASSES[tool]!, run('side-b'), input);
   expect.soft(normalised(ours, 'side-a'), words.join(' ')).toBe(normalised(theirs, 'side-b'));
+  // Kafka's tools print some of their warnings to the standard output.
+  if (ours.exitCode === 0 && theirs.stderr === '' && !/deprecated|^WARN/m.test(theirs.stdout))
+    expect.soft(ours.stderr, `warnings of ${tool} ${words.join(' ')}`).toBe('');
   return ours.stdout;
 }
 

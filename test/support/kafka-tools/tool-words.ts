@@ -1,3 +1,6 @@
+import { sentenceOf } from '../../../src/common/protocol/error-sentences.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+
 /** What Apache Kafka says and what we say instead: the sentences of errors are our own, what they tell is the same. */
 export interface SameMeaning {
   /** A part of the command line, where it is for some commands only. */
@@ -15,7 +18,16 @@ const meaning = (name: string, theirs: RegExp, ours: RegExp, parts = 0): SameMea
   return { theirs: [theirs, `<${wanted}>`], ours: [ours, `<${wanted}>`] };
 };
 
+/** A standard sentence that our own words follow. The entries below compare those words. */
+const LEADING_SENTENCE = new RegExp(
+  `(?:${Object.values(Errors)
+    .flatMap(code => sentenceOf(code)?.replaceAll('.', '\\.') ?? [])
+    .join('|')}) (?=[a-z'])`,
+  'g',
+);
+
 export const SAME_MEANINGS: readonly SameMeaning[] = [
+  { theirs: [LEADING_SENTENCE, ''], ours: [LEADING_SENTENCE, ''] },
   {
     // Several features at once: which of them is refused first depends on the order of a hash table.
     command: '--release-version 3.',
@@ -63,7 +75,6 @@ export const SAME_MEANINGS: readonly SameMeaning[] = [
     /no feature was changed, because of 'metadata\.version': metadata that came with level (\d+) .* would be lost/g,
     1,
   ),
-  meaning('topic exists', /Topic '(\S+)' already exists\./g, /there is a topic '(\S+)' already/g, 1),
   meaning(
     'too many replicas',
     /Unable to replicate the partition (\d) time\(s\): .* only (\d) broker\(s\) are registered .*/g,
@@ -97,12 +108,6 @@ export const SAME_MEANINGS: readonly SameMeaning[] = [
     'no such broker',
     /The manual partition assignment includes broker (\d+), but no such broker is registered\./g,
     /partition \d+: broker (\d+) is not registered/g,
-    1,
-  ),
-  meaning(
-    'no more partitions',
-    /(?:Topic already has|The topic \S+ currently has) (\d+) partition\(s\)(?:; -?\d+ would not be an increase)?\./g,
-    /topic '\S+' has (\d+) partition\(s\) already, -?\d+ would not be more/g,
     1,
   ),
   meaning(

@@ -344,7 +344,10 @@ export class TopicControlManager {
     if (isInternalTopic(request.name)) throw fixedPartitions(request.name);
     const present = topic.partitions.length;
     if (request.count <= present) {
-      const text = `topic '${request.name}' has ${present} partition(s) already, ${request.count} would not be more`;
+      const text =
+        request.count === present
+          ? `Topic already has ${present} partition(s).`
+          : `The topic ${request.name} currently has ${present} partition(s); ${request.count} would not be an increase.`;
       throw new KafkaError(Errors.INVALID_PARTITIONS, text);
     }
     const additional = request.count - present;
@@ -385,7 +388,7 @@ function checkNewName(image: MetadataImage, name: string): void {
   const problem = topicNameProblem(name);
   if (problem !== undefined) throw new KafkaError(Errors.INVALID_TOPIC_EXCEPTION, problem);
   if (image.topics.topic(name) !== undefined) {
-    throw new KafkaError(Errors.TOPIC_ALREADY_EXISTS, `there is a topic '${name}' already`);
+    throw new KafkaError(Errors.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`);
   }
   // As in Kafka, only existing topics are checked: two topics of one request may collide.
   const unified = unifiedName(name);

@@ -2,7 +2,7 @@ import { parseInt64, type BrokerEpoch, type Offset } from '../../../common/base/
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Disk, DiskLock } from '../../../common/runtime/runtime.ts';
 import type { DirectoryLanes } from '../disk/directory-lanes.ts';
-import { LogDirectoryState } from '../disk/log-directory-state.ts';
+import { isDiskError, LogDirectoryState } from '../disk/log-directory-state.ts';
 import { CorruptCheckpointError, OffsetCheckpointFile, type AddOffset } from '../disk/checkpoint-file.ts';
 import { LogDirSpace } from '../disk/log-dir-space.ts';
 import {
@@ -279,8 +279,15 @@ export class LogDirectory {
     return marker.replace(() => ({ content, onReplaced }));
   }
 
+  /** Throws no disk error. On a failed disk the lock's file stays, as after a crash, and the next start takes it over. */
   release(): void {
-    this.lock?.release();
+    try {
+      this.lock?.release();
+    } catch (error) {
+      if (!isDiskError(error)) throw error;
+      if (!this.state.isOffline)
+        this.logger.warn('a lock file cannot be removed', { logDir: this.path, error: String(error) });
+    }
     this.lock = undefined;
   }
 }

@@ -282,12 +282,12 @@ export class FetchReader {
     }
   }
 
-  /** Counts the bytes sent, and the share that goes to throttled replicas. */
-  recordSent(params: FetchParams, reads: readonly TargetRead[]): void {
+  /** Counts the fetches, the bytes sent, and the share that goes to throttled replicas. */
+  recordSent(params: FetchParams, reads: readonly TargetRead[], isWithheld: boolean): void {
     const isConsumer = params.replicaId === CONSUMER;
     for (const { target, result } of reads) {
       const { partition } = target;
-      const sizeInBytes = result.data?.sizeInBytes ?? 0;
+      const sizeInBytes = isWithheld ? 0 : (result.data?.sizeInBytes ?? 0);
       this.count(partition?.traffic, isConsumer, result.errorCode, sizeInBytes);
       if (isConsumer) continue;
       if (sizeInBytes === 0 || partition === undefined) continue;

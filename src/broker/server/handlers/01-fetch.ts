@@ -150,7 +150,7 @@ function serve(
       if (throttleTimeMs > 0) {
         reads.forEach(releaseRead);
         resolve({ throttleTimeMs, sessionId: session.withhold() });
-        return;
+        return 'withheld';
       }
       const { sessionId, included } = session.finish(reads);
       const answers = included.map(answerOf);
@@ -293,7 +293,10 @@ function sizeOf(
     return { wanted: target.wanted, result, errorCode: result.errorCode, records: [] };
   });
   const writer = new ByteWriter();
-  codecOf(FetchResponse, context.apiVersion).encode(writer, responseOf(context, NO_SESSION, answers, broker));
+  codecOf(FetchResponse, context.apiVersion).encodeAnswer(
+    writer,
+    responseOf(context, NO_SESSION, answers, broker),
+  );
   const isFlexible = inVersions(FetchResponse.flexible, context.apiVersion);
   const ofRecords = told.map(({ result }) => {
     const sizeInBytes = result.data?.sizeInBytes ?? 0;

@@ -39,7 +39,7 @@ export const createTopics = defineControllerHandler({
         ...refused.map(({ name }) => ({
           name,
           errorCode: Errors.TOPIC_AUTHORIZATION_FAILED,
-          errorMessage: authorizationError('Create Topic', context.principal).message,
+          errorMessage: `Authorization failed. ${authorizationError('Create Topic', context.principal).message}.`,
           configs: [],
         })),
       ],

@@ -27,7 +27,7 @@ export async function encodeList(
       await share.next();
       writer = new ByteWriter();
     }
-    codec.encode(writer, item as never);
+    codec.encodeAnswer(writer, item as never);
     list.length++;
   }
   if (writer.size > 0) list.chunks.push(writer.concat());

@@ -45,7 +45,7 @@ export function requireDescribable(
   if (mayDescribe === undefined || topics === null || topics.every(mayDescribe)) return;
   throw new KafkaError(
     Errors.TOPIC_AUTHORIZATION_FAILED,
-    `The ${source} has topics that the client is not authorized to describe.`,
+    `the ${source} has topics that the client is not authorized to describe`,
   );
 }
 

@@ -144,7 +144,7 @@ function writeResponse(
     writer.int32(0);
     writer.int32(correlationId);
     if (responseHeaderVersion(handler, apiVersion) === 1) writer.uvarint(NO_TAGGED_FIELDS);
-    codecOf(handler.response, apiVersion).encode(writer, answer as never);
+    codecOf(handler.response, apiVersion).encodeAnswer(writer, answer as never);
   } catch (error) {
     writer.clear();
     throw error;

@@ -164,7 +164,7 @@ export class JoinedAnswer {
       return;
     }
     const writer = new ByteWriter();
-    for (const entry of entries) this.entryCodec.encode(writer, entry);
+    for (const entry of entries) this.entryCodec.encodeAnswer(writer, entry);
     this.entries.chunks.push(...writer.chunks());
   }
 

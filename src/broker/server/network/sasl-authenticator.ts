@@ -283,7 +283,9 @@ export class SaslAuthenticator {
   }
 
   private record(mechanism: string, reason: string): void {
-    this.listener.recordFailure(this.peer.clientAddress, mechanism, reason);
+    const server = this.exchange?.server;
+    const user = server?.userName ?? server?.claimedUser;
+    this.listener.recordFailure(this.peer.clientAddress, mechanism, reason, user);
   }
 
   private fail(request: RoutedRequest, answer: object | undefined): RoutedRequest {

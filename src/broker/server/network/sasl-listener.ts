@@ -142,14 +142,15 @@ export class SaslListener {
     return decoys;
   }
 
-  /** Counts a failed login, and logs it unless one of the same address was logged a moment ago. */
-  recordFailure(address: string, mechanism: string, reason: string): void {
+  /** Counts a failed login, and logs it unless one of the same address was logged a moment ago. `user` exists. */
+  recordFailure(address: string, mechanism: string, reason: string, user?: string): void {
     this.failures++;
     this.failedLogins.failed(address, this.runtime.clock.monotonicMs());
     this.logger.warn(`authentication ${this.listenerName} ${address}`, 'an authentication has failed', {
       listener: this.listenerName,
       address,
       mechanism,
+      ...(user !== undefined && { user }),
       reason,
       failuresOfListener: this.failures,
     });

@@ -7,6 +7,7 @@ import { isMisdirected } from './misdirected.ts';
 import { RetryTimer } from './retry-timer.ts';
 import { ApiKeys } from '../../protocol/api-keys.ts';
 import type { Api } from '../../protocol/api.ts';
+import { withoutSentence } from '../../protocol/error-sentences.ts';
 import { Errors, errorName, KafkaError } from '../../protocol/errors.ts';
 import { METADATA, type MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import { AlterMirrorRequest } from '../../protocol/messages/30007-alter-mirror.ts';
@@ -26,7 +27,9 @@ export class RefusedError extends KafkaError {
   readonly reason: string | undefined;
 
   constructor(code: number, what: string, reason: string | undefined) {
-    super(code, `cannot ${what}: ${errorName(code)}${reason === undefined ? '' : `: ${reason}`}`);
+    // The error's name says the same as the standard sentence.
+    const detail = reason === undefined ? '' : `: ${withoutSentence(code, reason)}`;
+    super(code, `cannot ${what}: ${errorName(code)}${detail}`);
     this.reason = reason;
   }
 }
@@ -94,12 +97,14 @@ export class ClusterClient {
   private readonly separateClients: ReadonlyMap<number | undefined, NetworkClient>;
   /** The known addresses. The address that answered last comes first. */
   private addresses: HostAndPort[];
+  private readonly keepsWaiting: (error: KafkaError) => boolean;
   private hasAnswered = false;
   private closed = false;
 
   /**
    * Each of `separateApis` gets connections of its own, so that its slow answers delay no other API. A broker passes
-   * `connect`, which makes clients with its own identity and security.
+   * `connect`, which makes clients with its own identity and security. `keepsWaiting` can extend the short wait for the
+   * first answer of any broker.
    */
   constructor(
     runtime: Runtime,
@@ -110,12 +115,14 @@ export class ClusterClient {
       asksControllers = false,
       retryTimeoutMs = RETRY_TIMEOUT_MS,
       separateApis = [] as readonly number[],
+      keepsWaiting = (_error: KafkaError): boolean => false,
       connect = undefined as (() => NetworkClient) | undefined,
     } = {},
   ) {
     this.runtime = runtime;
     this.asksControllers = asksControllers;
     this.retryTimeoutMs = retryTimeoutMs;
+    this.keepsWaiting = keepsWaiting;
     this.addresses = [...bootstrap];
     const options = {
       clientId: CLIENT_ID,
@@ -167,8 +174,9 @@ export class ClusterClient {
       } catch (error) {
         // One frozen broker uses up the time for the first answer, and the other addresses must still be tried.
         const isWrongAddress = untilFirstAnswer.isExpired && attempt + 1 >= this.addresses.length;
-        const isLast = this.closed || (this.hasAnswered ? retry.isExpired : isWrongAddress);
-        if (!hasCode(error, RETRIABLE) || isLast) throw error;
+        if (!hasCode(error, RETRIABLE) || this.closed) throw error;
+        if (this.hasAnswered ? retry.isExpired : isWrongAddress && !this.keepsWaiting(error as KafkaError))
+          throw error;
       }
       if ((attempt + 1) % this.addresses.length === 0) await retry.pause();
     }

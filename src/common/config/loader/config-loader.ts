@@ -46,6 +46,8 @@ export interface ConfigInput extends ConfigSurroundings {
   readonly overrides: readonly Override[];
   /** Resolves the references in values. Without it they stay unresolved. */
   readonly machine?: ConfigMachine;
+  /** If given, only these keys are read and judged. All others have their defaults, so no node may start with it. */
+  readonly onlyKeys?: readonly BrokerKeyName[];
 }
 
 export interface ConfigReport {
@@ -90,6 +92,7 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
   if (missingLines !== undefined) {
     problems.push({ key: '', source: { kind: 'default' }, message: missingLines });
   }
+  for (const name of given.keys()) if (!isRead(input, name)) given.delete(name);
   const entries = new Map<string, ConfigEntry>();
 
   for (const key of BROKER_KEYS.values()) {
@@ -120,7 +123,9 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
   // Check relations between keys only if each key is valid by itself.
   const config =
     problems.length === 0 ? new KafkaConfig(entries, { ...input, jaasFile, kerberosFile }) : undefined;
-  if (config !== undefined) {
+  if (config !== undefined && input.onlyKeys !== undefined) {
+    problems.push(...checkKafkaConfig(config).filter(({ key }) => isRead(input, key)));
+  } else if (config !== undefined) {
     const tier = checkTierConfig(config);
     problems.push(...checkKafkaConfig(config), ...tier.problems);
     warnings.push(...tier.warnings);
@@ -138,6 +143,13 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
     warnings: forDisplay(warnings),
     entries,
   };
+}
+
+/** A misspelt key counts as the key that was meant, so that a default does not take its place unnoticed. */
+function isRead({ onlyKeys }: ConfigInput, name: string): boolean {
+  if (onlyKeys === undefined) return true;
+  const meant = recognizeBrokerKey(name).kind === 'unknown' ? misspeltKeyOf(name) : name;
+  return onlyKeys.some(key => key === meant);
 }
 
 function forDisplay(messages: readonly ConfigMessage[]): ConfigMessage[] {
@@ -212,14 +224,16 @@ function gather(
 
 /** Replaces the references in values with their targets. */
 function followReferences(
-  { machine, workingDirectory }: ConfigInput,
+  input: ConfigInput,
   given: Map<string, Given>,
   problems: ConfigMessage[],
   warnings: ConfigMessage[],
 ): void {
+  const { machine, workingDirectory } = input;
   if (machine === undefined) return;
   const references = new ConfigReferences(machine, workingDirectory, key => given.get(key)?.text);
   for (const [key, { text, source }] of given) {
+    if (!isRead(input, key)) continue;
     const resolved = references.resolve(text);
     if (!resolved.ok) {
       if (recognizeBrokerKey(key).kind === 'unknown' || isKeyWithoutEffect(key)) continue;
@@ -331,7 +345,7 @@ function isMissing(
   entries: ReadonlyMap<string, ConfigEntry>,
   input: ConfigInput,
 ): boolean {
-  if (key.name !== 'node.id') return true;
+  if (key.name !== 'node.id') return isRead(input, key.name);
   if (entries.get('broker.id')?.source.kind !== 'default' && entries.has('broker.id')) return false;
   const named = (name: string): boolean => name === 'broker.id';
   return !(

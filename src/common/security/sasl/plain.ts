@@ -12,6 +12,7 @@ type PasswordCheck = (user: string, password: string) => Promise<boolean>;
  * authorization id only if it is the user's name.
  */
 export class PlainServer implements SaslServer {
+  claimedUser: string | undefined;
   private readonly passwords: ReadonlyMap<string, string>;
   private readonly checkOther: PasswordCheck | undefined;
   private authenticated: string | undefined;
@@ -33,8 +34,9 @@ export class PlainServer implements SaslServer {
       throw new SaslError(`a PLAIN message has ${parts.length} parts, not 3`);
     }
     if (user === '') throw toldSaslError('Authentication failed: username not specified');
-    if (password === '') throw toldSaslError('Authentication failed: password not specified');
     const expected = this.passwords.get(user!);
+    if (expected !== undefined) this.claimedUser = user;
+    if (password === '') throw toldSaslError('Authentication failed: password not specified');
     if (expected === undefined && this.checkOther !== undefined) {
       return this.checkOther(user!, password!).then(isRight =>
         this.conclude(user!, authorizationId!, isRight),
@@ -47,6 +49,7 @@ export class PlainServer implements SaslServer {
 
   private conclude(user: string, authorizationId: string, isRight: boolean): Buffer {
     if (!isRight) throw toldSaslError('Authentication failed: Invalid username or password');
+    this.claimedUser = user;
     if (authorizationId !== '' && authorizationId !== user) {
       throw toldSaslError(
         'Authentication failed: Client requested an authorization id that is different from username',

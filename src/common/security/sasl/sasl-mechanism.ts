@@ -4,6 +4,8 @@ export interface SaslServer {
   evaluateResponse(response: Buffer): Buffer | Promise<Buffer>;
   /** The authenticated user; `undefined` until the exchange is complete. */
   readonly userName: string | undefined;
+  /** The user that the client claims to be, if that user exists. Any other name may be a mistyped password. */
+  readonly claimedUser?: string | undefined;
   /** When the client's credential ends, wall clock, ms; the session ends with it. Left out if it does not end. */
   readonly credentialExpiresAtMs?: number | undefined;
   /** Whether the credential is a delegation token, which cannot be used to obtain tokens. Default: false. */

@@ -78,6 +78,11 @@ export class ScramServer implements SaslServer {
     return this.authenticated;
   }
 
+  get claimedUser(): string | undefined {
+    const { challenge } = this;
+    return challenge?.isKnown ? (challenge.token?.owner ?? challenge.first.user) : undefined;
+  }
+
   get credentialExpiresAtMs(): number | undefined {
     return this.authenticatedToken?.expiresAtMs;
   }

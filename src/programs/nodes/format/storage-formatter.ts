@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { randomUuid, type Uuid } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import { isDiskError } from '../../../broker/log/disk/log-directory-state.ts';
 import { LOCK_FILE } from '../../../broker/log/format/log-file-names.ts';
 import {
   META_PROPERTIES_FILE,
@@ -31,6 +32,20 @@ import type { DiskLock, Runtime } from '../../../common/runtime/runtime.ts';
 import { METADATA_DIRECTORY } from '../../../broker/quorum/metadata-log-names.ts';
 import { FIRST_SNAPSHOT_FILE } from '../../../broker/quorum/snapshot-files.ts';
 import { describeUnownedData, findUnownedData } from '../../../broker/membership/unowned-data.ts';
+import { STORAGE_KEYS } from '../configuration-files.ts';
+
+/** The keys that {@link formatStorage} reads, and the keys against which those are checked. */
+export const FORMAT_KEYS = [
+  ...STORAGE_KEYS,
+  'controller.quorum.voters',
+  'controller.quorum.bootstrap.servers',
+  'controller.listener.names',
+  'listeners',
+  'advertised.listeners',
+  'listener.security.protocol.map',
+  'inter.broker.listener.name',
+  'security.inter.broker.protocol',
+] as const;
 
 /** The initial voters of the quorum. With `fixed` they come from `controller.quorum.voters`. */
 export type InitialVoters =
@@ -71,6 +86,8 @@ export class FormatError extends Error {
 export interface FormatResult {
   /** Directories that were formatted now. */
   readonly formatted: readonly string[];
+  /** Directories that were skipped because their disk fails. */
+  readonly unreadable: readonly string[];
   /** The name of the metadata version, such as `4.4-IV2`. */
   readonly metadataVersion: string;
 }
@@ -79,6 +96,7 @@ export interface FormatResult {
  * Makes the directories of a node ready for its first start, with the files that Kafka's tool writes. A controller gets
  * the first snapshot of the metadata log, which holds the voters, unless they are fixed by configuration, and the first
  * metadata records: feature levels and credentials. Last comes `meta.properties`, which marks the directory as formatted.
+ * Formatted directories are only read, so they may be read-only or in use by the node.
  * Throws {@link FormatError}, and {@link MetaPropertiesError} for directories that are another's or hold data.
  */
 export function formatStorage(runtime: Runtime, config: KafkaConfig, options: FormatOptions): FormatResult {
@@ -88,20 +106,42 @@ export function formatStorage(runtime: Runtime, config: KafkaConfig, options: Fo
     throw new FormatError('--add-scram needs metadata.version 3.5-IV2 or later');
   }
   checkVoters(config, options.initialVoters);
-  const directories = directoriesOf(config);
+  const { empty, unreadable, hasFormatted } = surveyDirectories(runtime, config, options);
   const locks: DiskLock[] = [];
   try {
-    for (const directory of directories) {
+    for (const directory of empty) {
       disk.makeDirectorySync(directory);
       locks.push(disk.lockSync(join(directory, LOCK_FILE)));
     }
-    const fresh = directories.filter(directory => !isFormatted(runtime, config, options, directory));
-    refuseUnownedData(runtime, config, fresh, fresh.length < directories.length);
+    // Another process may have formatted a directory before it was locked here.
+    const fresh = empty.filter(directory => !isFormatted(runtime, config, options, directory));
+    refuseUnownedData(runtime, config, fresh, hasFormatted);
     for (const directory of fresh) formatDirectory(runtime, config, options, levels, directory);
-    return { formatted: fresh, metadataVersion: metadataVersionOf(levels.metadataVersion)!.name };
+    return { formatted: fresh, unreadable, metadataVersion: metadataVersionOf(levels.metadataVersion)!.name };
   } finally {
     for (const lock of locks) lock.release();
   }
+}
+
+/**
+ * Finds the directories that are not formatted. A directory whose disk fails is skipped only if another one shows that
+ * the node belongs to this cluster. Otherwise its error is thrown: it may hold the data of another cluster.
+ */
+function surveyDirectories(runtime: Runtime, config: KafkaConfig, options: FormatOptions) {
+  const empty: string[] = [];
+  const failures = new Map<string, Error>();
+  let hasFormatted = false;
+  for (const directory of directoriesOf(config)) {
+    try {
+      if (isFormatted(runtime, config, options, directory)) hasFormatted = true;
+      else empty.push(directory);
+    } catch (error) {
+      if (!isDiskError(error)) throw error;
+      failures.set(directory, error);
+    }
+  }
+  if (!hasFormatted) for (const error of failures.values()) throw error;
+  return { empty, unreadable: [...failures.keys()], hasFormatted };
 }
 
 /** All directories of a node, beginning with the metadata log directory. */

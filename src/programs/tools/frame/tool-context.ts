@@ -14,6 +14,8 @@ export interface ToolContext extends NodeContext {
   readonly programPath?: string;
   /** Default: the streams of this process. */
   readonly streams?: ToolStreams | undefined;
+  /** Set in the `kafka-*.sh` tools, which wait as long as Apache Kafka's and give no warnings of unused settings. */
+  readonly kafkaScript?: { readonly isInterrupted: boolean };
 }
 
 /** The standard streams, for commands that read or write records. */

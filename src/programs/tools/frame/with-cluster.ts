@@ -9,7 +9,7 @@ import {
 } from '../../../common/client/connection/bootstrap-servers.ts';
 import type { ConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { warnOfNoEffect } from './no-effect.ts';
+import { scriptPatience } from './script-patience.ts';
 import { plainLine } from './plain-text.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 import { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
@@ -44,20 +44,20 @@ export interface AdminArguments {
   readonly separateApis?: readonly number[];
   /** Client properties that override the file. */
   readonly properties?: ReadonlyMap<string, string>;
-  /** The properties that the tool reads itself. Others get a warning, unless the connection uses them. */
-  readonly usedProperties?: readonly string[];
 }
 
 /** Where to connect, and how. */
 export interface ClusterAddress {
   readonly bootstrap: readonly HostAndPort[];
   readonly security: ConnectionSecurity;
+  /** All properties of the client, if it has any. */
+  readonly properties?: ReadonlyMap<string, string>;
 }
 
 /** Throws {@link ToolError} if an address or the file is wrong. */
 export async function clusterAddress(
   context: ToolContext,
-  { bootstrapServer, commandConfig, properties = new Map(), usedProperties = [] }: AdminArguments,
+  { bootstrapServer, commandConfig, properties = new Map() }: AdminArguments,
 ): Promise<ClusterAddress> {
   const parsed = parseBootstrapServers(bootstrapServer);
   if (!parsed.ok) throw new ToolError(`--bootstrap-server: ${parsed.problem}`);
@@ -69,11 +69,12 @@ export async function clusterAddress(
   const fromFile = commandConfig === undefined ? [] : readClientProperties(context, commandConfig);
   const all = new Map([...fromFile, ...properties]);
   const security = connectionSecurity(context, commandConfig ?? 'the properties', all);
-  warnOfNoEffect(
-    context,
-    unusedByConnections(all, security).filter(key => !usedProperties.includes(key)),
-  );
-  return { bootstrap, security };
+  const unused = context.kafkaScript === undefined ? unusedByConnections(all, security) : [];
+  if (unused.length > 0)
+    context.complain(
+      `Warning: ${unused.join(', ')} ${unused.length === 1 ? 'has' : 'have'} no effect in this tool.`,
+    );
+  return { bootstrap, security, properties: all };
 }
 
 /**
@@ -85,11 +86,12 @@ export async function withClient<T>(
   args: AdminArguments,
   run: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {
-  const { bootstrap, security } = await clusterAddress(context, args);
+  const { bootstrap, security, properties } = await clusterAddress(context, args);
   const { asksControllers = false, separateApis = [] } = args;
   const client = new ClusterClient(context.runtime, silentLogger, bootstrap, security, {
     asksControllers,
     separateApis,
+    ...(context.kafkaScript && scriptPatience(context, properties)),
   });
   try {
     // Most requests need the active controller, so find it first.

@@ -1,5 +1,6 @@
 import { withPlainText } from '../frame/plain-text.ts';
-import { type ToolContext, ToolError } from '../frame/tool-context.ts';
+import { streamsOf } from '../frame/process-streams.ts';
+import { type ToolContext, ToolError, type ToolStreams } from '../frame/tool-context.ts';
 import { type CommandTool, type PlainTool, runCommandTool, runPlainTool } from './common/command-tool.ts';
 import { type KafkaTool, runKafkaTool } from './common/kafka-tool.ts';
 import { KAFKA_TOOL_NAMES, type KafkaToolName } from '../frame/kafka-tool-names.ts';
@@ -51,16 +52,30 @@ const TOOLS: Readonly<Record<KafkaToolName, () => Promise<Tool>>> = {
 };
 
 /** Runs the tool that the first argument names. Resolves to the exit code. */
-export async function runNamedTool(given: ToolContext, [name, ...args]: readonly string[]): Promise<number> {
+export async function runNamedTool(outer: ToolContext, [name, ...args]: readonly string[]): Promise<number> {
   const known = KAFKA_TOOL_NAMES.find(each => each === name);
   if (known === undefined) {
     throw new ToolError(`there is no ${name}; there are ${KAFKA_TOOL_NAMES.join(', ')}`);
   }
   const tool = await TOOLS[known]();
+  const given = asScript(outer);
   // Kafka's tools have no headings in bold.
   const plain = withPlainText({ ...given, environment: { ...given.environment, NO_COLOR: '1' } });
   const context = 'printsRecords' in tool && tool.printsRecords === true ? given : plain;
   if ('commands' in tool) return runCommandTool(context, tool, args);
   if ('name' in tool) return runPlainTool(context, tool, args);
   return runKafkaTool(context, tool, args);
+}
+
+/** The context of a script. A tool that handles Ctrl-C itself must also end its wait for the first broker then. */
+function asScript(context: ToolContext): ToolContext {
+  const kafkaScript = { isInterrupted: false };
+  const own = streamsOf(context);
+  const streams: ToolStreams = Object.create(own);
+  streams.onInterrupt = action =>
+    own.onInterrupt(() => {
+      kafkaScript.isInterrupted = true;
+      action();
+    });
+  return { ...context, streams, kafkaScript };
 }

@@ -30,7 +30,7 @@ test.each([
   ['beside the sample cluster', `mkdir -p data/cluster; ${START}`],
   [
     'as a daemon',
-    `${START.replace(' ', ' -daemon ')}; until [ -s data/logs/server.out ]; do sleep 0.01; done; cat data/logs/server.out`,
+    `${START.replace(' ', ' -daemon ')}; until [ -s data/logs/server.out ]; do sleep 0.01; done; cat data/logs/server.log`,
   ],
 ])('the sample is formatted %s', (_, line) => {
   expect(shell(line)).toMatch(/server start \S*config\/server\.properties --format-if-new\n$/);

@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
+import { freePorts } from '../../../support/free-ports.ts';
+import { untilPasses } from '../../../support/until.ts';
 import { runTool } from '../../../support/tool-runner.ts';
 
 /* Addresses, files and flags as people have them from Apache Kafka, Windows and spreadsheets. */
@@ -159,14 +161,44 @@ describe('a setting without effect', () => {
       'isolation.level=read_committed\nfetch.min.bytes=9',
       'fetch.min.bytes',
     ],
-    [
-      'topic list --command-config file',
-      'bootstrap.servers=a:1\nssl.truststore.location=x',
-      'ssl.truststore.location',
-    ],
-  ])('is named: %s', async (line, content, name) => {
+    ['kafka-topics --list --command-config file', 'sasl.kerberos.service.name=kafka', 'sasl'],
+  ])("gets no warning from Kafka's scripts: %s", async (line, content, name) => {
     const { exitCode, stderr } = await run(line, content);
-    const warnings = stderr.split('\n').filter(each => each.startsWith('Warning'));
-    expect([exitCode, warnings]).toEqual([0, [expect.stringContaining(`Warning: ${name} has no effect`)]]);
+    expect([exitCode, stderr]).toEqual([0, expect.not.stringContaining(name)]);
+  });
+
+  test('is named by odradek', async () => {
+    const content = 'bootstrap.servers=a:1\nssl.truststore.location=x';
+    expect(await run('topic list --command-config file', content)).toMatchObject(
+      exitCode: 0,
+      stderr: 'Warning: ssl.truststore.location has no effect in this tool.\n',);
+  });
+});
+
+describe("Kafka's scripts", () => {
+  test('wait for a broker that is not up yet', async () => {
+    const node = await cluster.leaderOf('vv');
+    await node.kill();
+    const warnings: string[] = [];
+    const words = ['kafka-topics', '--list', '--bootstrap-server', cluster.bootstrapServers];
+    const listing = runTool(words, { complain: line => warnings.push(line) });
+    await untilPasses(() => expect(warnings).toEqual([expect.stringMatching(/^WARN .*Trying again for 60 s/)]));
+    await node.start();
+    expect(await listing).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('vv\n') });
+  });
+
+  test('give up after default.api.timeout.ms', async () => {
+    const [port] = await freePorts(1);
+    const line = 'kafka-topics --list --command-config file';
+    expect((await run(line, 'default.api.timeout.ms=1', `127.0.0.1:${port}`)).exitCode).toBe(1);
+  });
+
+  test("begin an error with Kafka's sentence, which odradek leaves out", async () => {
+    const script = await run('kafka-configs --alter --topic none --add-config retention.ms=1');
+    const own = await run('topic delete none');
+    const exists = await run('kafka-topics --create --topic vv');
+    expect(exists.stdout).toContain("Topic 'vv' already exists.");
+    expect(script.stderr).toContain("This server does not host this topic-partition. there is no topic 'none'");
+    expect(own.stderr).toContain("UNKNOWN_TOPIC_OR_PARTITION: there is no topic 'none'");
   });
 });

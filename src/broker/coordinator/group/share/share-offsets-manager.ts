@@ -1,6 +1,7 @@
 import type { Offset } from '../../../../common/base/int64.ts';
 import { type Uuid, ZERO_UUID } from '../../../../common/base/uuid.ts';
 import type { TopicsImage } from '../../../metadata/image/topics-image.ts';
+import { sentenceOf } from '../../../../common/protocol/error-sentences.ts';
 import { errorCodeOf, Errors, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { InitializeShareGroupStateRequest } from '../../../../common/protocol/messages/83-initialize-share-group-state.ts';
 import type {
@@ -196,7 +197,7 @@ export class ShareOffsetsManager {
   }
 }
 
-const UNKNOWN_PARTITION = 'This server does not host this topic-partition.';
+const UNKNOWN_PARTITION = sentenceOf(Errors.UNKNOWN_TOPIC_OR_PARTITION)!;
 
 function refusal(errorCode: number, errorMessage: string) {
   return { errorCode, errorMessage };

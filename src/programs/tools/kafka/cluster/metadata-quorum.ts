@@ -15,7 +15,7 @@ import { unregisterController } from '../../../../common/client/admin/unregister
 import { withClient } from '../../frame/with-cluster.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type CommandTool, kafkaCommand } from '../common/command-tool.ts';
-import { NODE_OPTIONS, nodeConnectionOf, propertiesIn } from '../common/common-options.ts';
+import { NODE_OPTIONS, nodeConnectionOf } from '../common/common-options.ts';
 import { tabbedTable } from '../common/java-text.ts';
 import { exceptionText } from '../common/kafka-tool.ts';
 
@@ -131,13 +131,8 @@ const addController = kafkaCommand({
       );
     }
     const voter = await voterIn(context, path);
-    if (!options.has('dry-run')) {
-      // The file is the configuration of the controller: no key of it deserves a warning.
-      const usedProperties = [...(await propertiesIn(context, path)).keys()];
-      await withClient(context, { ...nodeConnectionOf(options), usedProperties }, client =>
-        addVoter(client, voter),
-      );
-    }
+    if (!options.has('dry-run'))
+      await withClient(context, nodeConnectionOf(options), client => addVoter(client, voter));
     const done = options.has('dry-run') ? 'DRY RUN of adding' : 'Added';
     const endpoints = voter.listeners.map(endpointText).join(', ');
     context.print(

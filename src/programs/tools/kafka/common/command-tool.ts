@@ -1,4 +1,3 @@
-import { warnOfNoEffect } from '../../frame/no-effect.ts';
 import { printLines } from '../../frame/output.ts';
 import { complainLines } from '../../frame/plain-text.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
@@ -91,10 +90,6 @@ export async function runPlainTool(
 }
 
 async function answer(context: ToolContext, command: KafkaCommand, options: ParsedOptions): Promise<number> {
-  warnOfNoEffect(
-    context,
-    options.ignored.map(name => `--${name}`),
-  );
   try {
     return await command.run(context, options);
   } catch (error) {

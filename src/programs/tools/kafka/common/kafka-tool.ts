@@ -1,6 +1,6 @@
 import { errorName, Errors, KafkaError } from '../../../../common/protocol/errors.ts';
+import { sentenceOf } from '../../../../common/protocol/error-sentences.ts';
 import { RefusedError } from '../../../../common/client/cluster/cluster-client.ts';
-import { warnOfNoEffect } from '../../frame/no-effect.ts';
 import { complainLines } from '../../frame/plain-text.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { ArgumentError, type OptionTable, optionsHelp, ParsedOptions, UsageError } from './option-parser.ts';
@@ -57,10 +57,6 @@ export async function runKafkaTool(
       context.print(KAFKA_VERSION);
       return 0;
     }
-    warnOfNoEffect(
-      context,
-      options.ignored.map(name => `--${name}`),
-    );
     return await run(context, options);
   } catch (error) {
     if (error instanceof UsageError || (helpsAlways && error instanceof ArgumentError)) {
@@ -87,7 +83,7 @@ export function exceptionText(error: KafkaError): string {
 
 /** The message that Kafka's clients give an error: the broker's text, without a description of the request. */
 export function reasonOf(error: KafkaError): string {
-  if (error instanceof RefusedError) return error.reason ?? errorName(error.code);
+  if (error instanceof RefusedError) return error.reason ?? sentenceOf(error.code) ?? errorName(error.code);
   return error.message;
 }
 

@@ -12,8 +12,6 @@ export interface OptionSpec {
   readonly short?: string;
   /** The option must be given, in tools with subcommands. */
   readonly isRequired?: boolean;
-  /** The option is accepted for the sake of existing scripts. Using it prints a warning. */
-  readonly hasNoEffect?: boolean;
   readonly describe: string;
 }
 
@@ -21,7 +19,6 @@ export interface OptionSpec {
 export function withoutEffect(argument?: string): OptionSpec {
   return {
     ...(argument === undefined ? {} : { argument }),
-    hasNoEffect: true,
     describe: 'Taken, without effect.',
   };
 }
@@ -54,8 +51,6 @@ export class ParsedOptions<Name extends string = string> {
   readonly words: readonly string[];
   /** The options in the order in which they were given. */
   readonly order: readonly string[];
-  /** The given options that have no effect. */
-  readonly ignored: readonly string[];
   private readonly given = new Map<string, string[]>();
 
   constructor(table: Readonly<Record<Name, OptionSpec>>, args: readonly string[]) {
@@ -95,7 +90,6 @@ export class ParsedOptions<Name extends string = string> {
     }
     this.words = words;
     this.order = order;
-    this.ignored = [...this.given.keys()].filter(name => table[name as Name].hasNoEffect === true);
   }
 
   get isEmpty(): boolean {

@@ -68,14 +68,6 @@ const OPTIONS = {
 
 type Options = ParsedOptions<keyof typeof OPTIONS>;
 
-const USED_PROPERTIES = [
-  'group.id',
-  'auto.offset.reset',
-  'isolation.level',
-  'enable.auto.commit',
-  'metadata.max.age.ms',
-];
-
 /** `kafka-console-consumer.sh` */
 export const consoleConsumerTool = kafkaTool({
   about: 'Prints the records of topics',
@@ -150,7 +142,6 @@ export const consoleConsumerTool = kafkaTool({
       bootstrapServer: options.value('bootstrap-server')!,
       commandConfig: undefined,
       properties,
-      usedProperties: USED_PROPERTIES,
     };
     try {
       await withClient(context, connection, async client => {

@@ -1,7 +1,6 @@
-import { warnOfNoEffect } from '../../frame/no-effect.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { propertiesIn } from '../common/common-options.ts';
-import { FORMATTER_PROPERTIES, type MessageFormatter, messageFormatter } from './message-formatter.ts';
+import { type MessageFormatter, messageFormatter } from './message-formatter.ts';
 import type { ParsedOptions } from '../common/option-parser.ts';
 
 /** The message of Kafka's console consumers when the output fails. */
@@ -30,10 +29,6 @@ export async function formatterOf(
   options: ParsedOptions<FormatterOption>,
 ): Promise<MessageFormatter> {
   const properties = await formatterProperties(context, options);
-  warnOfNoEffect(
-    context,
-    [...properties.keys()].filter(key => !FORMATTER_PROPERTIES.includes(key)),
-  );
   const className = options.value('formatter');
   if (className === undefined) return messageFormatter(properties);
   return (await import('./named-formatters.ts')).namedFormatter(className, properties);

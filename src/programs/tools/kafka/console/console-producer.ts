@@ -3,7 +3,6 @@ import { type CompressionType, compressionTypeOf } from '../../../../common/comp
 import { KafkaError } from '../../../../common/protocol/errors.ts';
 import type { RecordInput } from '../../../../common/record/record.ts';
 import { withClient } from '../../frame/with-cluster.ts';
-import { warnOfNoEffect } from '../../frame/no-effect.ts';
 import { linesOf } from '../../frame/input-lines.ts';
 import { streamsOf } from '../../frame/process-streams.ts';
 import { RecordProducer } from '../../../../common/client/producer/record-producer.ts';
@@ -11,7 +10,7 @@ import { parseBootstrapServers } from '../../../../common/client/connection/boot
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { propertiesIn, refuseBoth } from '../common/common-options.ts';
 import { exceptionText, kafkaTool } from '../common/kafka-tool.ts';
-import { LineError, LineMessageReader, READER_PROPERTIES } from './line-message-reader.ts';
+import { LineError, LineMessageReader } from './line-message-reader.ts';
 import { type ParsedOptions, UsageError, withoutEffect } from '../common/option-parser.ts';
 
 const LINE_READER = 'org.apache.kafka.tools.LineMessageReader';
@@ -72,7 +71,6 @@ export const consoleProducerTool = kafkaTool({
         bootstrapServer: options.value('bootstrap-server')!,
         commandConfig: file,
         properties: words,
-        usedProperties: ['acks'],
       };
       await withClient(context, connection, async client => {
         const topic = options.value('topic')!;
@@ -143,10 +141,5 @@ function compressionOf(options: Options): CompressionType {
 
 async function readerProperties(context: ToolContext, options: Options): Promise<Map<string, string>> {
   const fromFile = await propertiesIn(context, options.value('reader-config'));
-  const properties = new Map([...fromFile, ...options.properties('property', 'reader-property')]);
-  warnOfNoEffect(
-    context,
-    [...properties.keys()].filter(key => !READER_PROPERTIES.includes(key)),
-  );
-  return properties;
+  return new Map([...fromFile, ...options.properties('property', 'reader-property')]);
 }

@@ -100,7 +100,6 @@ export const consoleShareConsumerTool = kafkaTool({
       bootstrapServer: options.value('bootstrap-server')!,
       commandConfig: undefined,
       properties,
-      usedProperties: ['group.id'],
     };
     try {
       await withClient(context, connection, async client => {

@@ -1,18 +1,6 @@
 import type { RecordHeader, RecordInput } from '../../../../common/record/record.ts';
 import { cutBytes, splitBytes } from '../../frame/input-lines.ts';
 
-/** The properties that {@link LineMessageReader} reads. */
-export const READER_PROPERTIES: readonly string[] = [
-  'parse.key',
-  'parse.headers',
-  'ignore.error',
-  'key.separator',
-  'headers.delimiter',
-  'headers.separator',
-  'headers.key.separator',
-  'null.marker',
-];
-
 /** An input line that lacks the format which the properties describe. */
 export class LineError extends Error {}
 

@@ -29,15 +29,6 @@ function sized(bytes: Buffer, size: number): Buffer {
   return bytes;
 }
 
-/** The properties that {@link messageFormatter} reads. */
-export const FORMATTER_PROPERTIES: readonly string[] = [
-  ...['timestamp', 'partition', 'offset', 'delivery', 'epoch', 'headers', 'key', 'value'].map(
-    name => `print.${name}`,
-  ),
-  ...['key.separator', 'line.separator', 'headers.separator', 'null.literal'],
-  ...['key.deserializer', 'value.deserializer', 'headers.deserializer'],
-];
-
 /** Kafka's default formatter. Throws {@link UsageError}. */
 export function messageFormatter(properties: ReadonlyMap<string, string>): MessageFormatter {
   const has = (name: string, otherwise = false): boolean => {

@@ -1,4 +1,5 @@
 import { sub64 } from '../../../../common/base/int64.ts';
+import { sentenceOf } from '../../../../common/protocol/error-sentences.ts';
 import { errorName, Errors, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { deleteTopics } from '../../../../common/client/admin/topics.ts';
@@ -338,12 +339,14 @@ const RUN: Readonly<Record<(typeof ACTIONS)[number], Run>> = {
   },
 };
 
-const DELETE_ERRORS: ReadonlyMap<number, string> = new Map([
-  [Errors.INVALID_GROUP_ID, 'The group id is invalid.'],
-  [Errors.GROUP_ID_NOT_FOUND, 'The group id does not exist.'],
-  [Errors.GROUP_AUTHORIZATION_FAILED, 'Group authorization failed.'],
-  [Errors.NON_EMPTY_GROUP, 'The group is not empty.'],
-]);
+const DELETE_ERRORS: ReadonlyMap<number, string | undefined> = new Map(
+  [
+    Errors.INVALID_GROUP_ID,
+    Errors.GROUP_ID_NOT_FOUND,
+    Errors.GROUP_AUTHORIZATION_FAILED,
+    Errors.NON_EMPTY_GROUP,
+  ].map(code => [code, sentenceOf(code)]),
+);
 
 /** Prints a note if the group has no members. Returns whether it has members. */
 function hasMembers(context: ToolContext, { id, state, members }: StreamsGroup): boolean {

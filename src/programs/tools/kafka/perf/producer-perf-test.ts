@@ -108,13 +108,6 @@ export const producerPerfTestTool: PlainTool = {
         bootstrapServer: options.value('bootstrap-server') ?? properties.get('bootstrap.servers') ?? '',
         commandConfig: undefined,
         properties,
-        usedProperties: [
-          'acks',
-          'batch.size',
-          'compression.type',
-          'transactional.id',
-          'transaction.timeout.ms',
-        ],
       };
       await withClient(context, connection, client =>
         produceLoad(client, {

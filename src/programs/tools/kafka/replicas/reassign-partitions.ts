@@ -170,7 +170,8 @@ async function generate(context: ToolContext, client: ClusterClient, options: Op
     cluster.brokers.filter(({ id }) => ids.includes(id)),
   );
   const caveat = unknownMachinesNote(chosen);
-  if (caveat !== undefined) context.complain(caveat);
+  // A script that joins both outputs must get only the plan.
+  if (caveat !== undefined && context.terminal) context.complain(caveat);
   const brokers = chosen.map(broker => ({
     id: broker.id,
     rack: usesRacks ? broker.rack : null,

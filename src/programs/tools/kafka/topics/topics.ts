@@ -39,7 +39,7 @@ const OPTIONS = {
   },
   'topic-id': { argument: 'id', describe: 'The id of the topic to describe.' },
   config: { argument: 'name=value', describe: 'With --create: a key of its configuration. May be repeated.' },
-  'delete-config': { argument: 'name', describe: 'Has no effect: use kafka-configs.sh.', hasNoEffect: true },
+  'delete-config': { argument: 'name', describe: 'Has no effect: use kafka-configs.sh.' },
   partitions: { argument: 'number', describe: 'How many partitions the topic gets, or has after --alter.' },
   'replication-factor': {
     argument: 'number',
@@ -85,6 +85,8 @@ export const topicsTool = kafkaTool({
   options: OPTIONS,
   async run(context, options) {
     checkOptions(context, options);
+    if (options.has('delete-config'))
+      context.complain('Warning: --delete-config has no effect. Use kafka-configs.sh.');
     try {
       const action = ACTIONS.find(name => options.has(name))!;
       await withClient(context, connectionOf(options), client => RUN[action](context, client, options));

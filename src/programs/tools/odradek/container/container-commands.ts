@@ -17,6 +17,7 @@ import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from '../server/log-options.ts';
 import {
   createLogging,
   endOnSignals,
+  logReady,
   type StartOptions,
   startFailure,
   startServer,
@@ -29,15 +30,6 @@ const OVERRIDE = {
 
 /** How long the line `ready` waits for the topics of `KAFKA_CREATE_TOPICS`. */
 const TOPICS_WAIT_MS = 5_000;
-
-/** The lines of Apache Kafka's log that Testcontainers and start scripts wait for. */
-function readyLines(nodeId: number): string[] {
-  return [
-    `[BrokerLifecycleManager id=${nodeId}] Transitioning from RECOVERY to RUNNING`,
-    `[KafkaRaftServer nodeId=${nodeId}] Kafka Server started`,
-    `[KafkaServer id=${nodeId}] started`,
-  ];
-}
 
 /** Adds advice to the error of a volume that another user has written. */
 function explained(error: unknown): unknown {
@@ -95,7 +87,7 @@ function startCommand(terminal: boolean): Command {
             ),
         };
         if (await startServer(context, { config, warnings: [] }, options, exit))
-          logger.info('ready', { asApacheKafka: readyLines(config.nodeId) });
+          logReady(logger, config.nodeId);
         return 'running';
       } catch (error) {
         throw explained(error);

@@ -55,6 +55,11 @@ const stop = command({
     'process-role': { ...VALUE, describe: 'Stop only the nodes that have these process.roles' },
     signal: { ...VALUE, default: 'TERM', describe: 'The signal to send' },
     timeout: { ...VALUE, default: '60', describe: 'Seconds to wait for the process to exit' },
+    'like-kafka': {
+      type: 'boolean',
+      default: false,
+      describe: 'Print nothing on success, and do not fail at the timeout',
+    },
   },
   // Only yargs reports the words after `--`, and an option that is given twice.
   parser: {},

@@ -2,7 +2,7 @@ import { constants } from 'node:os';
 import { isAbsolute, join, resolve, sep } from 'node:path';
 import yargs from 'yargs';
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
-import { loadConfig } from '../../../nodes/configuration-files.ts';
+import { IDENTITY_KEYS, loadKeys, STORAGE_KEYS } from '../../../nodes/configuration-files.ts';
 import { sleep } from '../../../../common/runtime/waits.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
@@ -25,6 +25,8 @@ export interface StopOptions {
   readonly signal: string;
   /** In seconds. */
   readonly timeout: string;
+  /** Gives the output and the exit code of Apache Kafka's script, which only sends the signal. */
+  readonly likeKafka: boolean;
 }
 
 const POLL_MS = 50;
@@ -37,9 +39,11 @@ export async function stopServers(context: ToolContext, options: StopOptions): P
   if (!/^\d+(\.\d+)?$/.test(options.timeout))
     throw new ToolError('--timeout: it must be a number of seconds');
   if (!/^\d+$/.test(options.nodeId ?? '0')) throw new ToolError('--node-id: it must be a number');
-  if ((await stopProcesses(context, chosenProcesses(context, options), name, Number(options.timeout))) > 0)
-    return 0;
-  context.complain('No odradek server to stop');
+  const pids = chosenProcesses(context, options);
+  const seconds = Number(options.timeout);
+  if ((await stopProcesses(context, pids, name, seconds, options.likeKafka)) > 0) return 0;
+  if (options.likeKafka) context.print('No kafka server to stop');
+  else context.complain('No odradek server to stop');
   return 1;
 }
 
@@ -49,6 +53,7 @@ export async function stopProcesses(
   pids: readonly number[],
   name: NodeJS.Signals,
   seconds: number,
+  likeKafka = false,
 ): Promise<number> {
   const running: number[] = [];
   for (const pid of pids) {
@@ -62,11 +67,14 @@ export async function stopProcesses(
   for (const pid of running) {
     while (processExists(pid)) {
       if (context.runtime.clock.monotonicMs() >= deadline) {
-        throw new ToolError(`process ${pid} has not ended within ${seconds} s`);
+        const message = `process ${pid} has not ended within ${seconds} s`;
+        if (!likeKafka) throw new ToolError(message);
+        context.complain(message);
+        break;
       }
       await sleep(context.runtime.timers, POLL_MS);
     }
-    context.print(`Stopped process ${pid}`);
+    if (!likeKafka) context.print(`Stopped process ${pid}`);
   }
   return running.length;
 }
@@ -102,7 +110,7 @@ function chosenProcesses(context: ToolContext, { node, all, nodeId, processRole 
 /** Relative directories mean those of the node's own working directory. Here they may be another node's. */
 function processesOfFile(context: ToolContext, path: string): number[] {
   const { workingDirectory } = context;
-  const { config } = loadConfig(context, path);
+  const config = loadKeys(context, STORAGE_KEYS, path);
   const pids = holders(context, [config.metadataLogDir, ...config.logDirs]);
   const given = ['metadata.log.dir', config.optionalList('log.dirs').length > 0 ? 'log.dirs' : 'log.dir'];
   if (
@@ -165,11 +173,11 @@ function pathOf(server: RunningServer): string {
   return isAbsolute(path) ? path : `${workingDirectory}/${path}`;
 }
 
-/** The configuration that a running server was started with; `undefined` if it cannot be read any more. */
+/** The id and the roles that a running server was started with; `undefined` if its file cannot be read any more. */
 function configOf(context: ToolContext, server: RunningServer): KafkaConfig | undefined {
   const { workingDirectory, path, override } = argumentsOf(server);
   try {
-    return loadConfig({ ...context, workingDirectory }, path, override).config;
+    return loadKeys({ ...context, workingDirectory }, IDENTITY_KEYS, path, override);
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
     context.complain(

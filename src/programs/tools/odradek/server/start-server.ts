@@ -48,7 +48,7 @@ export interface StartOptions {
   readonly isInImage?: boolean;
   /** Replaces the checks and the formatting of empty storage. */
   readonly prepareStorage?: () => Promise<void>;
-  /** The last step of the start, while the node already serves. */
+  /** The last step of the start, while the node already serves. With it, the caller calls {@link logReady}. */
   readonly afterStart?: (server: KafkaRaftServer) => Promise<void>;
 }
 
@@ -64,6 +64,16 @@ export function createLogging(
     }),
     LOG_LEVELS.get(logLevel)!,
   );
+}
+
+/** Logs the lines of Apache Kafka's log that Testcontainers and start scripts wait for. */
+export function logReady(logger: Logger, nodeId: number): void {
+  const asApacheKafka = [
+    `[BrokerLifecycleManager id=${nodeId}] Transitioning from RECOVERY to RUNNING`,
+    `[KafkaRaftServer nodeId=${nodeId}] Kafka Server started`,
+    `[KafkaServer id=${nodeId}] started`,
+  ];
+  logger.info('ready', { asApacheKafka });
 }
 
 /**
@@ -123,7 +133,8 @@ export async function startServer(
     });
     await server.start();
     server.failed.then(error => server.stop().then(() => done(1, error.message)));
-    await options.afterStart?.(server);
+    if (options.afterStart !== undefined) await options.afterStart(server);
+    else if (!isSupervised) logReady(logger, config.nodeId);
     return true;
   } catch (error) {
     // A stop aborts a start in progress, and reports its own result.

@@ -3,17 +3,19 @@ import {
   MetaPropertiesError,
   readMetaProperties,
 } from '../../../../broker/log/directories/meta-properties.ts';
+import { isDiskError } from '../../../../broker/log/disk/log-directory-state.ts';
 import { parseClusterId, parseListedVoters } from '../../../nodes/format/format-arguments.ts';
 import { parseScramArgument } from '../../../nodes/format/scram-argument.ts';
 import {
   directoriesOf,
+  FORMAT_KEYS,
   FormatError,
   formatStorage,
   type InitialVoters,
 } from '../../../nodes/format/storage-formatter.ts';
 import { inUseError } from '../../../nodes/format/storage-errors.ts';
 import { LockedError } from '../../../../common/runtime/runtime.ts';
-import { loadConfig } from '../../../nodes/configuration-files.ts';
+import { loadKeys, STORAGE_KEYS } from '../../../nodes/configuration-files.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type Command, command } from '../../frame/command.ts';
@@ -85,8 +87,8 @@ const format = command({
   // yargs would read --no-initial-controllers as the absence of --initial-controllers.
   parser: { 'boolean-negation': false },
   async run(context, args) {
-    const { config } = loadConfig(context, args.config, args.override);
-    const { formatted, metadataVersion } = attempt(() =>
+    const config = loadKeys(context, FORMAT_KEYS, args.config, args.override);
+    const { formatted, unreadable, metadataVersion } = attempt(() =>
       formatStorage(context.runtime, config, {
         clusterId: parseClusterId(args.clusterId, '--cluster-id'),
         releaseVersion: args.releaseVersion,
@@ -98,6 +100,8 @@ const format = command({
         ignoreFormatted: args.ignoreFormatted,
       }),
     );
+    for (const directory of unreadable)
+      context.print(`I/O error trying to read log directory ${directory}. Ignoring...`);
     if (formatted.length === 0) context.print('All of the log directories are already formatted.');
     const isVoter = args.standalone || args.initialControllers !== undefined;
     const metadataKind = isVoter ? 'dynamic metadata voter directory' : 'metadata directory';
@@ -191,19 +195,19 @@ function initialVoters(args: {
 }
 
 function printInfo(context: ToolContext, path: string): number {
-  const { config } = loadConfig(context, path);
+  const config = loadKeys(context, STORAGE_KEYS, path);
   const directories = directoriesOf(config).sort();
   const found: string[] = [];
   const problems: string[] = [];
   let first: { text: string; clusterId: string } | undefined;
   for (const directory of directories) {
-    const stat = context.runtime.disk.statSync(directory);
-    if (stat?.isDirectory !== true) {
-      problems.push(stat === undefined ? `${directory} does not exist` : `${directory} is not a directory`);
-      continue;
-    }
-    found.push(directory);
     try {
+      const stat = context.runtime.disk.statSync(directory);
+      if (stat?.isDirectory !== true) {
+        problems.push(stat === undefined ? `${directory} does not exist` : `${directory} is not a directory`);
+        continue;
+      }
+      found.push(directory);
       const properties = readMetaProperties(context.runtime.disk, directory);
       if (properties === undefined) {
         problems.push(`${directory} is not formatted.`);
@@ -217,7 +221,7 @@ function printInfo(context: ToolContext, path: string): number {
       if (nodeId !== config.nodeId)
         problems.push(`${directory} is of node ${nodeId}, not of ${config.nodeId}`);
     } catch (error) {
-      if (!(error instanceof MetaPropertiesError)) throw error;
+      if (!(error instanceof MetaPropertiesError) && !isDiskError(error)) throw error;
       problems.push(error.message);
     }
   }

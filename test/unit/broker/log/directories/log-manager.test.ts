@@ -12,6 +12,21 @@ const ID = '4sYNNVlkRVWWN2t2xZ0lpg';
 const OTHER_ID = '5sYNNVlkRVWWN2t2xZ0lpg';
 
 describe('LogManager', () => {
+  it('finishes its stop in the other directories if the lock of one cannot be removed', async () => {
+    const runtime = new ManualRuntime();
+    const { disk } = runtime;
+    const lockSync = disk.lockSync.bind(disk);
+    const release = (): never => {
+      throw Object.assign(new Error('read-only file system'), { code: 'EROFS' });
+    };
+    disk.lockSync = path => (path === '/a/.lock' ? { release } : lockSync(path));
+    const manager = await openManager(runtime, LOG_CONFIG, { logDirs: ['/a', '/b'] });
+    disk.fault = (_, path) => (path.startsWith('/a') ? { code: 'EROFS' } : undefined);
+    await closeManager({ runtime, manager });
+    expect(disk.statSync('/b/.kafka_cleanshutdown')).toBeDefined();
+    expect(() => lockSync('/b/.lock')).not.toThrow();
+  });
+
   it('tells how far the recovery of its logs has come', async () => {
     const runtime = new ManualRuntime();
     const manager = await openManager(runtime);

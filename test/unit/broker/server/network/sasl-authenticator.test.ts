@@ -382,7 +382,7 @@ describe('the answer to a failed login', () => {
   });
 });
 
-test('failed logins are counted, and one of an address is logged in a while, without what was sent', () => {
+test('failed logins are counted, and one of an address is logged in a while, without the password', () => {
   for (let i = 0; i < 3; i++) {
     connect();
     shakeHands();
@@ -392,7 +392,28 @@ test('failed logins are counted, and one of an address is logged in a while, wit
   const lines = logger.entries.filter(({ message }) => message === 'an authentication has failed');
   expect(lines).toHaveLength(1);
   expect(lines[0]!.fields).toMatchObject({ address: '10.0.0.1', mechanism: 'PLAIN', failuresOfListener: 1 });
-  expect(JSON.stringify(logger.entries)).not.toMatch(/hunter2|alice/);
+  expect(JSON.stringify(logger.entries)).not.toContain('hunter2');
+});
+
+test.each([
+  ['PLAIN', 'alice', true],
+  ['PLAIN', 'hunter2', false],
+  ['SCRAM-SHA-256', 'alice', true],
+  ['SCRAM-SHA-256', 'hunter2', false],
+])('a refused login by %s names %s in the log only if that user exists', (mechanism, name, exists) => {
+  const keys = { salt: Buffer.alloc(16), storedKey: Buffer.alloc(32), serverKey: Buffer.alloc(32) };
+  const alice = { name: 'alice', mechanism: 1, iterations: 4096, ...keys };
+  open('', 1, imageOf(metadataRecord('UserScramCredentialRecord', alice)));
+  shakeHands(mechanism);
+  if (mechanism === 'PLAIN') authenticate(`\0${name}\0wrong`);
+  else {
+    authenticate(`n,,n=${name},r=x`);
+    const [nonce] = authenticated().authBytes.toString().split(',');
+    authenticate(`c=biws,${nonce},p=${Buffer.alloc(32).toString('base64')}`);
+  }
+  const lines = logger.entries.filter(({ message }) => message === 'an authentication has failed');
+  expect(lines.map(({ fields }) => fields?.['user'])).toEqual([exists ? name : undefined]);
+  expect(JSON.stringify(logger.entries)).not.toContain('hunter2');
 });
 
 describe('a session with an end', () => {

@@ -109,6 +109,8 @@ describe('quotas on a broker', () => {
 
   it('keep records back from a consumer with an empty answer, at every version', async () => {
     await limit('c', 'consumer_byte_rate', 100);
+    const { traffic } = broker.services.replicaManager;
+    const bytesBefore = traffic.bytesOut;
     for (let version = 1; version <= 12; version++) {
       const client = await WireClient.open(broker.port);
       const answer = await fetch(client, 'c', version, NEW_SESSION);
@@ -123,6 +125,7 @@ describe('quotas on a broker', () => {
     const answer = await fetch(client, 'c', 12, NEW_SESSION);
     expect(answer!.throttleTimeMs).toBe(0);
     expect(answer!.responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(VALUE_BYTES);
+    expect(traffic.bytesOut - bytesBefore).toBe(answer!.responses[0]!.partitions[0]!.records!.length);
     client.close();
   });
 

@@ -164,6 +164,7 @@ describe('formatting', () => {
     const result = format({}, { 'metadata.log.dir': 'm' });
     expect(result).toEqual({
       formatted: ['m', 'd1', 'd2'].map(name => join(root, name)),
+      unreadable: [],
       metadataVersion: '4.4-IV2',
     });
     const found = ['m', 'd1', 'd2'].map(name => readMetaProperties(runtime.disk, join(root, name))!);
@@ -241,6 +242,25 @@ describe('formatting', () => {
     expect(() => format({ ignoreFormatted: true, clusterId: 'AAAAAAAAAAAAAAAAAAAABA' })).toThrow(
       'is of the cluster',
     );
+  });
+
+  test('formats a new directory beside those of a running node', () => {
+    format({}, { 'log.dirs': 'd1' });
+    const lock = runtime.disk.lockSync(join(root, 'd1/.lock'));
+    expect(format({ ignoreFormatted: true }).formatted).toEqual([join(root, 'd2')]);
+    lock.release();
+  });
+
+  test('skips a directory that cannot be read, but only beside one that is formatted', () => {
+    // Reading this meta.properties fails with EISDIR.
+    runtime.disk.makeDirectorySync(join(root, 'd2/meta.properties'));
+    expect(() => format({ ignoreFormatted: true })).toThrow('EISDIR');
+    expect(existsSync(join(root, 'd1/meta.properties'))).toBe(false);
+    format({}, { 'log.dirs': 'd1' });
+    expect(format({ ignoreFormatted: true }, { 'log.dirs': 'd1,d2,d3' })).toMatchObject({
+      formatted: [join(root, 'd3')],
+      unreadable: [join(root, 'd2')],
+    });
   });
 
   test('keeps out of a directory that a process holds', () => {

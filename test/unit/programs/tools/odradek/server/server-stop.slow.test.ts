@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
+  appendFileSync,
   copyFileSync,
   existsSync,
   mkdirSync,
@@ -23,6 +24,12 @@ import { builtUrl } from '../../../../../support/built-program.ts';
  * Other nodes may run on the machine of this test. The command runs in this process, on a disk whose /proc lists only
  * the processes that the test has started, so that it can stop no others.
  */
+
+/** Settings that only the service's environment completes. */
+const SECRETS = `listeners=SASL_PLAINTEXT://:9092
+config.providers=file
+config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider
+ssl.key.password=\${file:/missing:password}`;
 
 let root: string;
 let servers: ChildProcess[];
@@ -162,6 +169,25 @@ describe.runIf(existsSync('/proc/self/cmdline'))('odradek server stop', () => {
     expect(await exited).toEqual([null, 'SIGTERM']);
   });
 
+  test('needs neither the secrets of a node nor all of its disks', async () => {
+    const exited = once(await holdData('.'), 'exit');
+    // Checking this lock fails with EISDIR.
+    mkdirSync(join(root, 'failed/.lock'), { recursive: true });
+    appendFileSync(join(root, 'node.properties'), `\nlog.dirs=failed,data\n${SECRETS}`);
+    expect((await stop('node.properties')).result).toBe(0);
+    expect(await exited).toEqual([null, 'SIGTERM']);
+    await pretend('b.properties', 2, 'broker');
+    appendFileSync(join(root, 'b.properties'), `\n${SECRETS}`);
+    expect(await stop('--node-id=2')).toEqual({ result: 0, ended: [1, 2] });
+  });
+
+  test('with --like-kafka does not fail if the node outlasts the wait', async () => {
+    await pretend('a.properties', 1, 'broker');
+    const words = ['--all', '--signal', 'CONT', '--timeout', '0'];
+    expect((await stop(...words)).result).toContain('has not ended');
+    expect(await stop('--like-kafka', ...words)).toEqual({ result: 0, ended: [] });
+  });
+
   test('stops no other node whose relative directory is that of the file', async () => {
     const refused = { result: expect.stringContaining('has relative directories'), ended: [] };
     await holdData('test');
@@ -191,8 +217,8 @@ test('kafka-server-stop.sh stops all nodes without an argument, as that of Apach
   writeFileSync(join(root, 'odradek.mjs'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
   const stopScript = async (args: string[], env = {}): Promise<string> =>
     (await runCommand('sh', [join(root, 'stop.sh'), ...args], { env: { ...process.env, ...env } })).stdout;
-  expect(await stopScript([])).toBe('server stop --signal TERM --all\n');
-  expect(await stopScript([], { SIGNAL: 'KILL' })).toBe('server stop --signal KILL --all\n');
-  expect(await stopScript(['--node-id=3'])).toBe('server stop --signal TERM --node-id=3\n');
-  expect(await stopScript(['a.properties'])).toBe('server stop --signal TERM a.properties\n');
+  expect(await stopScript([])).toBe('server stop --like-kafka --signal TERM --all\n');
+  expect(await stopScript([], { SIGNAL: 'KILL' })).toBe('server stop --like-kafka --signal KILL --all\n');
+  expect(await stopScript(['--node-id=3'])).toBe('server stop --like-kafka --signal TERM --node-id=3\n');
+  expect(await stopScript(['a.properties'])).toBe('server stop --like-kafka --signal TERM a.properties\n');
 });
