@@ -71,8 +71,9 @@ export function loadKeys(
   onlyKeys: readonly BrokerKeyName[],
   path: string,
   overrides: readonly string[] = [],
+  { checksAllValues = false } = {},
 ): KafkaConfig {
-  return loaded({ ...configInput(context, path, overrides), onlyKeys }).config;
+  return loaded({ ...configInput(context, path, overrides), onlyKeys, checksAllValues }).config;
 }
 
 function loaded(input: ConfigInput): ReturnType<typeof loadKafkaConfig> {

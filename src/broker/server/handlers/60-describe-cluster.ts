@@ -46,7 +46,7 @@ export const describeCluster = defineNodeHandler({
       return {
         errorCode: Errors.UNSUPPORTED_VERSION,
         errorMessage:
-          'Direct-to-controller communication needs metadata.version 3.7-IV0 or later: connect to a broker (bootstrap.servers), or upgrade metadata.version',
+          'Direct-to-controller communication needs metadata.version 3.7-IV0 or later: connect to a broker (bootstrap.servers), or upgrade metadata.version.',
         // A starting node asks controllers for their cluster id.
         clusterId: node.clusterId,
       };

@@ -48,6 +48,8 @@ export interface ConfigInput extends ConfigSurroundings {
   readonly machine?: ConfigMachine;
   /** If given, only these keys are read and judged. All others have their defaults, so no node may start with it. */
   readonly onlyKeys?: readonly BrokerKeyName[];
+  /** With {@link onlyKeys}: a malformed value of any other key is a problem too, unless it has a reference. */
+  readonly checksAllValues?: boolean;
 }
 
 export interface ConfigReport {
@@ -92,7 +94,7 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
   if (missingLines !== undefined) {
     problems.push({ key: '', source: { kind: 'default' }, message: missingLines });
   }
-  for (const name of given.keys()) if (!isRead(input, name)) given.delete(name);
+  dropUnread(input, given, problems);
   const entries = new Map<string, ConfigEntry>();
 
   for (const key of BROKER_KEYS.values()) {
@@ -150,6 +152,15 @@ function isRead({ onlyKeys }: ConfigInput, name: string): boolean {
   if (onlyKeys === undefined) return true;
   const meant = recognizeBrokerKey(name).kind === 'unknown' ? misspeltKeyOf(name) : name;
   return onlyKeys.some(key => key === meant);
+}
+
+function dropUnread(input: ConfigInput, given: Map<string, Given>, problems: ConfigMessage[]): void {
+  for (const [name, raw] of given) {
+    if (isRead(input, name)) continue;
+    given.delete(name);
+    const key = input.checksAllValues && !raw.text.includes('${') ? BROKER_KEYS.get(name) : undefined;
+    if (key !== undefined && !parseConfigValue(key, raw.text).ok) givenEntry(key, raw, problems, []);
+  }
 }
 
 function forDisplay(messages: readonly ConfigMessage[]): ConfigMessage[] {

@@ -28,7 +28,7 @@ import {
 import { encodeMetadataRecord } from '../../../broker/metadata/records/metadata-record-serde.ts';
 import { encodeSnapshot } from '../../../broker/raft/storage/snapshot-file.ts';
 import { type VoterNode, VoterSet } from '../../../broker/raft/voter-set.ts';
-import type { DiskLock, Runtime } from '../../../common/runtime/runtime.ts';
+import { type DiskLock, LockedError, type Runtime } from '../../../common/runtime/runtime.ts';
 import { METADATA_DIRECTORY } from '../../../broker/quorum/metadata-log-names.ts';
 import { FIRST_SNAPSHOT_FILE } from '../../../broker/quorum/snapshot-files.ts';
 import { describeUnownedData, findUnownedData } from '../../../broker/membership/unowned-data.ts';
@@ -73,6 +73,8 @@ export interface FormatOptions {
   readonly initialVoters: InitialVoters;
   /** Leaves formatted directories alone; otherwise they are an error. */
   readonly ignoreFormatted: boolean;
+  /** Lets the node run on its formatted directories meanwhile. Otherwise that is a `LockedError`. */
+  readonly mayBeRunning?: boolean;
 }
 
 /** The storage cannot be formatted with the given options. */
@@ -96,7 +98,7 @@ export interface FormatResult {
  * Makes the directories of a node ready for its first start, with the files that Kafka's tool writes. A controller gets
  * the first snapshot of the metadata log, which holds the voters, unless they are fixed by configuration, and the first
  * metadata records: feature levels and credentials. Last comes `meta.properties`, which marks the directory as formatted.
- * Formatted directories are only read, so they may be read-only or in use by the node.
+ * Formatted directories may be read-only.
  * Throws {@link FormatError}, and {@link MetaPropertiesError} for directories that are another's or hold data.
  */
 export function formatStorage(runtime: Runtime, config: KafkaConfig, options: FormatOptions): FormatResult {
@@ -106,6 +108,7 @@ export function formatStorage(runtime: Runtime, config: KafkaConfig, options: Fo
     throw new FormatError('--add-scram needs metadata.version 3.5-IV2 or later');
   }
   checkVoters(config, options.initialVoters);
+  if (options.mayBeRunning !== true) refuseRunningNode(runtime, config);
   const { empty, unreadable, hasFormatted } = surveyDirectories(runtime, config, options);
   const locks: DiskLock[] = [];
   try {
@@ -120,6 +123,17 @@ export function formatStorage(runtime: Runtime, config: KafkaConfig, options: Fo
     return { formatted: fresh, unreadable, metadataVersion: metadataVersionOf(levels.metadataVersion)!.name };
   } finally {
     for (const lock of locks) lock.release();
+  }
+}
+
+/** Throws `LockedError` if a process holds one of the directories. Missing and failed directories are skipped. */
+function refuseRunningNode({ disk }: Runtime, config: KafkaConfig): void {
+  for (const directory of directoriesOf(config)) {
+    try {
+      disk.lockSync(join(directory, LOCK_FILE)).release();
+    } catch (error) {
+      if (error instanceof LockedError || !isDiskError(error)) throw error;
+    }
   }
 }
 

@@ -169,9 +169,10 @@ describe('a setting without effect', () => {
 
   test('is named by odradek', async () => {
     const content = 'bootstrap.servers=a:1\nssl.truststore.location=x';
-    expect(await run('topic list --command-config file', content)).toMatchObject(
+    expect(await run('topic list --command-config file', content)).toMatchObject({
       exitCode: 0,
-      stderr: 'Warning: ssl.truststore.location has no effect in this tool.\n',);
+      stderr: 'Warning: ssl.truststore.location has no effect in this tool.\n',
+    });
   });
 });
 
@@ -182,7 +183,9 @@ describe("Kafka's scripts", () => {
     const warnings: string[] = [];
     const words = ['kafka-topics', '--list', '--bootstrap-server', cluster.bootstrapServers];
     const listing = runTool(words, { complain: line => warnings.push(line) });
-    await untilPasses(() => expect(warnings).toEqual([expect.stringMatching(/^WARN .*Trying again for 60 s/)]));
+    await untilPasses(() =>
+      expect(warnings).toEqual([expect.stringMatching(/^WARN .*Trying again for 60 s/)]),
+    );
     await node.start();
     expect(await listing).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('vv\n') });
   });
@@ -198,7 +201,9 @@ describe("Kafka's scripts", () => {
     const own = await run('topic delete none');
     const exists = await run('kafka-topics --create --topic vv');
     expect(exists.stdout).toContain("Topic 'vv' already exists.");
-    expect(script.stderr).toContain("This server does not host this topic-partition. there is no topic 'none'");
+    expect(script.stderr).toContain(
+      "This server does not host this topic-partition. there is no topic 'none'",
+    );
     expect(own.stderr).toContain("UNKNOWN_TOPIC_OR_PARTITION: there is no topic 'none'");
   });
 });

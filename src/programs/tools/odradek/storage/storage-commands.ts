@@ -87,7 +87,7 @@ const format = command({
   // yargs would read --no-initial-controllers as the absence of --initial-controllers.
   parser: { 'boolean-negation': false },
   async run(context, args) {
-    const config = loadKeys(context, FORMAT_KEYS, args.config, args.override);
+    const config = loadKeys(context, FORMAT_KEYS, args.config, args.override, { checksAllValues: true });
     const { formatted, unreadable, metadataVersion } = attempt(() =>
       formatStorage(context.runtime, config, {
         clusterId: parseClusterId(args.clusterId, '--cluster-id'),
@@ -98,6 +98,7 @@ const format = command({
         ),
         initialVoters: initialVoters(args),
         ignoreFormatted: args.ignoreFormatted,
+        mayBeRunning: args.ignoreFormatted,
       }),
     );
     for (const directory of unreadable)

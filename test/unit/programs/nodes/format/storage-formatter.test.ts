@@ -247,7 +247,8 @@ describe('formatting', () => {
   test('formats a new directory beside those of a running node', () => {
     format({}, { 'log.dirs': 'd1' });
     const lock = runtime.disk.lockSync(join(root, 'd1/.lock'));
-    expect(format({ ignoreFormatted: true }).formatted).toEqual([join(root, 'd2')]);
+    expect(() => format({ ignoreFormatted: true })).toThrow(LockedError);
+    expect(format({ ignoreFormatted: true, mayBeRunning: true }).formatted).toEqual([join(root, 'd2')]);
     lock.release();
   });
 

@@ -43,6 +43,7 @@ test('format and info need no JAAS file and no secrets', async () => {
 });
 
 test.each([
+  ['log.segment.bytes=1g', 'must be a whole number'],
   ['metadata.log.dirr=meta', 'is not a known key'],
   [`log.dirs=\${env:DATA}`, 'log.dirs'],
   ['controller.quorum.voters=1@localhost:9093', 'which is no controller'],
