@@ -186,7 +186,7 @@ describe("Kafka's scripts", () => {
     await untilPasses(() =>
       expect(warnings).toEqual([expect.stringMatching(/^WARN .*Trying again for 60 s/)]),
     );
-    await node.start();
+    await node.restart();
     expect(await listing).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('vv\n') });
   });
 
