@@ -8,7 +8,7 @@ import {
   readListenerTls,
   TlsProblem,
 } from '../../../common/security/tls/listener-tls.ts';
-import { tlsInputOf, tlsListenersOf } from '../../../common/security/tls/node-listeners.ts';
+import { firstTlsInputOf, tlsListenersOf } from '../../../common/security/tls/node-listeners.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -35,7 +35,7 @@ export async function checkTls(
   const unchecked: string[] = [];
   const stores = new Map<string, ListenerTls>();
   for (const name of listenerNames) {
-    const input = tlsInputOf(config, name, clock.wallMs());
+    const input = firstTlsInputOf(config, name, clock.wallMs());
     let isUnreadable = false;
     const readFile = (path: string): Buffer => {
       try {
@@ -74,6 +74,8 @@ function expiryWarnings(
   isForQuorum: boolean,
 ): string[] {
   const { certificate, expiredTrust, settings } = tls;
+  if (certificate?.invalidity !== undefined)
+    return [`${owner} starts, but its clients refuse ${certificate.origin}: ${certificate.invalidity}`];
   const warnings = (certificate?.chain ?? [])
     .filter(({ expiresMs }) => expiresMs - nowMs <= EXPIRY_NOTICE_MS)
     .map(({ subject, expiresMs }) => {

@@ -1,7 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { checkTls } from '../../../../../src/programs/nodes/check/check-tls.ts';
 import { company, externalAt, INIT, machine, workstation } from '../install/workstation.ts';
 
 test("a company's key, certificate and authority survive each kind of renewal, and are named", async () => {
@@ -59,4 +60,22 @@ test('an authority that has expired is replaced together with its certificates',
   expect(new X509Certificate(machine(here, 'kafka-1').files.get('node-100.pem')!).issuer).toContain(
     'Kafka authority',
   );
+});
+
+test('an expired certificate that only clients see is a warning of the renewal, and of the check of its node', async () => {
+  const here = workstation();
+  await here.odradek('cluster init kafka-1');
+  here.write('secure/company.pem', company('Old', 1e12).keyStore('one.example'));
+  here.set(
+    [100],
+    ...externalAt('one.example'),
+    'listener.name.external.ssl.keystore.location=secure/company.pem',
+  );
+  const old = here.read('secure/node-100.pem');
+  const warning = /the listener EXTERNAL starts, but its clients refuse .*company.pem.*has expired/;
+  expect(await here.odradek('security renew')).toMatch(warning);
+  const { files, config } = machine(here, 'kafka-1');
+  expect(files.get('node-100.pem')).not.toBe(old);
+  const check = await checkTls(here.context.runtime, config, path => Buffer.from(files.get(basename(path))!));
+  expect([check.problems, check.warnings]).toEqual([[], [expect.stringMatching(warning)]]);
 });

@@ -107,7 +107,9 @@ test('the repetition of an interrupted change of the authority makes the bundles
   const before = here.read('secure/kafka-1.bundle');
   const [, advice] = (await here.odradek('security renew --new-authority')).split('Next:');
   here.write('secure/kafka-1.bundle', before);
-  await expect(here.odradek('security renew --new-authority')).rejects.toThrow(advice);
+  const repeated = here.odradek('security renew --new-authority');
+  await expect(repeated).rejects.toThrow(advice);
+  await expect(repeated).rejects.toThrow("The bundles were made again, with today's files of the folder.");
   expect(machine(here, 'kafka-1').files.get('authority.pem')).toBe(here.read('secure/authority.pem'));
 });
 
