@@ -1,6 +1,6 @@
 import { randomUuid, type Uuid } from '../../src/common/base/uuid.ts';
 import type { HostAndPort } from '../../src/common/config/listeners.ts';
-import { hasRunAt } from '../../src/broker/membership/incarnation-id.ts';
+import { hasRunAt } from '../../src/broker/metadata/incarnation-id.ts';
 import type { MetadataImage } from '../../src/broker/metadata/image/metadata-image.ts';
 import type { Runtime } from '../../src/common/runtime/runtime.ts';
 import { SimDisk } from './sim-disk.ts';

@@ -12,7 +12,7 @@ import type { Disk, Runtime } from '../../common/runtime/runtime.ts';
 import { shellWord } from '../../common/runtime/shell-word.ts';
 import { isDiskError } from '../log/disk/log-directory-state.ts';
 import { METADATA_DIRECTORY } from '../quorum/metadata-log-names.ts';
-import { incarnationIdAt } from './incarnation-id.ts';
+import { incarnationIdAt } from '../metadata/incarnation-id.ts';
 import { describeUnownedData, findUnownedData, registeredNodes } from './unowned-data.ts';
 
 /** The file beside the metadata log that lists the other log directories that the node has used, one path per line. */

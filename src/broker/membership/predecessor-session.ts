@@ -6,7 +6,7 @@ import type { BrokerRegistrationRequest } from '../../common/protocol/messages/6
 import { BROKER_HEARTBEAT } from '../../common/protocol/messages/63-broker-heartbeat.ts';
 import { UNREGISTER_BROKER } from '../../common/protocol/messages/64-unregister-broker.ts';
 import type { BrokerToControllerChannel } from '../channels/controller/broker-to-controller-channel.ts';
-import { hasRunAt } from './incarnation-id.ts';
+import { hasRunAt } from '../metadata/incarnation-id.ts';
 
 /**
  * Ends the session of this broker's previous process. Without this, a broker that restarts at once is refused

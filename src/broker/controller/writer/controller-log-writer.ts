@@ -7,6 +7,7 @@ import type { MetadataRecord, MetadataRecordOf } from '../../metadata/records/me
 import { encodeMetadataRecord } from '../../metadata/records/metadata-record-serde.ts';
 import { checkRecordLevel } from '../../metadata/records/record-levels.ts';
 import { LeaderRecoveryState } from '../../metadata/image/partition-registration.ts';
+import type { WantedLog } from '../../../common/protocol/broker-health.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RaftClient } from '../../raft/raft-client.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
@@ -39,6 +40,13 @@ export interface ActiveState {
 
 type MutableState = { -readonly [K in keyof ActiveState]: ActiveState[K] };
 
+export interface WriterHooks {
+  /** Runs whenever this node stops being the active controller. */
+  onRenounced(): void;
+  /** Whether `leader` is known to have all acknowledged records of a partition that has no leader. */
+  losesNothing(image: MetadataImage, log: WantedLog, leader: number): boolean;
+}
+
 /**
  * Appends the active controller's records to the metadata log, and maintains the uncommitted image.
  *
@@ -57,26 +65,26 @@ export class ControllerLogWriter {
   private readonly log: ControllerLog;
   private readonly committed: CommittedMetadata;
   private readonly index: PartitionIndex;
-  private readonly onRenounced: () => void;
+  private readonly hooks: WriterHooks;
   private readonly deferred = new DeferredResponses();
   private state: MutableState | undefined;
   readonly activity = new ControllerActivity();
 
-  /** `index` is kept at the newest image; `onRenounced` runs whenever this node stops being the active controller. */
+  /** `index` is kept at the newest image. */
   constructor(
     runtime: Runtime,
     logger: Logger,
     log: ControllerLog,
     committed: CommittedMetadata,
     index: PartitionIndex,
-    onRenounced: () => void,
+    hooks: WriterHooks,
   ) {
     this.runtime = runtime;
     this.logger = logger;
     this.log = log;
     this.committed = committed;
     this.index = index;
-    this.onRenounced = onRenounced;
+    this.hooks = hooks;
   }
 
   /** Undefined while this node is not the active controller. */
@@ -109,7 +117,7 @@ export class ControllerLogWriter {
     if (state === undefined) return;
     this.state = undefined;
     this.index.clear();
-    this.onRenounced();
+    this.hooks.onRenounced();
     this.logger.info('is no longer the active controller', { epoch: state.epoch });
     this.deferred.failAll(notController());
   }
@@ -257,7 +265,13 @@ export class ControllerLogWriter {
     const topic = before.topics.topicById(topicId);
     const old = topic?.partitions[partition];
     if (topic === undefined || old === undefined || (data.replicas ?? old.replicas).length < 2) return;
-    if (data.leaderRecoveryState !== LeaderRecoveryState.RECOVERING || leader < 0) return;
+    // A partition may still be recovering from an earlier election, and then the record does not repeat that state.
+    const wasRecovering = old.leaderRecoveryState === LeaderRecoveryState.RECOVERING;
+    const isUnclean =
+      data.leaderRecoveryState === LeaderRecoveryState.RECOVERING ||
+      (wasRecovering && ![...old.isr, ...old.elr].includes(leader));
+    if (leader < 0 || !isUnclean) return;
+    if (this.hooks.losesNothing(before, { topicId, partition, leaderEpoch: old.leaderEpoch }, leader)) return;
     const message = 'elected a leader that may lack records: those that only others have are lost';
     this.warnOfLoss(message, { topic: topic.name, partition, leader });
   }

@@ -561,6 +561,7 @@ export class BrokerServer {
         logDirs: config.logDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),
         previousBrokerEpoch: this.found!.previousBrokerEpoch,
         intactLogs: this.found!.intactLogs,
+        place,
       }),
       cordonedDirectories: () =>
         this.context.config().cordonedLogDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),

@@ -1,7 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, expect, test } from 'vitest';
 import { silentLogger } from '../../../../src/common/base/logger.ts';
-import { drainRecords } from '../../../../src/broker/metadata/drain-marks.ts';
+import { drainRecords, undrainRecords } from '../../../../src/broker/metadata/drain-marks.ts';
 import { MetadataDelta } from '../../../../src/broker/metadata/image/metadata-delta.ts';
 import { MetadataImage } from '../../../../src/broker/metadata/image/metadata-image.ts';
 import type { MetadataRecord } from '../../../../src/broker/metadata/records/metadata-record.ts';
@@ -121,11 +121,15 @@ test('replicas are added when a broker joins, on other racks and hosts first, an
     [{ partitionIndex: 0, replicas: [1, 3, 4], plannedFrom: [1] }],
   ]);
   // A cordoned broker and a drained one are passed over, although each has a rack of its own.
-  const drain = (isWanted: boolean) => drainRecords(image.configs, [7], isWanted);
   const cordoned = broker(6, { rack: 'c', logDirs: [offsets], cordonedLogDirs: [offsets] });
   expect(
-    await publish(cordoned, broker(7, { rack: 'd' }), ...drain(true), broker(8, { rack: 'a' })),
+    await publish(
+      cordoned,
+      broker(7, { rack: 'd' }),
+      ...drainRecords(image.configs, [7], 0),
+      broker(8, { rack: 'a' }),
+    ),
   ).toMatchObject([[{ replicas: [1, 3, 4] }]]);
-  expect(await publish(...drain(false))).toMatchObject([[{ replicas: [1, 3, 7] }]]);
+  expect(await publish(...undrainRecords(image.configs, [7]))).toMatchObject([[{ replicas: [1, 3, 7] }]]);
   growth.close();
 });

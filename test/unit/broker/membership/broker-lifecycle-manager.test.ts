@@ -8,7 +8,7 @@ import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { RegistrationWithLogs } from '../../../../src/common/protocol/moved-replicas.ts';
 import type { BrokerHeartbeatRequest } from '../../../../src/common/protocol/messages/63-broker-heartbeat.ts';
 import { BrokerLifecycleManager } from '../../../../src/broker/membership/broker-lifecycle-manager.ts';
-import { incarnationIdAt } from '../../../../src/broker/membership/incarnation-id.ts';
+import { incarnationIdAt } from '../../../../src/broker/metadata/incarnation-id.ts';
 import { MetaPropertiesError } from '../../../../src/broker/log/directories/meta-properties.ts';
 import type { BrokerToControllerChannel } from '../../../../src/broker/channels/controller/broker-to-controller-channel.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';

@@ -16,6 +16,7 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
   'BrokerHeartbeatResponse.advice': 10_020,
   'BrokerHeartbeatResponse.wantedLogs': 10_022,
   'BrokerRegistrationRequest.intactLogs': 10_030,
+  'BrokerRegistrationRequest.place': 10_031,
   'DefaultPrincipalData.groups': 10_000,
   'DefaultPrincipalData.neededKey': 10_001,
   'DescribeClusterRequest.withMachines': 30_000,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
+import { incarnationIdAt } from '../../../../../src/broker/metadata/incarnation-id.ts';
 import { ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
 import { mostCompleteLog } from '../../../../../src/broker/controller/partitions/log-comparison.ts';
 import type { LogEnd } from '../../../../../src/common/protocol/broker-health.ts';
@@ -179,6 +180,42 @@ class Outage {
     return Number(this.harness.controller.image().cluster.broker(id)!.epoch);
   }
 }
+
+describe('an election after a crash of all replicas', () => {
+  /** The processes of broker 1 run at `places`. The first has led, and the last tells of `own`. */
+  async function countOf(places: string[], own: Log, others: Record<number, Log>): Promise<number> {
+    const outage = await Outage.begin();
+    const { harness } = outage;
+    const at = (place: string) => ({
+      place,
+      incarnationId: incarnationIdAt(place, harness.registration(1).incarnationId),
+    });
+    await outage.start({ 1: log(9) }, at(places[0]!));
+    await outage.start({ 2: log(9), 3: log(9) });
+    expect(outage.leader).toBe(1);
+    const before = harness.controller.activity.uncleanElections;
+    for (const id of [3, 2]) await outage.stop(id);
+    for (const place of places.slice(1)) {
+      await outage.stop(1);
+      await outage.start({ 1: own }, at(place));
+    }
+    await outage.start(others);
+    await outage.pass(40);
+    expect(outage.leader).toBeGreaterThan(0);
+    return harness.controller.activity.uncleanElections - before;
+  }
+  const ALL = { 2: log(9), 3: log(7) };
+
+  it.each<[string, number, string[], Log, Record<number, Log>]>([
+    ['only the process has ended', 0, ['boot 1', 'boot 1'], log(9), ALL],
+    ['the machine has rebooted', 1, ['boot 1', 'boot 2'], log(9), ALL],
+    ['the process has ended again after a reboot', 1, ['boot 1', 'boot 2', 'boot 2'], log(9), ALL],
+    ['the log has lost committed records', 1, ['boot 1', 'boot 1'], CUT, ALL],
+    ['a replica stays away', 1, ['boot 1', 'boot 1'], log(9), { 2: log(9) }],
+  ])('if %s, counts as %i unclean elections', async (_, count, places, own, others) => {
+    expect(await countOf(places, own, others)).toBe(count);
+  });
+});
 
 describe('an election of last resort', () => {
   it('takes the longest log as soon as all replicas have told theirs, and logs them', async () => {

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { hasRunAt, incarnationIdAt } from '../../../../src/broker/membership/incarnation-id.ts';
+import { hasRunAt, incarnationIdAt } from '../../../../src/broker/metadata/incarnation-id.ts';
 import { isUuid, randomUuid } from '../../../../src/common/base/uuid.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { temporaryFolder } from '../../../support/broker-target.ts';
