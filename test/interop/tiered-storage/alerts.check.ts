@@ -310,7 +310,10 @@ describe('three nodes', () => {
 
 describe('a node in maintenance', () => {
   beforeAll(() => start('maintained', [ports[0]!], []));
-  afterAll(() => site.stop());
+  afterAll(async () => {
+    await site.stop();
+    skippedMs = 0;
+  });
 
   trouble('its drain is forgotten', ['KafkaNodeDrainedForLong'], {
     prepare: () => succeed(`odradek node drain 1 -b ${target.address}`),

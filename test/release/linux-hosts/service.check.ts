@@ -349,7 +349,9 @@ describe('a machine of cluster init', () => {
       '101',
       '100',
     ]);
-    expect(await run('sudo odradek node restart')).toMatch(/is a pause: .*Nodes 100, 101, 102: restarted/s);
+    expect(await run('sudo odradek node restart')).toMatch(
+      /Warning: .* while node.* down.*Nodes 100, 101, 102: restarted/s,
+    );
     expect((await run('sudo -u odradek odradek host status')).match(/ in sync /g)).toHaveLength(3);
     await status(machine).toBe('brokers 100, 101, 102: serving');
     expect(await machine.output('find /var/lib/odradek -user root -not -name lost+found')).toBe('');

@@ -71,7 +71,7 @@ export class Maintenance {
     if (phase === 'undrained') return [];
     const state = phase === 'restarting' ? `The restart of ${name} may still go on.` : 'Nothing was stopped.';
     // The controller may still grant a request that is on its way.
-    const mayBeDrained = phase === 'returning' || this.requests.wereDrained !== undefined;
+    const mayBeDrained = phase !== 'draining' || this.requests.wereDrained !== undefined;
     if (!mayBeDrained) return [`Interrupted. ${state}`];
     const drain = this.isMarked ? `The drain of ${name} stays` : `A drain of ${name} may be`;
     return [

@@ -87,6 +87,31 @@ describe('odradek host', () => {
     expect(host.child.exitCode).toBe(0);
   });
 
+  test('says at Ctrl-C how the drain of a restart ends', async () => {
+    const folder = await HostFolder.create();
+    const host = await folder.start(HOST).started(2);
+    const drained = async () =>
+      JSON.parse((await runTool(['cluster', 'status', '--json', '-b', folder.bootstrap])).stdout)
+        .drainedNodes;
+    // A frozen supervisor starts no broker, so the restart cannot end before the signal.
+    host.child.kill('SIGSTOP');
+    const restart = folder.start('odradek host restart -c server.properties');
+    try {
+      await restart.printed(/Restarting broker 2/);
+      restart.child.kill('SIGINT');
+      await restart.result;
+    } finally {
+      host.child.kill('SIGCONT');
+    }
+    expect(restart.output).toContain(
+      'The restart of node 2 may still go on. The drain of node 2 stays in place',
+    );
+    expect(await drained()).toEqual([2]);
+    await host.started(3);
+    await folder.run(/To end it, run: (.*)/.exec(restart.output)![1]!);
+    expect(await drained()).toEqual([]);
+  });
+
   test('does not restart the last replica that is in sync', async () => {
     const folder = await HostFolder.create();
     const host = await folder.start(HOST).started(2);
