@@ -238,7 +238,7 @@ export class LogRepairer {
   }
 
   private adviceFor(log: UnifiedLog, corruption: Corruption, refusals: Refusals): string {
-    const replace = 'If another replica is whole, follow "Replace a corrupt replica" in OPERATIONS.md.';
+    const replace = 'If another replica is intact, follow "Replace a corrupt replica" in OPERATIONS.md.';
     if (!hasRecords(log, corruption)) return `No offset is missing, and the bytes are kept. ${replace}`;
     if (corruption.isUnsynced)
       return (

@@ -69,7 +69,7 @@ export class ReplacementChanges {
     this.incoming.set(move.to, [...this.movesTo(move.to), move]);
     const message =
       move.reason === 'away'
-        ? 'a replica of a broker that is away is copied to another broker'
+        ? 'a replica of a broker that is down is copied to another broker'
         : 'a replica moves to a broker that is new or has returned';
     this.note(move, message, { isr: state.isr, ...evidence });
   }

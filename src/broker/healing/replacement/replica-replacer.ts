@@ -271,7 +271,7 @@ function reasonToCancel(round: Round, move: ReplacementMove): string | undefined
     return 'the broker has returned, and its replica is in sync';
   const broker = image.cluster.broker(move.to);
   if (broker === undefined || !image.cluster.isActive(move.to))
-    return watch.unchangedForMs(move.to) >= delayMs ? 'the new broker is away' : undefined;
+    return watch.unchangedForMs(move.to) >= delayMs ? 'the new broker is down' : undefined;
   if (!hasUncordonedDirectory(broker)) return 'the new broker is cordoned';
   const directory = directories[replicas.indexOf(move.to)];
   if (directory !== undefined && !isDirectoryOnline(broker, directory))

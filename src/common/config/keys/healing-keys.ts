@@ -114,7 +114,7 @@ export const HEALING_KEYS = [
     'healing.replacement.enable',
     false,
     'MEDIUM',
-    'Whether the replicas of a broker that is away move to other brokers, and a new or returning broker is filled. ' +
+    'Whether the replicas of a broker that is down move to other brokers, and a new or returning broker is filled. ' +
       'Switching it off cancels the moves in progress. The active controller reads it.',
   ),
   long(

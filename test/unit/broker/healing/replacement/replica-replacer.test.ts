@@ -81,7 +81,7 @@ describe('the replicas of a broker that is away', () => {
     await cluster.runToRest();
     expect([cluster.replicas, cluster.open]).toEqual([
       [[1, 2, 3]],
-      saying(/^blocked: several brokers are away/),
+      saying(/^blocked: several brokers are down/),
     ]);
     await cluster.join(2);
     await cluster.pass(DELAY_MS - 2_000);
