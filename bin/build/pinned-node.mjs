@@ -1,4 +1,7 @@
-/* Fetches the Node that the packages ship, and prints the folder of its binary. The checks and the bench put it first in PATH. */
+/*
+ * Fetches the Node that the packages ship, and prints the folder of its binary. The checks and the bench put it first
+ * in PATH.
+ */
 import { dirname } from 'node:path';
 import { fetchPinnedNode, NODE_OF_PACKAGES } from './release-node.mjs';
 
