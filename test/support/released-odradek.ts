@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BrokerLaunch } from './broker-process.ts';
 import { odradek } from './odradek-process.ts';
@@ -61,6 +61,12 @@ export async function builtRelease(commit: string): Promise<string> {
     rmSync(archive);
     // The scripts of the first releases compile an optional addon for lz4, which takes longer than all the rest.
     await runCommand('npm', ['ci', '--ignore-scripts'], { cwd: folder, timeoutMs: 300_000 });
+    // The output is the same without a type check, which would take two thirds of the time.
+    const options = join(folder, 'tsconfig.json');
+    writeFileSync(
+      options,
+      readFileSync(options, 'utf8').replace('"compilerOptions": {', '$& "noCheck": true,'),
+    );
     const scripts = existsSync(join(folder, 'bin/build')) ? 'bin/build' : 'bin';
     await runCommand('node', [`${scripts}/ensure-built.mjs`], { cwd: folder, timeoutMs: 300_000 });
   });
