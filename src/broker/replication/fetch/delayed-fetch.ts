@@ -2,7 +2,7 @@ import { SMALL_RESPONSE_BYTES } from '../../../common/runtime/response-budget.ts
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import { CONSUMER, type FetchParams } from './fetch-params.ts';
 import type { FetchContext } from './fetch-session.ts';
-import { type FetchTarget, releaseRead, type TargetRead } from './fetch-target.ts';
+import { type FetchTarget, releaseRead, type TargetRead, withoutRecords } from './fetch-target.ts';
 
 /** A full fetch of more partitions queues with the long answers, so that other fetches do not wait behind it. */
 export const NARROW_PARTITIONS_MAX = 64;
@@ -179,8 +179,4 @@ export class DelayedFetch {
     this.end();
     this.onComplete(reads);
   }
-}
-
-function withoutRecords({ target, result }: TargetRead): TargetRead {
-  return { target, result: { ...result, data: undefined } };
 }

@@ -4,10 +4,10 @@ import type { FileRange, Timers } from '../../../common/runtime/runtime.ts';
 import type { FetchIsolation } from '../../log/state/read-limit.ts';
 import type { FetchRead } from './delayed-fetch.ts';
 import type { FetchPartitionResult } from './fetch-params.ts';
-import { type FetchTarget, releaseRead, type TargetRead } from './fetch-target.ts';
+import { type FetchTarget, releaseRead, type TargetRead, withoutRecords } from './fetch-target.ts';
 import type { ResponseBudget } from '../../../common/runtime/response-budget.ts';
 
-/** How long an answer waits for the disk when it can leave partitions out, ms. */
+/** How long an answer waits for the disk when it can leave records out, ms. */
 const PATIENCE_MS = 100;
 /** How long records that loaded too late for a response are kept, in ms. */
 const KEEP_LATE_MS = 10_000;
@@ -16,7 +16,7 @@ const LOADS_MIN = 32;
 
 export interface FetchLoaderOptions {
   readonly timers: Timers;
-  /** Partitions may be left out of the answer, and their targets are those of the next fetch. */
+  /** Records may be left out of the answer, and their targets are those of the next fetch. */
   readonly isSession: boolean;
   readonly isolation: FetchIsolation;
   /** See `FetchParams.sendsFiles`. */
@@ -36,8 +36,8 @@ export interface FetchLoaderOptions {
  * batch may be corrupt. If the response is less than half full, other partitions get the space. If it is empty, each
  * partition in turn may exceed its limit with its first batch.
  *
- * A fetch session does not wait for a slow disk. A late read is left out; when it finishes, it wakes the fetch that is
- * waiting then and goes into that response.
+ * A fetch session does not wait for a slow disk. The response has only the offsets of a late read. When that read
+ * finishes, it wakes the fetch that is waiting then, and its records go into that response.
  */
 export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): Promise<FetchRead> {
   let heldBytes = 0;
@@ -85,6 +85,7 @@ async function loadInPasses(
     for (const [index, read] of loaded.entries()) {
       if (read === undefined) {
         const { target } = pass.reads[index]!;
+        answer.set(target, withoutRecords(pass.reads[index]!));
         settled.add(target);
         void Promise.resolve(loads[index]).then(late => late && releaseRead(late));
         keepLate(target, sizes[index]!, options);

@@ -91,14 +91,12 @@ export class FetchReader {
     const first = context.isFull && maxBytes < params.maxBytes ? this.fairStart(targets, maxBytes) : 0;
     for (const target of rotated(targets, first)) {
       const left = maxBytes - sizeInBytes;
-      if (left <= 0 && !context.isFull) {
-        if (isConsumer) break;
-        // The response is full, but still record the follower's position: other requests may wait for it.
-        if (!target.isNamed) continue;
-      }
+      // A full response still carries new offsets and errors, because fetchers take an omitted partition for unchanged.
+      if (left <= 0 && sizeInBytes > 0 && target.isKnown) continue;
       const result = this.readOne(params, context.source, target, left, sizeInBytes === 0);
       target.isIdle = result.isAtEnd;
-      if (result.isAtEnd && !context.isFull && !target.isNews(result)) {
+      target.isKnown = !context.isFull && !target.isNews(result);
+      if (result.isAtEnd && target.isKnown) {
         context.settle(target);
         continue;
       }

@@ -146,6 +146,7 @@ class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
         // As in Apache Kafka, the id of a deleted topic keeps its name. The read then finds the topic gone or replaced.
         known.wanted = wanted.topic === undefined ? { ...wanted, topic: known.wanted.topic } : wanted;
         known.isNamed = true;
+        known.isKnown = false;
         if (this.isFollower) known.repeatMissedStart();
         this.dueTargets.add(known);
       }

@@ -40,6 +40,8 @@ export class FetchTarget implements PartitionWatcher {
   isNamed = true;
   /** The last read was at the end of the partition, which has reported no progress since. */
   isIdle = false;
+  /** In a session: the last read had nothing new for the fetcher. Neither the partition nor the request has changed since. */
+  isKnown = false;
   private load: PendingLoad | undefined;
   private highWatermark: Int64 = -1;
   private logStartOffset: Int64 = -1;
@@ -82,6 +84,7 @@ export class FetchTarget implements PartitionWatcher {
 
   onPartitionProgress(progress: PartitionProgress): void {
     this.isIdle = false;
+    this.isKnown = false;
     this.owner.onTargetProgress(this, progress);
   }
 
@@ -116,6 +119,7 @@ export class FetchTarget implements PartitionWatcher {
     // After an error the next result is always sent, because the client has dropped its state.
     this.highWatermark = result.errorCode === Errors.NONE ? result.highWatermark : -1;
     this.logStartOffset = result.logStartOffset;
+    this.isKnown = false;
   }
 }
 
@@ -123,6 +127,11 @@ export class FetchTarget implements PartitionWatcher {
 export interface TargetRead {
   readonly target: FetchTarget;
   readonly result: FetchPartitionResult;
+}
+
+/** `read` with only its offsets. The caller still releases `read`. */
+export function withoutRecords({ target, result }: TargetRead): TargetRead {
+  return { target, result: { ...result, data: undefined } };
 }
 
 /** Lets the pool reuse the memory of the records in `read`. */

@@ -125,6 +125,64 @@ describe('a fetch session that reads from disk', () => {
   });
 });
 
+describe('a fetch session reports new high watermarks of partitions whose records it leaves out', () => {
+  /** Opens a session at the ends of the partitions. Its function returns `[partition, high watermark, batches]` of each answer. */
+  async function session(cluster: TestCluster, ends: readonly number[]) {
+    let [sessionId, sessionEpoch] = [0, 0];
+    const fetch = async (offsets: readonly (readonly [number, number])[]) => {
+      const partitions = offsets.map(([partition, fetchOffset]) => {
+        return { partition, fetchOffset, partitionMaxBytes: 100_000 };
+      });
+      const limits = { maxWaitMs: 100, minBytes: 1, maxBytes: LARGE_BYTES - 1 };
+      const topics = [{ topicId: TOPIC_ID, partitions }];
+      const asked = cluster.broker(1).fetch({ ...limits, sessionId, sessionEpoch: sessionEpoch++, topics });
+      await cluster.clock.pass(500);
+      const answer = (await asked)!;
+      sessionId = answer.sessionId;
+      return answer.responses
+        .flatMap(each => each.partitions)
+        .map(each => [each.partitionIndex, each.highWatermark, [...batchesOf(each.records!)].length]);
+    };
+    await fetch([...ends.entries()]);
+    return fetch;
+  }
+
+  it('when the answer is full, each time that they move', async () => {
+    const cluster = await coldCluster([0, 0, 0, 0], [0, 0, 0, 0]);
+    const fetch = await session(cluster, [0, 0, 0, 0]);
+    const append = async (...partitions: number[]) => {
+      for (const partition of partitions) cluster.broker(1).append(batch(1, LARGE_BYTES), 1, partition);
+      await cluster.clock.settle();
+    };
+    await append(0, 1, 2, 3);
+    expect(await fetch([])).toEqual([
+      [0, 1, 1],
+      [1, 1, 0],
+      [2, 1, 0],
+      [3, 1, 0],
+    ]);
+    expect(await fetch([[0, 1]])).toEqual([[1, 1, 1]]);
+    await append(3);
+    expect(await fetch([[1, 1]])).toEqual([
+      [2, 1, 1],
+      [3, 2, 0],
+    ]);
+  });
+
+  it('when the disk is slow', async () => {
+    let disk!: ReturnType<typeof slowReads>;
+    const cluster = await coldCluster([SMALL_BYTES], [3], starting => {
+      disk = slowReads(starting, '/data/t-0/');
+    });
+    const fetch = await session(cluster, [3]);
+    cluster.broker(1).append(batch(), 1, 0);
+    await cluster.clock.settle();
+    disk.hold();
+    expect(await fetch([[0, 0]])).toEqual([[0, 4, 0]]);
+    disk.release();
+  });
+});
+
 /** Makes reads of the segments in `directory` wait between `hold` and `release`, and counts them from `hold` on. */
 function slowReads({ disk }: TestBroker, directory: string) {
   let release = () => {};
