@@ -76,9 +76,12 @@ class Pipe {
     );
   }
 
-  private arrivalMs(): number {
-    const latencyMs = this.network.latencyMs(this.from.process.host, this.to.process.host);
-    this.lastArrivalMs = Math.max(this.lastArrivalMs, this.network.scheduler.nowMs + latencyMs);
+  private arrivalMs(bytes = 0): number {
+    const { network } = this;
+    const { nowMs } = network.scheduler;
+    const [from, to] = [this.from.process.host, this.to.process.host];
+    const queuedMs = network.link(from, to).bandwidth?.delayMs(bytes, nowMs) ?? 0;
+    this.lastArrivalMs = Math.max(this.lastArrivalMs, nowMs + queuedMs + network.latencyMs(from, to));
     return this.lastArrivalMs;
   }
 
@@ -86,7 +89,7 @@ class Pipe {
     if (this.isOver || this.end !== undefined) return;
     this.network.sentBytes += bytes.length;
     this.queuedBytes += bytes.length;
-    this.segments.push({ bytes, arrivesAtMs: this.arrivalMs() });
+    this.segments.push({ bytes, arrivesAtMs: this.arrivalMs(bytes.length) });
     this.arm();
   }
 

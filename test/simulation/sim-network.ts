@@ -1,4 +1,5 @@
 import type { ListenOptions, Network, ServerSocket, Socket } from '../../src/common/runtime/runtime.ts';
+import type { Bandwidth } from './bandwidth.ts';
 import { type NetworkOptions, SimConnection, type SimSocket } from './sim-connection.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { SimRandom } from '../support/sim-random.ts';
@@ -20,6 +21,8 @@ export interface Link {
   dropsCalls: boolean;
   /** The share of the packets that are lost, and sent again. */
   loss: number;
+  /** Several links may share one. It is no fault, so healing the network keeps it. */
+  bandwidth?: Bandwidth | undefined;
 }
 
 interface Listener {

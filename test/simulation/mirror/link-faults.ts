@@ -1,4 +1,5 @@
 import type { SimRandom } from '../../support/sim-random.ts';
+import { Bandwidth } from '../bandwidth.ts';
 import type { World } from '../world.ts';
 
 type Route = readonly [from: string, to: string];
@@ -38,9 +39,18 @@ export class LinkFaults {
     });
   }
 
+  /** All that the source sends to the target shares this bandwidth, until {@link stop}. `undefined` is no limit. */
+  limit(bytesPerMs: number | undefined): void {
+    const { source, target } = this;
+    const bandwidth = bytesPerMs === undefined ? undefined : new Bandwidth(bytesPerMs);
+    for (const { host: from } of source.nodes)
+      for (const { host: to } of target.nodes) target.network.link(from, to).bandwidth = bandwidth;
+  }
+
   /** No further fault begins or ends. The network's `heal` ends the present one. */
   stop(): void {
     this.isOver = true;
+    this.limit(undefined);
   }
 
   /** Separates the clusters until the network is healed. */

@@ -26,6 +26,10 @@ export interface MirrorOptions extends ClientOptions {
   readonly overlapMs: number;
   /** What holds up one partition before the promotion, for longer than a checkpoint waits. */
   readonly holdUp: 'nothing' | 'transaction' | 'records' | 'leader';
+  /** The bandwidth from the source to the target during the faults. The source's answers are small then, and often full. */
+  readonly bytesPerMs?: number;
+  /** The source omits partitions from its answers, as Odradek 0.2.0 does. */
+  readonly isSourceOld?: boolean;
 }
 
 /** The promotion reports times of the target's clocks, which must be right. The other faults need clients that these seeds lack. */
@@ -91,7 +95,14 @@ export function drawMirrorOptions(random: SimRandom): MirrorOptions {
     holdUp: random.chance(0.3) ? random.pick(['transaction', 'records', 'leader'] as const) : 'nothing',
   };
   // Such a seed runs three times as long, so its clients are slower.
-  return options.holdUp === 'nothing' ? options : { ...options, pace: 4 };
+  if (options.holdUp !== 'nothing') return { ...options, pace: 4 };
+  if (random.chance(0.4)) return options;
+  return {
+    ...options,
+    source: { ...source, properties: new Map(source.properties).set('fetch.max.bytes', '1024') },
+    bytesPerMs: Math.round(random.scaled(3, 40)),
+    isSourceOld: random.chance(0.5),
+  };
 }
 
 function drawCluster(random: SimRandom, nodesMax: number, isTiered: boolean): WorldOptions {

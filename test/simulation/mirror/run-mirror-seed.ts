@@ -11,11 +11,13 @@ import type { World } from '../world.ts';
 import { AnswerRewriter } from './answer-rewriter.ts';
 import { checkCopies } from './copy-checker.ts';
 import { HoldUp } from './hold-up.ts';
+import { LagChecker } from './lag-checker.ts';
 import { LinkFaults } from './link-faults.ts';
 import { Applications, GROUPS, PROCESSOR } from './mirror-clients.ts';
 import { EVERYTHING, Operator } from './mirror-operator.ts';
 import { drawMirrorOptions, EVENTS_TOPIC, LATE_TOPIC, type MirrorOptions } from './mirror-options.ts';
 import { MIRROR, MirrorStage } from './mirror-stage.ts';
+import { omitUnservedPartitions } from './omitting-leaders.ts';
 import { PromotionChecker } from './promotion-checker.ts';
 
 const LOOK_MS = 20;
@@ -23,6 +25,7 @@ const LOOK_MS = 20;
 const SETTLE_MS = 500;
 const LOCAL_WRITES_MS = 1_200;
 const PARTITIONS_MAX = 4;
+const BACKLOG_MS = 3_000;
 /** Without faults, a checkpoint goes on in half of this time. */
 const HOLD_UP_MAX_MS = 30_000;
 
@@ -35,7 +38,8 @@ export async function runMirrorSeed(
   const stage = new MirrorStage(seed);
   const options = drawMirrorOptions(stage.random.fork('options'));
   const { source, target, topics, ...rest } = options;
-  return stage.play(() => new Story(stage, options).play(), JSON.stringify(rest), run);
+  const undo = options.isSourceOld ? omitUnservedPartitions() : undefined;
+  return stage.play(() => new Story(stage, options).play(), JSON.stringify(rest), run).finally(undo);
 }
 
 /**
@@ -50,6 +54,7 @@ class Story {
   private readonly east: Operator;
   private readonly west: Operator;
   private readonly applications: Applications;
+  private readonly lags: LagChecker;
   private readonly link: LinkFaults;
   private readonly holdUp: HoldUp;
   private readonly faults: readonly Faults[];
@@ -73,6 +78,7 @@ class Story {
     this.west = new Operator(stage, this.target, 'B/operator');
     this.applications = new Applications(stage, 'A', this.source, options);
     this.holdUp = new HoldUp(stage, this.source, answers, this.applications.ledger, options);
+    this.lags = new LagChecker(this.source, this.applications.ledger);
     this.link = new LinkFaults(this.source, this.target);
     this.faults = [new Faults(this.source), new Faults(this.target)];
     this.target.onPeriod(LOOK_MS, () => this.watchCopies());
@@ -130,6 +136,7 @@ class Story {
     stage.note('the mirror is created');
     if (options.holdUp !== 'nothing') await this.holdOnePartition();
     chores.push(this.repeat(west, () => this.targetChore()));
+    this.link.limit(options.bytesPerMs);
     for (const each of [...this.faults, this.link]) each.start();
     const lateMs = random.next() * options.copyingMs;
     await stage.pass(lateMs);
@@ -225,12 +232,17 @@ class Story {
     await west.attempt(() => west.alter('resume'));
   }
 
-  /** Nothing in these seeds is a reason to stop a partition, not even for a moment: a checkpoint would leave it out. */
+  /**
+   * Every lag must be true. Nothing in these seeds is a reason to stop a partition, not even for a moment: a checkpoint
+   * would leave it out.
+   */
   private watchCopies(): void {
-    const { target, copiedEnds } = this;
+    const { stage, target, copiedEnds, options, lags } = this;
+    lags.watchLeaders(stage.wallMs);
     for (const { isUp, server, process } of target.nodes) {
       const [mirror] = (isUp ? server?.services?.mirrors.describe(MIRROR, true) : undefined) ?? [];
-      for (const { topic, partition, state, reason, endOffset } of mirror?.partitions ?? []) {
+      for (const progress of mirror?.partitions ?? []) {
+        const { topic, partition, state, reason, endOffset, lagMs, isFirstCopy } = progress;
         const name = `${topic}-${partition}`;
         copiedEnds.set(name, Math.max(copiedEnds.get(name) ?? 0, Number(endOffset)));
         if (state === 'stopped')
@@ -238,6 +250,20 @@ class Story {
             invariant: 'false-stop',
             message: `${process.name} has stopped ${name}: ${reason}`,
           });
+        if (isFirstCopy || lagMs < 0) continue;
+        // A new leader has all committed records, but its high watermark may not show them yet.
+        const { logEndOffset } = server!.services!.replicaManager.partition(topic, partition)!.log!;
+        const violation = lags.check({
+          topic,
+          partition,
+          completeMs: stage.wallMs - Number(lagMs),
+          endOffset: Math.max(copiedEnds.get(name)!, Number(logEndOffset)),
+        });
+        if (violation !== undefined) target.violation(violation);
+        if (options.bytesPerMs !== undefined && state === 'copying' && lagMs > BACKLOG_MS)
+          stage.sometimes(
+            `a copy of ${options.isSourceOld ? 'an old' : 'a new'} source lagged on a full link`,
+          );
       }
     }
   }

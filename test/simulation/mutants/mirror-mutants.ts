@@ -1,7 +1,9 @@
 import { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
 import { CopySeal } from '../../../src/broker/mirror/copy/copy-seal.ts';
+import { FetchLoop } from '../../../src/broker/mirror/copy/fetch-loop.ts';
 import { PartitionCopy } from '../../../src/broker/mirror/copy/partition-copy.ts';
 import { Checkpoint } from '../../../src/broker/mirror/sync/checkpoint.ts';
+import { CheckpointTaker } from '../../../src/broker/mirror/sync/checkpoint-taker.ts';
 import { Partition } from '../../../src/broker/replication/partition/partition.ts';
 import { FOREIGN_PRODUCER_ID_MIN } from '../../../src/common/record/foreign-producer.ts';
 import { batchesOf, PRODUCER_ID_POSITION } from '../../../src/common/record/record-batch.ts';
@@ -63,6 +65,45 @@ export const mirrorMutants: readonly Mutant[] = [
     caughtBy: ['mirror-loss', 'mirror-offsets', 'false-stop'],
     needs: 'mirror',
     apply: () => patch(Checkpoint, 'awaited', () => () => []),
+  },
+  {
+    name: 'omitted-taken-for-unchanged',
+    description:
+      'A copy counts as complete at the time of each fetch, also if the answer omits its partition.',
+    caughtBy: ['mirror-lag', 'mirror-loss'],
+    needs: 'mirror',
+    apply: () =>
+      all(
+        patch(FetchLoop, 'listEnds', () => async () => {}),
+        patch(
+          FetchLoop,
+          'takeAnswers',
+          original =>
+            async function (this: Inner, answers: Inner, askedMs: number) {
+              const taken = await original.call(this, answers, askedMs);
+              for (const { copy, link } of this.members.values())
+                link.end = { offset: copy.source.sourceEnd, timeMs: askedMs };
+              return taken;
+            },
+        ),
+      ),
+  },
+  {
+    name: 'checkpoint-dated-at-commit',
+    description:
+      'A checkpoint reports the time at which it ends, and not the time at which it read the source.',
+    caughtBy: ['mirror-lag', 'mirror-loss', 'mirror-offsets'],
+    needs: 'mirror',
+    apply: () =>
+      patch(
+        CheckpointTaker,
+        'commit',
+        original =>
+          function (this: Inner, checkpoint: Inner, progress: Inner) {
+            checkpoint.timeMs = this.term.broker.runtime.clock.wallMs();
+            return original.call(this, checkpoint, progress);
+          },
+      ),
   },
   {
     name: 'promoted-with-open-transactions',

@@ -26,8 +26,10 @@ const PARTITION_BYTES_MAX = 4 * 1024 * 1024;
 /** The least time from one fetch to the next if the answer was small. Records then arrive in fewer, larger answers. */
 const LINGER_MS = 25;
 const SMALL_ANSWER_BYTES = 32 * 1024;
-/** An answer also shows that the partitions which it omits have nothing new. They learn that at most this often. */
+/** The partitions that an answer omits are visited at most this often. */
 const SWEEP_MS = MAX_WAIT_MS / 2;
+/** The ends of all partitions are listed this often. An idle partition shows a lag of up to about this time. */
+const ENDS_MS = 2 * MAX_WAIT_MS;
 
 const SESSION_ERRORS: ReadonlySet<number> = new Set([
   Errors.FETCH_SESSION_ID_NOT_FOUND,
@@ -42,7 +44,11 @@ interface Member {
   sentOffset: Offset | undefined;
 }
 
-/** Fetches the partitions that one broker of the source leads, as a consumer of uncommitted records. */
+/**
+ * Fetches the partitions that one broker of the source leads, as a consumer of uncommitted records. An answer says
+ * nothing about a partition that it omits: some brokers do that when the answer is full, or their disk is slow. So the
+ * loop also lists the ends of its partitions.
+ */
 export class FetchLoop {
   private readonly broker: MirrorBroker;
   private readonly mirrorName: string;
@@ -59,6 +65,7 @@ export class FetchLoop {
   /** The members that the last answer has concerned. Only their positions can have moved. */
   private visited: readonly Member[] = [];
   private sweptMs = Number.NEGATIVE_INFINITY;
+  private listedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     broker: MirrorBroker,
@@ -125,7 +132,11 @@ export class FetchLoop {
     const members = [...this.members.values()];
     const hasIds = members.every(({ link }) => link.sourceTopicId !== undefined);
     let frame: MemoryReference | undefined;
-    const response = await client.send(
+    const isListing = this.hasOtherMembers || begunMs - this.listedMs >= ENDS_MS;
+    if (isListing) this.listedMs = begunMs;
+    // The fetch follows on the same connection without waiting, so the listing costs no round trip.
+    const listing = isListing ? this.listEnds(client, members, askedMs) : undefined;
+    const fetching = client.send(
       'fetch from the source',
       this.address,
       FETCH,
@@ -139,6 +150,7 @@ export class FetchLoop {
         },
       },
     );
+    const [response] = await Promise.all([fetching, listing]);
     if (SESSION_ERRORS.has(response.errorCode) && !session.isFull) {
       session.forget();
       return { pauseMs: 0 };
@@ -147,9 +159,6 @@ export class FetchLoop {
     session.onAnswer(response.sessionId);
     const answers = partitionAnswersOf(response);
     const bytes = answers.reduce((sum, each) => sum + each.bytes.length, 0);
-    // Any answer may have been on its way for long. The source holds back only one without records and errors.
-    const wasHeld = bytes === 0 && answers.every(({ errorCode }) => errorCode === Errors.NONE);
-    const timeMs = wasHeld ? Math.min(clock.wallMs(), askedMs + MAX_WAIT_MS) : askedMs;
     pace.onAnswer(bytes, clock.monotonicMs() - begunMs);
     this.onFetched(bytes);
     memory.responses.take(bytes);
@@ -163,7 +172,7 @@ export class FetchLoop {
       // A source that throttles answers as if nothing had changed.
       if (answers.length > 0 || response.throttleTimeMs === 0) {
         for (const { copy, link } of this.visited)
-          copy.attempt(link, log => copy.onAnswered(link, log, timeMs, bytes < maxBytes / 2));
+          copy.attempt(link, log => copy.onAnswered(link, log, bytes < maxBytes / 2));
       }
     } finally {
       frame?.release();
@@ -235,12 +244,31 @@ export class FetchLoop {
     return { answered: [...seen], outside };
   }
 
+  /** A partition with an error gets no end. Its fetch reports any error that lasts. */
+  private async listEnds(client: ClusterClient, members: readonly Member[], askedMs: number): Promise<void> {
+    const answers = await this.offsetsOf(client, members, LATEST);
+    await this.broker.runtime.turns.background.each(members, ({ copy, link }) => {
+      const answer = answers.get(copy.partition.name);
+      if (answer !== undefined && 'offset' in answer)
+        copy.attempt(link, log => copy.onEnd(link, log, answer.offset, askedMs));
+    });
+  }
+
+  /** The offsets or errors of `members`, by `partitionKey`. */
+  private async offsetsOf(client: ClusterClient, members: readonly Member[], timestamp: number) {
+    const queries = members.map(({ copy, link }) => ({
+      ...copy.partition.topicPartition,
+      timestamp,
+      currentLeaderEpoch: link.leader.leaderEpoch,
+    }));
+    return new Map(await offsetsAt(client, this.address, queries, false));
+  }
+
   /** Unlike a fetch, ListOffsets never gives the old high watermark of a new leader. */
   private async askBounds(client: ClusterClient, members: readonly Member[]): Promise<void> {
     if (members.length === 0) return;
     const offsetsFor = async (timestamp: number) => {
-      const queries = members.map(({ copy }) => ({ ...copy.partition.topicPartition, timestamp }));
-      const answers = new Map(await offsetsAt(client, this.address, queries, false));
+      const answers = await this.offsetsOf(client, members, timestamp);
       return (name: string): Offset => {
         const answer = answers.get(name);
         if (answer instanceof KafkaError) throw answer;

@@ -170,7 +170,8 @@ export class MirrorPuller implements CopyOwner {
     this.isRefreshing = true;
     try {
       const names = new Set(copies.map(({ partition }) => partition.topicPartition.topic));
-      const { topics } = await this.source.describe([...names], 'one if quick');
+      const askedMs = clock.wallMs();
+      const { topics, isCrossChecked } = await this.source.describe([...names], 'one if quick');
       for (const name of new Set([...names, ...this.missingSinceMs.keys()])) {
         if (topics.get(name)?.errorCode !== Errors.UNKNOWN_TOPIC_OR_PARTITION)
           this.missingSinceMs.delete(name);
@@ -178,8 +179,13 @@ export class MirrorPuller implements CopyOwner {
       }
       const started: FetchLoop[] = [];
       for (const copy of copies.filter(isCurrent)) {
+        const { topic: name, partition } = copy.partition.topicPartition;
+        const topic = topics.get(name);
+        const { link } = copy;
+        if (isCrossChecked && link?.leadsTo(topic?.leaders[partition]))
+          copy.attempt(link, log => copy.onLeaderConfirmed(link, log, askedMs));
         if (copy.link !== undefined || copy.retryAtMs <= clock.monotonicMs())
-          this.place(copy, topics.get(copy.partition.topicPartition.topic), started);
+          this.place(copy, topic, started);
       }
       for (const loop of started) void loop.run();
     } catch (error) {
@@ -204,10 +210,8 @@ export class MirrorPuller implements CopyOwner {
     if (obstacle !== undefined) copy.fail(...obstacle);
     else if (leader === undefined) copy.fail('the partition has no leader at the source');
     else {
+      if (link?.leadsTo(leader) || leader.leaderEpoch < (link?.leader.leaderEpoch ?? -1)) return;
       const key = addressKey(leader.address);
-      const isSame =
-        link?.leader.leaderEpoch === leader.leaderEpoch && addressKey(link.leader.address) === key;
-      if (isSame || leader.leaderEpoch < (link?.leader.leaderEpoch ?? -1)) return;
       let loop = this.loops.get(key);
       if (loop === undefined || loop.isEnded) {
         loop = new FetchLoop(this.broker, this.mirror.name, leader.address, this.pace, bytes => {

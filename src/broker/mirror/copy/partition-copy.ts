@@ -5,6 +5,7 @@ import { type LeaderEpoch, max64, min64, type Offset, sub64 } from '../../../com
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import type { PartitionAnswer } from '../../../common/client/cluster/fetch.ts';
+import { addressKey } from '../../../common/client/connection/network-client.ts';
 import type { CopyProgress, CopyState } from '../../../common/protocol/mirror-structs.ts';
 import { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -44,6 +45,11 @@ export class Link {
   isCompared = false;
   /** The source has given an answer that the copy could use. */
   isHeard = false;
+  /**
+   * The source had nothing beyond `offset` at `timeMs`, in ms since the epoch. Only ListOffsets gives the first value,
+   * because a new leader answers fetches with a high watermark that may be below acknowledged records.
+   */
+  end: { readonly offset: Offset; readonly timeMs: number } | undefined;
   /** Where an empty log goes on, if that is beyond its end. */
   skipTo: Offset = 0;
   /** Since when the source has returned no records although it has some. Monotonic, ms. */
@@ -53,6 +59,11 @@ export class Link {
     this.leader = leader;
     this.sourceTopicId = sourceTopicId;
     this.localEpoch = localEpoch;
+  }
+
+  leadsTo(other: SourceLeader | undefined): boolean {
+    const { leaderEpoch, address } = this.leader;
+    return other?.leaderEpoch === leaderEpoch && addressKey(other.address) === addressKey(address);
   }
 }
 
@@ -83,6 +94,8 @@ export class PartitionCopy {
   private readonly broker: MirrorBroker;
   private readonly owner: CopyOwner;
   private readonly lag = new CopyLag();
+  /** Only the ends from a leader that was not deposed at their time: see {@link onLeaderConfirmed}. */
+  private readonly confirmedLag = new CopyLag();
   private readonly seal: CopySeal;
   private mirror: Mirror;
   private copy: CopyRecord;
@@ -201,6 +214,8 @@ export class PartitionCopy {
     if (highWatermark < log.stagedEndOffset) return true;
     this.source = { sourceStart: logStartOffset, sourceEnd: highWatermark };
     link.isHeard = true;
+    if (link.end !== undefined && link.end.timeMs < askedMs)
+      link.end = { offset: highWatermark, timeMs: askedMs };
     if (log.logStartOffset === log.stagedEndOffset) this.emptyMs = askedMs;
     const { background } = this.broker.runtime.turns;
     const isOver = background.begin();
@@ -223,8 +238,25 @@ export class PartitionCopy {
     return false;
   }
 
+  /** Takes the end that the link's leader has listed for a request of `askedMs`. */
+  onEnd(link: Link, log: UnifiedLog, sourceEnd: Offset, askedMs: number): void {
+    // A source that ends below the copy refuses the next fetch.
+    if (sourceEnd < log.stagedEndOffset) return;
+    this.source = { ...this.source, sourceEnd };
+    link.end = { offset: sourceEnd, timeMs: askedMs };
+    this.noteEnd(this.lag, link, log);
+  }
+
+  /**
+   * The source has shown that the link's leader still led at `timeMs`. A leader that is cut off from its cluster goes on
+   * answering with its old end, so a promotion reports no later time.
+   */
+  onLeaderConfirmed(link: Link, log: UnifiedLog, timeMs: number): void {
+    this.noteEnd(this.confirmedLag, link, log, timeMs);
+  }
+
   /** Follows an answer of the link's leader. `hadRoom`: it would have had this partition's records, if any. */
-  onAnswered(link: Link, log: UnifiedLog, timeMs: number, hadRoom: boolean): void {
+  onAnswered(link: Link, log: UnifiedLog, hadRoom: boolean): void {
     if (!link.isHeard) return;
     const nowMs = this.broker.runtime.clock.monotonicMs();
     const { sourceStart, sourceEnd } = this.source;
@@ -240,13 +272,23 @@ export class PartitionCopy {
       this.problem = undefined;
       this.wasStopped = false;
       this.failures = 0;
-      this.lag.note(sourceEnd, timeMs);
-      this.lag.completeMs(log.highWatermark);
+      this.noteEnd(this.lag, link, log);
       // Otherwise the first batch decides where an empty log begins, because the source may start inside it.
       const isEmptySource = sourceEnd === position && position > log.stagedEndOffset;
       if (isEmptySource || min64(sourceStart, log.highWatermark) > log.logStartOffset)
         void this.install(link, log, NO_RECORDS, isEmptySource ? position : log.stagedEndOffset);
     }
+  }
+
+  /** An end counts only if the source has the copy's records, and at most for the time `untilMs`. */
+  private noteEnd(
+    lag: CopyLag,
+    { end, isHeard, isCompared }: Link,
+    log: UnifiedLog,
+    untilMs = Number.POSITIVE_INFINITY,
+  ): void {
+    if (end !== undefined && isHeard && isCompared) lag.note(end.offset, Math.min(end.timeMs, untilMs));
+    lag.completeMs(log.highWatermark);
   }
 
   /** Takes the source's start and end, after it has refused a fetch. */
@@ -269,7 +311,9 @@ export class PartitionCopy {
     const { state, reason } = this.stateOf(log);
     // Checkpoints go on without a stopped partition, so they say nothing about it.
     const isLeftOut = this.wasStopped || this.stopReason !== undefined;
-    const knownMs = isLeftOut ? this.lag.completeMs(log.highWatermark) : completeMs;
+    // The lag of a promotion becomes its "complete as of".
+    const lag = isPromoting(this.mirror, copy) ? this.confirmedLag : this.lag;
+    const knownMs = isLeftOut ? lag.completeMs(log.highWatermark) : this.completeMs(log, lag);
     const sinceMs = completeMs < 0 ? copy.sinceMs : knownMs;
     return {
       topic: partition.topicPartition.topic,
@@ -300,9 +344,9 @@ export class PartitionCopy {
   }
 
   /** The copy has all records that the source had at this time; -1 during the first copy. */
-  private completeMs(log: UnifiedLog): number {
+  private completeMs(log: UnifiedLog, lag = this.lag): number {
     const checkpointMs = checkpointOf(this.mirror, this.copy, this.partition.topicPartition.partition);
-    return Math.max(this.lag.completeMs(log.highWatermark), checkpointMs);
+    return Math.max(lag.completeMs(log.highWatermark), checkpointMs);
   }
 
   private decisionOn(finding: Finding, log: UnifiedLog): Decision {

@@ -37,6 +37,8 @@ export interface SourceView {
   readonly clusterId: string;
   readonly brokers: readonly HostAndPort[];
   readonly topics: ReadonlyMap<string, SourceTopic>;
+  /** A second broker has answered too, or the source has only one. */
+  readonly isCrossChecked: boolean;
 }
 
 /** The file of a mirror leads to another cluster than the one that was copied so far. */
@@ -119,7 +121,13 @@ export class SourceCluster {
           asking.catch(() => []),
         )
       : asking);
-    return { clusterId: first.clusterId!, brokers, topics: topicsOf([first, ...(further ?? [])]) };
+    const topics = topicsOf([first, ...(further ?? [])]);
+    return {
+      clusterId: first.clusterId!,
+      brokers,
+      topics,
+      isCrossChecked: rest.length === 0 || (further?.length ?? 0) > 0,
+    };
   }
 
   /** All topics. Those of `known` that are not listed are asked for by name, to tell hidden ones from deleted ones. */

@@ -1,4 +1,4 @@
-import type { Offset, Timestamp } from '../../base/int64.ts';
+import type { LeaderEpoch, Offset, Timestamp } from '../../base/int64.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { LIST_OFFSETS } from '../../protocol/messages/02-list-offsets.ts';
 import { type ClusterClient, RefusedError } from './cluster-client.ts';
@@ -19,6 +19,8 @@ export interface Position extends TopicPartition {
 export interface OffsetQuery extends TopicPartition {
   /** Finds the first record at or after this time, in ms. A negative value is special, such as {@link LATEST}. */
   readonly timestamp: Timestamp;
+  /** If set, a broker that leads the partition in another epoch refuses. */
+  readonly currentLeaderEpoch?: LeaderEpoch;
 }
 
 export interface FoundOffset {
@@ -92,7 +94,11 @@ export async function offsetsAt(
       isolationLevel: onlyCommitted ? READ_COMMITTED : READ_UNCOMMITTED,
       topics: Array.from(byTopic(queries), ([name, items]) => ({
         name,
-        partitions: items.map(({ partition, timestamp }) => ({ partitionIndex: partition, timestamp })),
+        partitions: items.map(({ partition, timestamp, currentLeaderEpoch = -1 }) => ({
+          partitionIndex: partition,
+          timestamp,
+          currentLeaderEpoch,
+        })),
       })),
     },
     { minVersion: versionFor(queries) },
