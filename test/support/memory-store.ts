@@ -37,7 +37,7 @@ export class MemoryStore implements ObjectStore {
   /** Every request so far, also those of connections. */
   readonly requests: StoreRequest[];
   /** Decides the fault of each request, also of connections that have no fault of their own for it. */
-  fault: (request: StoreRequest) => StoreFault | undefined = () => undefined;
+  fault: (request: StoreRequest, uploadBytes?: number) => StoreFault | undefined = () => undefined;
   private readonly timers: Timers | undefined;
   private readonly bucket: MemoryStore | undefined;
   private readonly running = new Set<() => void>();
@@ -83,7 +83,7 @@ export class MemoryStore implements ObjectStore {
   async put(key: string, content: Buffer | ObjectSource): Promise<void> {
     const bytes = Buffer.isBuffer(content) ? Buffer.from(content) : Buffer.alloc(content.sizeInBytes);
     if (!Buffer.isBuffer(content)) await content.read(bytes, 0);
-    await this.request('put', key, () => this.objects.set(key, bytes));
+    await this.request('put', key, () => this.objects.set(key, bytes), bytes.length);
   }
 
   get(key: string, maxBytes: number): Promise<Buffer> {
@@ -126,11 +126,17 @@ export class MemoryStore implements ObjectStore {
     for (const abort of this.running) abort();
   }
 
-  private async request<T>(operation: StoreOperation, key: string, effect: () => T): Promise<T> {
+  private async request<T>(
+    operation: StoreOperation,
+    key: string,
+    effect: () => T,
+    uploadBytes = 0,
+  ): Promise<T> {
     if (this.isClosed) throw this.error('unavailable', operation, key);
     const request = { operation, key };
     this.requests.push(request);
-    const { until, delayMs, fail, loseAnswer } = this.fault(request) ?? this.bucket?.fault(request) ?? {};
+    const { until, delayMs, fail, loseAnswer } =
+      this.fault(request, uploadBytes) ?? this.bucket?.fault(request) ?? {};
     if (until !== undefined) await this.wait(request, done => void until.then(done));
     if (delayMs !== undefined) await this.wait(request, done => this.timers!.after(delayMs, done));
     if (fail !== undefined) throw this.error(fail, operation, key);

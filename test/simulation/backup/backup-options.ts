@@ -32,6 +32,8 @@ export interface BackupOptions {
   readonly isRace: boolean;
   readonly keys: number;
   readonly tombstones: number;
+  /** The bandwidth of a cluster's uploads during its faults; `undefined` for no limit. */
+  readonly bytesPerMs: number | undefined;
 }
 
 /** The tiered topic that is deleted and created again. */
@@ -96,6 +98,7 @@ export function drawBackupOptions(random: SimRandom): BackupOptions {
     objectBytes: isRace ? 1_000 : random.pick([1_000, 1_000, 6_000, 8 * 1024 * 1024]),
     keys: random.pick([4, 12, 40]),
     tombstones: random.pick([0, 0.1, 0.3]),
+    bytesPerMs: random.chance(0.4) ? random.scaled(10, 100) / pace : undefined,
   };
 }
 

@@ -65,7 +65,9 @@ export class ClusterLife {
   disturb(): void {
     this.faults = new Faults(this.world);
     this.faults.start();
-    this.stage.store.disturb(this.world, this.stage.options.isRace);
+    const { store, options } = this.stage;
+    store.disturb(this.world, options.isRace);
+    if (options.bytesPerMs !== undefined) store.limit(this.world, options.bytesPerMs);
   }
 
   /**
@@ -77,6 +79,7 @@ export class ClusterLife {
     const { intervalMs, pace } = stage.options;
     if (how !== 'suddenly') {
       this.heal();
+      await stage.pass(stage.store.backlogMs(world));
       await stage.untilWhole(world);
       if (how === 'at rest') await this.rest();
       const calmMs = stage.wallMs;

@@ -7,6 +7,7 @@ import { TOPIC_COMMANDS } from '../../../src/programs/tools/odradek/topic/topic-
 // The commands import these modules when they need them. Virtual time would run on during a real import.
 import '../../../src/common/client/admin/metadata-propagation.ts';
 import '../../../src/broker/server/wiring/features/running-tier.ts';
+import '../../../src/programs/tools/odradek/cluster/points.ts';
 import '../../../src/programs/tools/odradek/cluster/restore.ts';
 import '../../../src/programs/tools/odradek/cluster/take-over.ts';
 import '../../../src/programs/tools/odradek/topic/restore-topic.ts';

@@ -102,6 +102,13 @@ describe('the checker of a restore', () => {
     expect(scene.check([second!], { ...named, isHarmed: false })).toEqual(['false-alarm']);
   });
 
+  it('demands the plain records from before the time of a listed point, whatever the report says', () => {
+    const scene = new Scene();
+    scene.write(REPORTED_MS + 100, false, [INPUT_TOPIC]);
+    expect(scene.check([], { listedTime: timeOf(REPORTED_MS + 50) })).toEqual([]);
+    expect(scene.check([], { listedTime: timeOf(REPORTED_MS + 200) })).toEqual(['restore-loss']);
+  });
+
   it('refuses a report whose time is before the last undisturbed rounds', () => {
     expect(new Scene().check([], { completeMs: REPORTED_MS + 1 })).toEqual(['false-alarm']);
   });

@@ -52,6 +52,8 @@ export interface Circumstances {
   readonly isHarmed: boolean;
   /** Set if nothing has disturbed the cluster's last rounds: the report must be complete until this time at least. */
   readonly completeMs: number | undefined;
+  /** The time up to which the list of restore points has promised the records of this point. */
+  readonly listedTime?: string | undefined;
   /** When the rounds of the restored state had read their logs. Without it, no start may be missing. */
   readonly roundsEndMs?: number;
 }
@@ -165,6 +167,16 @@ class Comparison {
     ];
     if (times.every(time => this.isBefore(write.toldMs, time)))
       return { invariant: 'restore-loss', message: `it was committed ${ago(write.toldMs, times.at(-1)!)}` };
+    const { listedTime } = this.circumstances;
+    // A restore may undo transactions, and take an earlier state of a compacted log. Only its report tells of that.
+    const isPlain =
+      !write.isTransaction &&
+      write.records.some(({ topicId }) => !this.ledger.topics.get(topicId)!.isCompacted);
+    if (isPlain && listedTime !== undefined && this.isBefore(write.toldMs, listedTime))
+      return {
+        invariant: 'restore-loss',
+        message: `it was committed ${ago(write.toldMs, listedTime)}, the time of the listed point`,
+      };
     const id = this.shown.get(write);
     if (id === undefined || this.mayBeHalf(name)) return undefined;
     return { invariant: 'half-transaction', message: `${id} is there, of the same or a later transaction` };

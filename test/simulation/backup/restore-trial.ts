@@ -14,6 +14,8 @@ export interface RestoreOrder {
   /** The cluster whose backup is restored. */
   readonly of: ClusterLife;
   readonly untilMs?: number | undefined;
+  /** For a point that `odradek cluster points` lists: the time of its oldest partition. */
+  readonly listedTime?: string;
   readonly nodesMax: number;
   readonly takesOver?: boolean;
   /** Whether an object of the store was corrupted or removed. */
@@ -62,6 +64,7 @@ export async function tryRestore(
     skewMs: stage.options.skewMs,
     untilMs: Math.min(untilMs ?? Infinity, of.endedMs),
     isHarmed,
+    listedTime: order.listedTime,
     completeMs: untilMs === undefined ? of.completeMs : undefined,
     roundsEndMs: stage.store.endOfRounds(report.backup, Date.parse(report.newest)),
   });
@@ -176,6 +179,7 @@ function* statesOf(
   if (!partitions.some(({ records }) => records.length > 0)) return;
   yield `records were restored from a ${stage.options.store}`;
   if (untilMs !== undefined) yield 'an earlier state was restored';
+  if (order.listedTime !== undefined) yield 'a listed point was restored';
   if (of.endedMs === Infinity) yield 'a copy was restored beside its original';
   if (of.name !== 'A') yield 'a restored cluster was restored';
   if (world.nodes.length > 1) yield 'several nodes were restored';

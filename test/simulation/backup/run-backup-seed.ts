@@ -33,7 +33,7 @@ export async function runBackupSeed(
 
 /**
  * The course of a backup seed. A cluster writes its backup under faults, and ends. One of three endings follows: the
- * newest and three earlier states are restored, a store with corrupt objects is restored, or a restored cluster takes
+ * newest state, two earlier ones and a listed point are restored, a store with corrupt objects is restored, or a restored cluster takes
  * the store over.
  */
 class Story {
@@ -71,9 +71,10 @@ class Story {
     if (ending === 'take-over') return this.takeOver(original);
     if (ending === 'damage') this.harm();
     await this.inspect({ of: original, nodesMax: random.pick([1, 1, 3]) });
-    for (let count = ending === 'damage' ? 1 : 3; count > 0; count--)
+    for (let count = ending === 'damage' ? 1 : 2; count > 0; count--)
       await this.inspect({ of: original, nodesMax: 1, untilMs: this.earlierTime(original) });
     if (ending === 'damage') return;
+    await this.inspectListedPoint(original);
     const running = await tryRestore(stage, { of: original, nodesMax: 3, isHarmed: false });
     if (running !== undefined) await tryTopicRestore(stage, original, running);
   }
@@ -128,6 +129,19 @@ class Story {
     ]);
     const { refusal } = await stage.finish(command, () => 'the take-over has not ended', 600_000);
     if (refusal !== undefined) throw new SeedFailure([{ invariant: 'restore-refused', message: refusal }]);
+  }
+
+  private async inspectListedPoint(of: ClusterLife): Promise<void> {
+    const { stage } = this;
+    const { process, runtime } = of.world.addMachine(`${of.name}/operator`);
+    const command = runClusterCommand(stage.store.attach(process, runtime), of.world, 'points', ['--json']);
+    const { output, refusal } = await stage.finish(command, () => 'the points have not been listed');
+    if (refusal?.includes('has no backup')) return;
+    if (refusal !== undefined) throw new SeedFailure([{ invariant: 'restore-refused', message: refusal }]);
+    const points: { until: string; oldestPartition: string }[] = JSON.parse(output).backups[0].points;
+    if (points.length === 0) return;
+    const { until, oldestPartition: listedTime } = stage.random.pick(points);
+    await this.inspect({ of, nodesMax: 1, untilMs: Date.parse(until), listedTime });
   }
 
   /** Restores a copy, checks it and switches it off. Resolves with whether there was a backup to restore. */

@@ -1,6 +1,7 @@
 import type { Disk, Runtime } from '../../../src/common/runtime/runtime.ts';
 import type { StoreRuntime } from '../../../src/broker/tiered/layout/open-segment-store.ts';
 import { MemoryStore, type StoreFault } from '../../support/memory-store.ts';
+import { Bandwidth } from '../bandwidth.ts';
 import { MountedDisk, SimDisk } from '../sim-disk.ts';
 import type { NodeStore } from '../sim-node.ts';
 import { type SimProcess, WALL_START_MS } from '../sim-process.ts';
@@ -28,6 +29,7 @@ const STORE_FAULTS = [
   'storeFull',
 ] as const;
 const LOOK_MS = 250;
+const BACKLOG_MS = 500;
 const NEVER = new Promise<void>(() => {});
 
 interface ActiveFault {
@@ -48,6 +50,7 @@ export class SharedStore implements NodeStore {
   private readonly place: MemoryStore | SimDisk;
   private readonly latencyMaxMs: number;
   private readonly faults = new Map<World, ActiveFault>();
+  private readonly lines = new Map<World, Bandwidth>();
   /** `endMs` is the right time at which a broker began to write the manifest of its round. */
   private readonly rounds: { backup: string; capturedMs: number; endMs: number }[] = [];
 
@@ -80,16 +83,26 @@ export class SharedStore implements NodeStore {
     });
   }
 
+  /** All uploads of a cluster share this bandwidth, until its safety phase ends. */
+  limit(world: World, bytesPerMs: number): void {
+    this.lines.set(world, new Bandwidth(bytesPerMs));
+  }
+
+  /** The time until the uploads of a cluster that wait for its bandwidth have arrived. */
+  backlogMs(world: World): number {
+    return this.lines.get(world)?.delayMs(0, this.scheduler.nowMs) ?? 0;
+  }
+
   attach(process: SimProcess, runtime: Runtime): StoreRuntime {
     const { place } = this;
     if (place instanceof SimDisk) return { ...runtime, disk: this.mount(process, runtime, place) };
     const { incarnation } = process;
     const objectStore = (): MemoryStore => {
       const connection = place.connect(runtime.timers);
-      connection.fault = ({ operation, key }) => {
+      connection.fault = ({ operation, key }, uploadBytes) => {
         if (!process.isCurrent(incarnation)) return { until: NEVER };
         if (operation === 'put') this.onUpload(key);
-        return this.faultOf(process, operation === 'put');
+        return this.fateOf(process, operation === 'put' ? uploadBytes : undefined);
       };
       return connection;
     };
@@ -131,6 +144,20 @@ export class SharedStore implements NodeStore {
       this.rounds.push({ backup, capturedMs: Number(time), endMs: WALL_START_MS + this.scheduler.nowMs });
   }
 
+  /** The fault of a request. An upload also waits for the bandwidth. */
+  private fateOf(
+    process: SimProcess,
+    uploadBytes: number | undefined,
+  ): StoreFault & { readonly delayMs: number } {
+    const fault = this.faultOf(process, uploadBytes !== undefined);
+    const [world, line] =
+      [...this.lines].find(([{ nodes }]) => nodes.some(node => node.process === process)) ?? [];
+    if (uploadBytes === undefined || world?.phase !== 'safety') return fault;
+    const queuedMs = line!.delayMs(uploadBytes, this.scheduler.nowMs);
+    if (queuedMs > this.pace * BACKLOG_MS) world.sometimes('uploads queued on a full link');
+    return { ...fault, delayMs: fault.delayMs + queuedMs };
+  }
+
   private faultOf(process: SimProcess, isUpload: boolean): StoreFault & { readonly delayMs: number } {
     const { random, scheduler } = this;
     const { kind } =
@@ -155,7 +182,12 @@ export class SharedStore implements NodeStore {
     const shared = new MountedDisk(process, place, process.incarnation);
     const failure = (path: string): Error => Object.assign(new Error(`EIO: ${path}`), { code: 'EIO' });
     const disturbed = async (path: string, isUpload: boolean, call: () => unknown): Promise<unknown> => {
-      const { delayMs, fail, loseAnswer } = this.faultOf(process, isUpload);
+      const uploadBytes = isUpload
+        ? place.paths().includes(path)
+          ? place.contentOf(path).length
+          : 0
+        : undefined;
+      const { delayMs, fail, loseAnswer } = this.fateOf(process, uploadBytes);
       if (delayMs > 0) await new Promise<void>(resolve => timers.after(delayMs, resolve));
       if (fail !== undefined) throw failure(path);
       const result = await call();

@@ -1,3 +1,4 @@
+import { BackupRounds } from '../../../src/broker/backup/rounds/backup-rounds.ts';
 import { CleanerHolds } from '../../../src/broker/backup/upload/cleaner-holds.ts';
 import { CompactionCheck } from '../../../src/programs/restore/cut/compaction-check.ts';
 import { OwnSegments } from '../../../src/programs/restore/source/own-segments.ts';
@@ -34,6 +35,23 @@ export const backupMutants: readonly Mutant[] = [
             },
         ),
         patch(CleanerHolds, 'onCleaning', () => () => {}),
+      ),
+  },
+  {
+    name: 'round-dated-after-upload',
+    description: 'A round reads its high watermarks before an upload, and its time after that upload.',
+    caughtBy: ['restore-loss'],
+    needs: 'backup',
+    apply: () =>
+      patch(
+        BackupRounds,
+        'write',
+        original =>
+          async function (this: Inner, round: number, capture: Inner, unsurveyed: string) {
+            const { uploads, context, leaderships } = this;
+            await uploads.put(context.folder.objectKey(uploads.nextName(round)), Buffer.alloc(4_000));
+            return original.call(this, round, { ...capture, confirmedMs: leaderships.confirm() }, unsurveyed);
+          },
       ),
   },
   {
