@@ -40,7 +40,7 @@ export class FetchTarget implements PartitionWatcher {
   isNamed = true;
   /** The last read was at the end of the partition, which has reported no progress since. */
   isIdle = false;
-  /** In a session: the last read had nothing new for the fetcher. Neither the partition nor the request has changed since. */
+  /** In a session: the last read had no news for the fetcher, and nothing has changed since. */
   isKnown = false;
   private load: PendingLoad | undefined;
   private highWatermark: Int64 = -1;
