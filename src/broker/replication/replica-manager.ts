@@ -519,13 +519,14 @@ export class ReplicaManager {
 
   /**
    * Reads the partitions of `context` that are due. `onComplete` gets what was read, in memory, as soon as `minBytes`
-   * are there or `maxWaitMs` are over. Returns a function that ends the wait without an answer. `onComplete` returns
-   * `withheld` if it does not send the records.
+   * are there or `maxWaitMs` are over. Returns a function that ends the wait without an answer. `withholds` is asked
+   * first whether the caller will keep the records back.
    */
   fetch(
     params: FetchParams,
     context: FetchContext,
-    onComplete: (reads: readonly TargetRead[]) => unknown,
+    onComplete: (reads: readonly TargetRead[]) => void,
+    withholds?: (reads: readonly TargetRead[]) => boolean,
   ): (() => void) | undefined {
     const steps: FetchSteps = {
       read: targets => this.reader.readAll(params, context, targets),
@@ -533,10 +534,10 @@ export class ReplicaManager {
       tierWaitMs: () => this.options.config().int('remote.fetch.max.wait.ms'),
     };
     const fetch = new DelayedFetch(this.runtime, context, params, steps, reads => {
-      const outcome = onComplete(
-        params.replicaId === CONSUMER ? this.corruptionPatience.soften(reads) : reads,
-      );
-      this.reader.recordSent(params, reads, outcome === 'withheld');
+      const told = params.replicaId === CONSUMER ? this.corruptionPatience.soften(reads) : reads;
+      // Count first: a fetch without a session forgets its partitions when it is answered.
+      this.reader.recordSent(params, reads, withholds?.(told) === true);
+      onComplete(told);
     });
     fetch.start();
     return fetch.isDone ? undefined : () => fetch.cancel();

@@ -145,12 +145,16 @@ function serve(
   if (session.errorCode !== Errors.NONE) return { errorCode: session.errorCode };
   const params = paramsOf(context, request, broker, mayRead);
   return new Promise(resolve => {
-    const cancel = broker.replicaManager.fetch(params, session, reads => {
-      const throttleTimeMs = throttleOf(context, params, session, reads, broker);
+    let throttleTimeMs = 0;
+    const withholds = (reads: readonly TargetRead[]): boolean => {
+      throttleTimeMs = throttleOf(context, params, session, reads, broker);
+      return throttleTimeMs > 0;
+    };
+    const answer = (reads: readonly TargetRead[]): void => {
       if (throttleTimeMs > 0) {
         reads.forEach(releaseRead);
         resolve({ throttleTimeMs, sessionId: session.withhold() });
-        return 'withheld';
+        return;
       }
       const { sessionId, included } = session.finish(reads);
       const answers = included.map(answerOf);
@@ -161,7 +165,8 @@ function serve(
       }
       context.onSent?.(() => reads.forEach(releaseRead));
       resolve(responseOf(context, sessionId, answers, broker));
-    });
+    };
+    const cancel = broker.replicaManager.fetch(params, session, answer, withholds);
     if (cancel !== undefined) {
       context.onClose(() => {
         cancel();

@@ -109,7 +109,7 @@ describe('quotas on a broker', () => {
 
   it('keep records back from a consumer with an empty answer, at every version', async () => {
     await limit('c', 'consumer_byte_rate', 100);
-    const { traffic } = broker.services.replicaManager;
+    const traffic = broker.services.replicaManager.partition('t', 0)!.traffic!;
     const bytesBefore = traffic.bytesOut;
     for (let version = 1; version <= 12; version++) {
       const client = await WireClient.open(broker.port);
@@ -122,7 +122,7 @@ describe('quotas on a broker', () => {
     // What was not given was not counted either: one answer fits into the window of 10 s, twelve would not.
     await limit('c', 'consumer_byte_rate', 1_000);
     const client = await WireClient.open(broker.port);
-    const answer = await fetch(client, 'c', 12, NEW_SESSION);
+    const answer = await fetch(client, 'c', 12, { id: 0, epoch: -1 });
     expect(answer!.throttleTimeMs).toBe(0);
     expect(answer!.responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(VALUE_BYTES);
     expect(traffic.bytesOut - bytesBefore).toBe(answer!.responses[0]!.partitions[0]!.records!.length);
