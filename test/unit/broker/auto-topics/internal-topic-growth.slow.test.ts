@@ -72,7 +72,7 @@ test('a replication factor that the configuration sets is kept, and who waits fo
   const reason =
     'INVALID_REPLICATION_FACTOR: replication factor 3 is out of reach: only 1 broker(s) are registered that take new ' +
     'replicas. The factor is that of offsets.topic.replication.factor: lower it, or start more brokers';
-  expect(message).toBe(`__consumer_offsets cannot be created: ${reason}`);
+  expect(message).toBe(`The coordinator is not available. __consumer_offsets cannot be created: ${reason}`);
   const lines = node!.logger.entries.filter(({ fields }) => fields['topic'] === '__consumer_offsets');
   expect(lines.map(({ fields }) => fields['reason'])).toEqual([reason]);
 }, 60_000);
