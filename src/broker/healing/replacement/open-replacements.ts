@@ -40,9 +40,9 @@ export const OPEN_REPLACEMENTS = {
     message: 'no other broker can take the replicas of a broker that is down',
     advice:
       'Start the broker, or add one. A broker takes a replica only if it has none of that partition, is not ' +
-      'cordoned or unhealthy, has enough free space (healing.replacement.min.free.percent), and runs a version of ' +
-      'Odradek with this feature. A replica waits for such a broker rather than share a zone or a host with another ' +
-      "one; 'odradek cluster decommission --accept-crowding' moves it all the same.",
+      'drained, cordoned or unhealthy, has enough free space (healing.replacement.min.free.percent), and runs a ' +
+      'version of Odradek with this feature. A replica waits for such a broker rather than share a zone or a host ' +
+      "with another one; 'odradek cluster decommission --accept-crowding' moves it all the same.",
   },
   slowMove: {
     state: 'blocked',

@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { drainRecords } from '../../../../../src/broker/metadata/drain-marks.ts';
+import { encodeMetadataRecord } from '../../../../../src/broker/metadata/records/metadata-record-serde.ts';
 import { DELAY_MS, ReplacedCluster } from './replaced-cluster.ts';
 
 /** `count` partitions with `factor` replicas each, in stripes over the brokers 1 to `brokers`. */
@@ -126,6 +128,23 @@ describe('the replicas of a broker that is away', () => {
     cluster.freePercent.clear();
     await cluster.pass(4_000);
     expect(cluster.replicas).toEqual([[4, 2, 3, 1]]);
+  });
+
+  test('do not go to a drained broker', async () => {
+    const cluster = await ReplacedCluster.start(5, [
+      [1, 2, 3],
+      [1, 2, 3],
+    ]);
+    const { quorum, controller } = cluster.harness;
+    quorum.elect(2);
+    quorum.append(...drainRecords(controller.image().configs, [4], 0).map(encodeMetadataRecord));
+    quorum.elect(1);
+    await cluster.lose(1);
+    await cluster.runToRest();
+    expect(cluster.replicas).toEqual([
+      [5, 2, 3],
+      [5, 2, 3],
+    ]);
   });
 
   test('wait for the other broker of their rack rather than share a rack with another replica', async () => {
