@@ -166,7 +166,7 @@ describe(`the cluster tools of Apache Kafka 4.4 say of ${targetName()} what they
   test('kafka-topics creates', async () => {
     const placed = ['--replica-assignment', '1:2:3,2:3:1,3:1:2'];
     await topics(['--create', '--topic', 'tools', ...placed], { expected: /Created topic tools\./ });
-    await topics(['--create', '--topic', 'tools', ...placed], { expected: /<topic exists tools>/ });
+    await topics(['--create', '--topic', 'tools', ...placed], { expected: /Topic 'tools' already exists/ });
     await topics(['--create', '--topic', 'tools', '--if-not-exists', ...placed], {
       expected: /^exit code 0$/,
     });
