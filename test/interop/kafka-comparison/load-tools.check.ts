@@ -144,9 +144,12 @@ test('kafka-share-consumer-perf-test', async () => {
   const view = (text: string) => [...new Set(layout(text).split('\n'))];
   const detailed = '--threads 2 --timeout 120000 --show-detailed-stats --reporting-interval 1';
   expect(await same(tool, `${line} ${detailed}`, view)).toMatch(/, 3, \d+\n$/);
-  // The records were accepted, so a second run gets none.
-  const again = await same(tool, `${line} --timeout 1000 --hide-header --date-format HH:mm`, layout);
+  // The records were accepted, so a second run gets none. Apache Kafka's tool fails if its timeout passes on a busy machine.
+  const again = await odradek(`${tool} ${line.replaceAll('NAME', 'ours')} --timeout 1000`);
   expect(again).toMatch(/^WARNING: .*\n.*, 0, \d+\n$/m);
+  for (const side of ['ours', 'theirs']) await odradek(`produce ${side}-jobs four five six -k key`);
+  const bare = await same(tool, `${line} --timeout 120000 --hide-header --date-format HH:mm`, layout);
+  expect(bare).toMatch(/, 3, \d+\n$/);
 });
 
 test("Apache Kafka's controller refuses the keys of a back-off", async () => {
