@@ -73,7 +73,8 @@ export const RELEASE = [
     concerns: [...PACKAGING, ...common('compression'), ...tests('release/platforms')],
     ...checks({ paths: [`test/release/platforms/${name}.check.ts`] }),
   })),
-];
+  // They share `release/`, Podman's storage and the machines' network.
+].map(step => ({ ...step, holds: ['a release'] }));
 
 /** Runs `npm ci` and the tests of the codecs in a copy of the checkout, with a PATH that has Node, npm and a shell. */
 async function installWithoutCompiler(run) {
