@@ -26,10 +26,8 @@ const PARTITION_BYTES_MAX = 4 * 1024 * 1024;
 /** The least time from one fetch to the next if the answer was small. Records then arrive in fewer, larger answers. */
 const LINGER_MS = 25;
 const SMALL_ANSWER_BYTES = 32 * 1024;
-/** The partitions that an answer omits are visited at most this often. */
-const SWEEP_MS = MAX_WAIT_MS / 2;
-/** The ends of all partitions are listed this often. An idle partition shows a lag of up to about this time. */
-const ENDS_MS = 2 * MAX_WAIT_MS;
+/** A sweep lists the ends of all partitions, and visits them all. An idle partition lags by up to this time. */
+const SWEEP_MS = 2 * MAX_WAIT_MS;
 
 const SESSION_ERRORS: ReadonlySet<number> = new Set([
   Errors.FETCH_SESSION_ID_NOT_FOUND,
@@ -65,7 +63,6 @@ export class FetchLoop {
   /** The members that the last answer has concerned. Only their positions can have moved. */
   private visited: readonly Member[] = [];
   private sweptMs = Number.NEGATIVE_INFINITY;
-  private listedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     broker: MirrorBroker,
@@ -132,10 +129,10 @@ export class FetchLoop {
     const members = [...this.members.values()];
     const hasIds = members.every(({ link }) => link.sourceTopicId !== undefined);
     let frame: MemoryReference | undefined;
-    const isListing = this.hasOtherMembers || begunMs - this.listedMs >= ENDS_MS;
-    if (isListing) this.listedMs = begunMs;
+    const isSweep = this.hasOtherMembers || begunMs - this.sweptMs >= SWEEP_MS;
+    if (isSweep) this.sweptMs = begunMs;
     // The fetch follows on the same connection without waiting, so the listing costs no round trip.
-    const listing = isListing ? this.listEnds(client, members, askedMs) : undefined;
+    const listing = isSweep ? this.listEnds(client, members, askedMs) : undefined;
     const fetching = client.send(
       'fetch from the source',
       this.address,
@@ -162,8 +159,6 @@ export class FetchLoop {
     pace.onAnswer(bytes, clock.monotonicMs() - begunMs);
     this.onFetched(bytes);
     memory.responses.take(bytes);
-    const isSweep = clock.monotonicMs() - this.sweptMs >= SWEEP_MS;
-    if (isSweep) this.sweptMs = clock.monotonicMs();
     let committed: Promise<unknown>;
     try {
       const { answered, outside } = await this.takeAnswers(answers, askedMs);
