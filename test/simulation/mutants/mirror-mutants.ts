@@ -81,8 +81,10 @@ export const mirrorMutants: readonly Mutant[] = [
           original =>
             async function (this: Inner, answers: Inner, askedMs: number) {
               const taken = await original.call(this, answers, askedMs);
-              for (const { copy, link } of this.members.values())
+              for (const { copy, link } of this.members.values()) {
                 link.end = { offset: copy.source.sourceEnd, timeMs: askedMs };
+                copy.attempt(link, (log: Inner) => copy.noteEnd(copy.lag, link, log));
+              }
               return taken;
             },
         ),
