@@ -19,13 +19,15 @@ export const COPY_ADVICE =
 export interface Claimant {
   readonly nodeId: number;
   readonly incarnationId: Uuid;
+  /** A process has a claim for each of its roles, because each role has its own scale of {@link Progress}. */
+  readonly role: 'broker' | 'voter';
   /** The IP address from which it asks. */
   readonly address: string;
   /** Whether it has the directory ids of the process that has the id. */
   readonly isCopy: boolean;
 }
 
-/** Two readings of a scale that only rises, such as time or the offsets of the metadata log. */
+/** Two readings of a scale that only rises: time for a voter, and the offsets of the metadata log for a broker. */
 export interface Progress {
   /** The process that has the id can pass this point only if it is running now. */
   readonly now: Int64 | number;
@@ -50,8 +52,8 @@ export interface Claim extends Claimant {
 export class RivalClaims {
   private readonly clock: Clock;
   private readonly outputs: HealingOutputs;
-  /** By incarnation id, the least recent first. */
-  private readonly claims = new Map<Uuid, Claim>();
+  /** By {@link keyOf}, the least recent first. */
+  private readonly claims = new Map<string, Claim>();
 
   constructor(clock: Clock, outputs: HealingOutputs) {
     this.clock = clock;
@@ -64,7 +66,7 @@ export class RivalClaims {
    * pauses or restarts: its logs are older, and the address of the node does not lead to it.
    */
   isKnownCopy(incarnationId: Uuid): boolean {
-    const claim = this.claims.get(incarnationId);
+    const claim = this.claims.get(keyOf('broker', incarnationId));
     return claim?.isRival === true && claim.isCopy;
   }
 
@@ -72,11 +74,12 @@ export class RivalClaims {
     const { claims } = this;
     const nowMs = this.clock.monotonicMs();
     const first = { ...claimant, firstMs: nowMs, lastMs: nowMs, mark, isRival: false };
-    const claim = claims.get(claimant.incarnationId) ?? first;
+    const key = keyOf(claimant.role, claimant.incarnationId);
+    const claim = claims.get(key) ?? first;
     claim.lastMs = nowMs;
-    claims.delete(claim.incarnationId);
+    claims.delete(key);
     if (claims.size >= CLAIMS_MAX) claims.delete(claims.keys().next().value!);
-    claims.set(claim.incarnationId, claim);
+    claims.set(key, claim);
     if (!claim.isRival && ofHolder !== undefined && ofHolder > claim.mark) {
       claim.isRival = true;
       const { act, subject, message, evidence } = healingOf(claim);
@@ -87,7 +90,7 @@ export class RivalClaims {
 
   /** The process has got the id. */
   end(incarnationId: Uuid): void {
-    this.claims.delete(incarnationId);
+    for (const role of ['broker', 'voter'] as const) this.claims.delete(keyOf(role, incarnationId));
   }
 
   private *open(): Iterable<OpenHealing> {
@@ -95,6 +98,10 @@ export class RivalClaims {
     for (const claim of this.claims.values())
       if (claim.isRival && nowMs - claim.lastMs < CLAIM_MS) yield healingOf(claim);
   }
+}
+
+function keyOf(role: Claimant['role'], incarnationId: Uuid): string {
+  return `${role} ${incarnationId}`;
 }
 
 function healingOf({ nodeId, address }: Claimant): OpenHealing {

@@ -11,7 +11,13 @@ export const claimVoter = defineControllerHandler({
     const nowMs = runtime.clock.monotonicMs();
     const fetchTimeoutMs = config.int('controller.quorum.fetch.timeout.ms');
     // The claimant keeps its own broker back, and is not a known copy once a request has reached it.
-    const claimant = { nodeId: voterId, incarnationId, address: clientAddress, isCopy: false };
+    const claimant = {
+      nodeId: voterId,
+      incarnationId,
+      role: 'voter',
+      address: clientAddress,
+      isCopy: false,
+    } as const;
     const progress = { now: nowMs + LATE_REQUEST_MS, ofHolder: members.heardMs(voterId) };
     const { isRival, firstMs } = rivals.note(claimant, progress);
     // Followers exchange nothing with each other, so a follower of another leader would not notice the voter.

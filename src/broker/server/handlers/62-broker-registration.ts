@@ -27,7 +27,7 @@ export const brokerRegistration = defineControllerHandler({
       if (errorCodeOf(error) !== Errors.DUPLICATE_BROKER_REGISTRATION) throw error;
       const holder = controller.image().cluster.broker(nodeId);
       const isCopy = holder !== undefined && isCopyOf(request, holder);
-      rivals.note({ nodeId, incarnationId, address, isCopy }, controller.progressOf(nodeId));
+      rivals.note({ nodeId, incarnationId, role: 'broker', address, isCopy }, controller.progressOf(nodeId));
       throw error;
     }
   },

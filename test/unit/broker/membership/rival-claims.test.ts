@@ -4,7 +4,13 @@ import { HealingJournal } from '../../../../src/common/base/cause-journal.ts';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 
-const CLAIMANT = { nodeId: 3, incarnationId: 'Y2xhaW1hbnQtcHJvY2Vzcw', address: '10.0.0.9', isCopy: true };
+const CLAIMANT = {
+  nodeId: 3,
+  incarnationId: 'Y2xhaW1hbnQtcHJvY2Vzcw',
+  address: '10.0.0.9',
+  isCopy: true,
+  role: 'broker',
+} as const;
 
 function fixture() {
   const runtime = new ManualRuntime();
@@ -57,5 +63,19 @@ test.each([true, false])(
     claims.note({ ...CLAIMANT, isCopy }, running());
     runtime.advance(60_000);
     expect(claims.isKnownCopy(CLAIMANT.incarnationId)).toBe(isCopy);
+  },
+);
+
+test.each([
+  ['broker', { now: 100, ofHolder: 90 }, 'voter', { now: 12_500, ofHolder: 11_400 }],
+  ['voter', { now: 12_500, ofHolder: 11_400 }, 'broker', { now: 900_000, ofHolder: 899_990 }],
+] as const)(
+  'a rebooted node that asks first as a %s is not reported: offsets and times are not compared',
+  (firstRole, first, secondRole, second) => {
+    const { healing, claims } = fixture();
+    claims.note({ ...CLAIMANT, role: firstRole }, first);
+    expect(claims.note({ ...CLAIMANT, role: secondRole }, second).isRival).toBe(false);
+    expect(healing.open()).toEqual([]);
+    expect(claims.isKnownCopy(CLAIMANT.incarnationId)).toBe(false);
   },
 );
