@@ -1,4 +1,8 @@
-import { type BrokerState, refusalOf } from '../../../common/client/reassignment/placement-rule.ts';
+import {
+  type BrokerState,
+  type Refusal,
+  refusalOf,
+} from '../../../common/client/reassignment/placement-rule.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import { isDrained } from '../../metadata/drain-marks.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
@@ -58,8 +62,13 @@ export class PlacementStates {
     }));
   }
 
-  /** The ids of the registered brokers that the rule gives no replica. */
-  refused(image: MetadataImage): number[] {
-    return this.all(image).flatMap(state => (refusalOf(state) === undefined ? [] : [state.id]));
+  /** The registered brokers that the rule gives no replica, by id, with the reason. */
+  refusals(image: MetadataImage): Map<number, Refusal> {
+    const refusals = new Map<number, Refusal>();
+    for (const state of this.all(image)) {
+      const refusal = refusalOf(state);
+      if (refusal !== undefined) refusals.set(state.id, refusal);
+    }
+    return refusals;
   }
 }

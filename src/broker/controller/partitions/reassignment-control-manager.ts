@@ -1,4 +1,5 @@
 import { sameList } from '../../../common/base/collections/lists.ts';
+import type { Refusal } from '../../../common/client/reassignment/placement-rule.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import {
   LeaderRecoveryState,
@@ -65,6 +66,7 @@ export class ReassignmentControlManager {
     const changes = new PartitionChanges(image, this.configs);
     const { allowReplicationFactorChange } = request;
     this.states.markLeaving(image, request.leavingBroker, request.leavingMs);
+    const refusals = this.states.refusals(image);
     const responses = request.topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex, replicas, plannedFrom }) => {
@@ -75,7 +77,7 @@ export class ReassignmentControlManager {
           if (changes.records.length >= MAX_REASSIGNMENTS_PER_REQUEST) throw tooMany();
           if (replicas === null) cancel(changes, topic, partitionIndex, partition);
           else {
-            if (plannedFrom.length > 0) this.checkPlan(partition, plannedFrom, replicas);
+            if (plannedFrom.length > 0) checkPlan(partition, plannedFrom, replicas, refusals);
             if (!allowReplicationFactorChange) checkFactor(partition, replicas);
             reassign(changes, topic, partitionIndex, partition, replicas);
           }
@@ -128,16 +130,24 @@ export class ReassignmentControlManager {
       drainedBrokers: idsOf('isDrained'),
     });
   }
+}
 
-  /** Checks that a planned move starts from the present state. A repeated request passes, and changes nothing. */
-  private checkPlan(partition: PartitionRegistration, from: readonly number[], to: readonly number[]): void {
-    const outdated = (text: string): KafkaError => new KafkaError(Errors.INVALID_UPDATE_VERSION, text);
-    if (sameList(targetOf(partition), to)) return;
-    if (isReassigning(partition) || !sameList(partition.replicas, from))
-      throw outdated('the partition has been reassigned since the plan was made');
-    const leaving = to.find(id => !from.includes(id) && this.states.isLeaving(id));
-    if (leaving !== undefined) throw outdated(`broker ${leaving} is being decommissioned`);
-  }
+/**
+ * Checks that a planned move starts from the present replicas, and that the placement rule still accepts its new brokers.
+ * A repeated request passes, and changes nothing.
+ */
+function checkPlan(
+  partition: PartitionRegistration,
+  from: readonly number[],
+  to: readonly number[],
+  refusals: ReadonlyMap<number, Refusal>,
+): void {
+  const outdated = (text: string): KafkaError => new KafkaError(Errors.INVALID_UPDATE_VERSION, text);
+  if (sameList(targetOf(partition), to)) return;
+  if (isReassigning(partition) || !sameList(partition.replicas, from))
+    throw outdated('the partition has been reassigned since the plan was made');
+  const refused = to.find(id => !from.includes(id) && refusals.has(id));
+  if (refused !== undefined) throw outdated(`broker ${refused} is ${refusals.get(refused)}`);
 }
 
 function reassign(

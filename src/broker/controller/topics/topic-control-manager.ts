@@ -104,7 +104,7 @@ export class TopicControlManager {
     const total = topics.reduce((sum, topic) => sum + this.partitionsAsked(topic), 0);
     const byName = groupBy(topics, topic => topic.name);
     const spellings = this.options.diskIgnoresCase ? spellingsOf(image) : undefined;
-    const refusedBrokers = this.states.refused(image);
+    const refusedBrokers = [...this.states.refusals(image).keys()];
     const plans = Array.from(byName, ([name, entries]) =>
       attempt(() => {
         if (entries.length > 1) throw twice(`topic '${name}'`);
@@ -361,7 +361,7 @@ export class TopicControlManager {
     quota(additional);
     const placed =
       request.assignments === null
-        ? this.placeNew(image, present, additional, factor, this.states.refused(image))
+        ? this.placeNew(image, present, additional, factor, [...this.states.refusals(image).keys()])
         : request.assignments.map((each, i) => manualAssignment(image, present + i, each.brokerIds, factor));
     return placed.map((assignment, i) => newPartition(image, topic.id, present + i, assignment));
   }

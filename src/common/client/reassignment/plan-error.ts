@@ -23,7 +23,7 @@ export type PlanObstacle =
   | { readonly kind: 'partition-offline' }
   /** Other reassignments are in progress. */
   | { readonly kind: 'already-moving' }
-  /** Another client has changed a partition since the plan was made, or decommissions a broker that it uses. */
+  /** Since the plan was made, a partition has changed, or the placement rule has come to refuse a target. */
   | { readonly kind: 'outdated' }
   /** The placement rule refuses the brokers that could hold a replica. */
   | { readonly kind: 'no-place' }

@@ -9,6 +9,7 @@ import { type BrokerDescription, describeCluster } from '../cluster/cluster-node
 import { RetryTimer } from '../cluster/retry-timer.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import {
+  addedBy,
   movedWithin,
   type RateNote,
   restoreThrottles,
@@ -189,7 +190,7 @@ export class ReassignmentExecutor {
   private async checkUnchanged(changes: readonly PlannedChange[]): Promise<void> {
     const { client } = this;
     const moving = new Set((await listReassignments(client)).map(nameOf));
-    const { topics } = await client.metadata('describe topics', [
+    const { topics, brokers } = await client.metadata('describe topics', [
       ...new Set(changes.map(({ topic }) => topic)),
     ]);
     const changed = changes.find(change => {
@@ -203,6 +204,8 @@ export class ReassignmentExecutor {
         { kind: 'outdated' },
         `${nameOf(changed)} has been reassigned since the plan was made`,
       );
+    const down = changes.flatMap(addedBy).find(id => !brokers.some(({ nodeId }) => nodeId === id));
+    if (down !== undefined) throw new PlanError({ kind: 'outdated' }, `broker ${down} is not running`);
   }
 
   private async moveWithin(

@@ -64,6 +64,17 @@ describe('ReassignmentControlManager', () => {
     expect(partitionOf(harness, 't').replicas).toEqual([1, 2, 4]);
   });
 
+  it.each([{ wantFence: true }, { wantShutDown: true }])(
+    'starts no planned move to a broker after a heartbeat with %j, but one that keeps its replica',
+    async wish => {
+      await withReplicas(harness, 'led', [[4, 5]]);
+      await harness.controller.processBrokerHeartbeat(heartbeat(4, epochOf(harness, 4), wish));
+      expect(await reassign([1, 2, 4], { plannedFrom: [1, 2, 3] })).toBe('INVALID_UPDATE_VERSION');
+      expect(await reassign([4, 1], { topic: 'led', plannedFrom: [4, 5] })).toBe('NONE');
+      expect(await reassign([1, 2, 4])).toBe('NONE');
+    },
+  );
+
   it('gives a leaving broker no planned replica and no new partition, until its mark ends', async () => {
     const { controller } = harness;
     const mark = (leavingBroker: number, leavingMs: number) =>

@@ -37,6 +37,7 @@ import {
   throttleChanges,
 } from '../../../../../../src/common/client/reassignment/move-throttles.ts';
 import { ReassignmentExecutor } from '../../../../../../src/common/client/reassignment/reassignment-executor.ts';
+import { planDecommission } from '../../../../../../src/common/client/reassignment/reassignment-planner.ts';
 import { ALTER_REPLICA_LOG_DIRS } from '../../../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
 import { Errors } from '../../../../../../src/common/protocol/errors.ts';
 
@@ -286,6 +287,20 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     expect((await listPartitions(tool)).flatMap(({ replicas }) => replicas)).not.toContain(3);
     expect(await node('undrain')).toMatchObject({ exitCode: 0 });
     expect(await decommission(context, tool, 2, LIMITS)).toBe(true);
+  });
+
+  test('a plan is outdated if a target is drained after it was made', async () => {
+    const { cluster, kafka, admin, tool } = await start({ brokers: 3 });
+    await fill(kafka, admin, 'orders', [[1], [1], [1], [1]]);
+    const executor = new ReassignmentExecutor(tool, { ...LIMITS, onNotice() {}, onProgress() {} });
+    const { changes } = planDecommission(await executor.readAfterMoves({ leaving: [1] }), 1);
+    expect(changes.flatMap(({ to }) => to)).toContain(3);
+    await runTool(['node', 'drain', '3', '-b', cluster.bootstrapServers]);
+    await expect(executor.execute(changes)).rejects.toMatchObject({
+      message: expect.stringContaining('broker 3 is drained'),
+      obstacle: { kind: 'outdated' },
+    });
+    expect((await listPartitions(tool)).flatMap(({ replicas }) => replicas)).not.toContain(3);
   });
 
   test('kafka-reassign-partitions proposes the replication factor with which a moving partition will end', async () => {
