@@ -19,8 +19,10 @@ export interface StopPartition {
   readonly partition: number;
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
-  /** The replicas that a reassignment is adding. They count only when they are in sync. */
+  /** The replicas that a reassignment is adding. */
   readonly adding: readonly number[];
+  /** The replicas that a reassignment is removing. */
+  readonly removing: readonly number[];
   /** The replicas on a disk that is full or stalled. They can be in the ISR, but take no further record. */
   readonly stalled: readonly number[];
   /** The topic's `min.insync.replicas`. */
@@ -61,9 +63,10 @@ export function keepsMajority(voters: number, absent: number): boolean {
 export function judgeStop(facts: StopFacts, nodeIds: readonly number[]): StopFinding[] {
   const found = new Map<string, { cause: StopCause; nodeId: number; topics: Map<string, number[]> }>();
   const isLast = facts.brokerIds.every(id => nodeIds.includes(id) || facts.troubleOf(id) === 'down');
-  for (const { topic, partition, replicas, isr, adding, stalled, minimum } of facts.partitions) {
+  for (const each of facts.partitions) {
+    const { topic, partition, isr, stalled, minimum } = each;
     if (!isr.some(id => nodeIds.includes(id) && facts.troubleOf(id) !== 'down')) continue;
-    const members = replicas.filter(id => isr.includes(id) || !adding.includes(id));
+    const members = membersOf(each);
     const troubleOf = (id: number): NodeTrouble | undefined =>
       facts.troubleOf(id) ?? (stalled.includes(id) ? 'stalled' : isr.includes(id) ? undefined : 'behind');
     const ofWrites = judgeGroup(members, minimum, nodeIds, troubleOf);
@@ -94,6 +97,13 @@ export function judgeRemoval(voters: StopFacts['voters'], removed: number): Stop
       : [{ cause, nodeId, topics: [] }],
   );
   return keepsMajority(voters.size - 1, troubled.length) ? [] : troubled;
+}
+
+/** The replicas that a stop may wait for. Added ones that are not in sync count only if they raise the replication factor. */
+function membersOf({ replicas, isr, adding, removing }: StopPartition): number[] {
+  const copying = adding.filter(id => !isr.includes(id));
+  const present = replicas.filter(id => !copying.includes(id));
+  return [...present, ...copying.slice(removing.length)];
 }
 
 function judgeQuorum({ voters }: StopFacts, nodeIds: readonly number[]) {

@@ -205,7 +205,13 @@ export class Drains {
         const { name: topic, partitions } = image.topics.topicById(topicId)!;
         const minimum = configs.minInsyncReplicas(image, topic);
         for (const partition of ids) {
-          const { replicas, isr, addingReplicas: adding, directories } = partitions[partition]!;
+          const {
+            replicas,
+            isr,
+            addingReplicas: adding,
+            removingReplicas: removing,
+            directories,
+          } = partitions[partition]!;
           // A partition with replicas on several of the nodes is yielded for the first of them.
           if (replicas.find(id => asked.has(id)) !== nodeId) continue;
           const stalled = replicas.filter((id, slot) =>
@@ -218,7 +224,7 @@ export class Drains {
                   concerns(each, directories[slot]),
               ),
           );
-          yield { topic, partition, replicas, isr, adding, stalled, minimum };
+          yield { topic, partition, replicas, isr, adding, removing, stalled, minimum };
         }
       }
     }

@@ -109,7 +109,7 @@ function merged(survey: Survey, views: readonly BrokerView[]): StopSurvey['parti
       partitions.set(keyOf(each), { ...each, isr, leader: known.leader < 0 ? known.leader : each.leader });
     }
   }
-  const adding = new Map(survey.reassigning?.map(each => [keyOf(each), each.adding]));
+  const moves = new Map(survey.reassigning?.map(each => [keyOf(each), each]));
   const onFullDisks = new Set(
     survey.reports.flatMap(({ broker, directories, fullDirectories }) =>
       (given(directories) ?? [])
@@ -119,7 +119,8 @@ function merged(survey: Survey, views: readonly BrokerView[]): StopSurvey['parti
   );
   return Array.from(partitions, ([key, each]) => ({
     ...each,
-    adding: adding.get(key) ?? [],
+    adding: moves.get(key)?.adding ?? [],
+    removing: moves.get(key)?.removing ?? [],
     stalled: each.replicas.filter(id => onFullDisks.has(`${id} ${key}`)),
     minimum: minimums.get(each.topic) ?? 1,
   }));

@@ -11,6 +11,7 @@ interface Case {
   readonly replicas?: number[];
   readonly isr?: number[];
   readonly adding?: number[];
+  readonly removing?: number[];
   readonly stalled?: number[];
   readonly minimum?: number;
   readonly brokerIds?: number[];
@@ -20,9 +21,9 @@ interface Case {
 
 function factsOf(given: Case): StopFacts {
   const { replicas = [1, 2, 3], isr = replicas, adding = [], stalled = [], minimum = 2 } = given;
-  const { brokerIds = replicas, voters = [], troubles = {} } = given;
+  const { brokerIds = replicas, voters = [], troubles = {}, removing = [] } = given;
   return {
-    partitions: [{ topic: 'orders', partition: 0, replicas, isr, adding, stalled, minimum }],
+    partitions: [{ topic: 'orders', partition: 0, replicas, isr, adding, removing, stalled, minimum }],
     brokerIds,
     troubleOf: id => troubles[id],
     voters: new Map(voters.map(id => [id, troubles[id]])),
@@ -55,11 +56,25 @@ test.for<[string, Case, number[], string[]]>([
   ['one replica is a pause', { replicas: [1], minimum: 2 }, [1], ['alone -1']],
   [
     'so it is while it is being moved',
-    { replicas: [1, 2], isr: [1], adding: [2], minimum: 1 },
+    { replicas: [1, 2], isr: [1], adding: [2], removing: [1], minimum: 1 },
     [1],
     ['alone -1'],
   ],
   ['an added replica counts once it is in sync', { replicas: [1, 2], adding: [2], minimum: 1 }, [1], []],
+  ['a growing partition keeps its writes', { isr: [1, 2], adding: [3] }, [1], ['behind 3']],
+  ['and its reads', { replicas: [1, 2], isr: [1], adding: [2] }, [1], ['behind 2']],
+  [
+    'a move that keeps the factor holds no stop',
+    { isr: [1, 2], adding: [3], removing: [2] },
+    [1],
+    ['no-spare -1'],
+  ],
+  [
+    'nor does a growth that ends at min.insync.replicas',
+    { replicas: [1, 2, 3, 4], isr: [1, 2], adding: [3, 4], removing: [2], minimum: 3 },
+    [1],
+    ['no-spare -1'],
+  ],
   ['a stop is allowed if every order would cost the writes', { replicas: [1, 2] }, [1], ['no-spare -1']],
   ['the last replica in sync keeps the reads', { replicas: [1, 2], isr: [1] }, [1], ['behind 2']],
   ['one replica is enough for reads', { minimum: 3, troubles: { 2: 'down' } }, [1], ['no-spare -1']],

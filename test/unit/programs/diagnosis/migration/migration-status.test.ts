@@ -20,7 +20,17 @@ function node(id: number, more: Partial<SurveyedNode> = {}): SurveyedNode {
 
 function orders(replicas: number[], isr = replicas, minimum = 2): MigrationSurvey['partitions'] {
   return [
-    { topic: 'orders', partition: 0, leader: isr[0]!, replicas, isr, adding: [], stalled: [], minimum },
+    {
+      topic: 'orders',
+      partition: 0,
+      leader: isr[0]!,
+      replicas,
+      isr,
+      adding: [],
+      removing: [],
+      stalled: [],
+      minimum,
+    },
   ];
 }
 
