@@ -137,7 +137,7 @@ export const replicationMutants: readonly Mutant[] = [
         'updateFollowerFetchState',
         original =>
           function (this: Inner, brokerId: number, fetch: Inner) {
-            original.call(this, brokerId, { ...fetch, brokerEpoch: -1 });
+            return original.call(this, brokerId, { ...fetch, brokerEpoch: -1 });
           },
       ),
   },

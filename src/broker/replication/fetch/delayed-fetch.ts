@@ -16,7 +16,7 @@ export interface FetchRead {
   readonly maxBytes: number;
   /** The partitions have `minBytes`, or a wait cannot make the response larger. */
   readonly isEnough: boolean;
-  /** The response must not wait: it has an error or a diverging epoch. */
+  /** The response must not wait: it has an error or a diverging epoch, or the leader needs the follower's next fetch. */
   readonly mustAnswer: boolean;
   /** Some of the records have to be read from disk. */
   readonly isCold: boolean;

@@ -9,7 +9,7 @@ export const CONSUMER = -1;
 
 /** The request-level parameters of a fetch. */
 export interface FetchParams {
-  /** The reads of one connection share a limit on their downloads from the tier. */
+  /** The reads of one connection share a limit on their downloads from the tier, and are in order. */
   readonly connectionId?: string | undefined;
   /** The broker id of a follower, or {@link CONSUMER}. */
   readonly replicaId: number;

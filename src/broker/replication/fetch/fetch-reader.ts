@@ -95,7 +95,7 @@ export class FetchReader {
       if (left <= 0 && sizeInBytes > 0 && target.isKnown) continue;
       const result = this.readOne(params, context.source, target, left, sizeInBytes === 0);
       target.isIdle = result.isAtEnd;
-      target.isKnown = !context.isFull && !target.isNews(result);
+      target.isKnown = !context.isFull && !target.awaitsNextFetch && !target.isNews(result);
       if (result.isAtEnd && target.isKnown) {
         context.settle(target);
         continue;
@@ -108,6 +108,7 @@ export class FetchReader {
         mustAnswer ||= result.data.isRemote === true && result.data.sizeInBytes > 0;
       }
       mustAnswer ||=
+        target.awaitsNextFetch ||
         result.errorCode !== Errors.NONE ||
         result.divergingEpoch !== undefined ||
         result.preferredReadReplica >= 0 ||
@@ -242,13 +243,14 @@ export class FetchReader {
     const isThrottled = this.isThrottled(partition, params.replicaId);
     const data = log.read(fetchOffset, isThrottled ? 0 : maxBytes, 'logEnd', minOneMessage && !isThrottled);
     if (isNamed) {
-      partition.updateFollowerFetchState(params.replicaId, {
+      target.awaitsNextFetch = !partition.updateFollowerFetchState(params.replicaId, {
         fetchOffset,
         logStartOffset,
         brokerEpoch: params.replicaEpoch,
         currentLeaderEpoch: wanted.currentLeaderEpoch,
         nowMs: this.clock.monotonicMs(),
         leaderEndOffset: log.logEndOffset,
+        connectionId: params.connectionId,
         source,
       });
     }

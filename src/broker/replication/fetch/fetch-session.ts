@@ -131,7 +131,8 @@ class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
   take(key: string, target: FetchTarget): void {
     target.owner = this;
     this.add(key, target);
-    if (this.isFollower) target.partition?.replica(this.replicaId)?.attach(this);
+    // A late fetch begins a session too. Only a session that the follower uses may stand for its replica.
+    target.awaitsNextFetch = this.isFollower;
   }
 
   update(request: FetchSessionRequest, names: TopicNames): void {
@@ -151,8 +152,10 @@ class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
         this.dueTargets.add(known);
       }
     }
-    // This broker may have learned of a topic since the last request.
     for (const target of this.dueTargets) {
+      target.isNamed ||= target.awaitsNextFetch;
+      target.awaitsNextFetch = false;
+      // This broker may have learned of a topic since the last request.
       const { wanted } = target;
       if (wanted.topic === undefined) target.wanted = { ...wanted, topic: names.nameOf(wanted.topicId) };
     }

@@ -38,6 +38,8 @@ export class FetchTarget implements PartitionWatcher {
   owner: FetchTargetOwner;
   /** The current request lists this partition, and the follower's state has not been updated yet. */
   isNamed = true;
+  /** The next request of the follower's session updates the follower's state, even if it omits this partition. */
+  awaitsNextFetch = false;
   /** The last read was at the end of the partition, which has reported no progress since. */
   isIdle = false;
   /** In a session: the last read had no news for the fetcher, and nothing has changed since. */

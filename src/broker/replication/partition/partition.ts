@@ -537,8 +537,9 @@ export class Partition implements LogOffsetsListener {
    * Records a follower's fetch, which shows that it has all records below the fetch offset. This may expand the ISR and
    * advance the high watermark. Throws NOT_LEADER_OR_FOLLOWER for another broker epoch (R10) or an unknown replica. An
    * unknown replica that sends a leader epoch gets UNKNOWN_LEADER_EPOCH, since its metadata may be newer.
+   * Returns false, and records no offsets, if the fetch may be a late one: see {@link Replica.noteArrival}.
    */
-  updateFollowerFetchState(brokerId: number, fetch: FollowerFetch): void {
+  updateFollowerFetchState(brokerId: number, fetch: FollowerFetch): boolean {
     const replica = this.replicas.get(brokerId);
     if (replica === undefined) {
       throw new KafkaError(
@@ -559,12 +560,14 @@ export class Partition implements LogOffsetsListener {
         `broker ${brokerId} fetches with broker epoch ${fetch.brokerEpoch}, it is registered with ${registered}`,
       );
     }
+    if (!replica.noteArrival(fetch.connectionId)) return false;
     const hasMoved = replica.logEndOffset !== fetch.fetchOffset;
     const hasDeleted = replica.logStartOffset !== fetch.logStartOffset;
     replica.update(fetch);
     this.isr.maybeExpandIsr(replica);
     if (hasMoved) this.maybeIncrementHighWatermark();
     if (hasDeleted) this.checkLowWatermark();
+    return true;
   }
 
   /**

@@ -22,6 +22,7 @@ export interface FollowerFetch {
   readonly nowMs: number;
   /** The leader's log end offset at the time of the fetch. */
   readonly leaderEndOffset: Offset;
+  readonly connectionId: string | undefined;
   /** The session it came in, if there is one. */
   readonly source: FetchSource | undefined;
 }
@@ -49,8 +50,8 @@ export class Replica {
   /** When {@link logEndOffset} last changed. Monotonic clock, ms. */
   private movedMs = Number.NEGATIVE_INFINITY;
   private source: FetchSource | undefined;
-  /** The previous {@link source}, kept because late requests of an old connection may open and close a session. */
-  private earlierSource: FetchSource | undefined;
+  /** The connection of the last fetch that has arrived, whether it has counted or not. */
+  private connectionId: string | undefined;
 
   constructor(brokerId: number) {
     this.brokerId = brokerId;
@@ -65,11 +66,20 @@ export class Replica {
     this.lastFetchMs = isInSync && !isNewLeader ? nowMs : Number.NEGATIVE_INFINITY;
     this.leaderEndAtLastFetch = isNewLeader ? UNKNOWN : leaderEndOffset;
     this.source = undefined;
-    this.earlierSource = undefined;
     if (!isNewLeader) return;
     this.logEndOffset = UNKNOWN;
     this.logStartOffset = UNKNOWN;
     this.brokerEpoch = undefined;
+  }
+
+  /**
+   * Notes that a fetch has arrived, and returns whether it is certain that no later one has overtaken it (R13). That
+   * holds if the previous fetch came on the same connection: the follower has sent this one after the answer to it.
+   */
+  noteArrival(connectionId: string | undefined): boolean {
+    const previous = this.connectionId;
+    this.connectionId = connectionId;
+    return previous === undefined || previous === connectionId;
   }
 
   update(fetch: FollowerFetch): void {
@@ -85,7 +95,7 @@ export class Replica {
     this.leaderEndAtLastFetch = leaderEndOffset;
     this.lastFetchMs = nowMs;
     this.brokerEpoch = fetch.brokerEpoch;
-    if (fetch.source !== undefined) this.attach(fetch.source);
+    if (fetch.source !== undefined) this.source = fetch.source;
   }
 
   /** The leader's log is about to grow from `leaderEndOffset`. */
@@ -97,20 +107,11 @@ export class Replica {
     this.leaderEndAtLastFetch = max64(this.leaderEndAtLastFetch, leaderEndOffset);
   }
 
-  /** Attaches the partition to a fetch session, which keeps fetching it without listing it. */
-  attach(source: FetchSource): void {
-    if (source === this.source) return;
-    this.earlierSource = this.source;
-    this.source = source;
-  }
-
   /** The session does not fetch this partition any more. */
   detach(source: FetchSource, leaderEndOffset: Offset): void {
-    if (this.source === source) {
-      this.onLeaderAppend(leaderEndOffset);
-      this.source = this.earlierSource;
-      this.earlierSource = undefined;
-    } else if (this.earlierSource === source) this.earlierSource = undefined;
+    if (this.source !== source) return;
+    this.onLeaderAppend(leaderEndOffset);
+    this.source = undefined;
   }
 
   /** Whether it has fetched from this leader within `lagMaxMs`. */

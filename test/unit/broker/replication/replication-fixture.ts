@@ -220,12 +220,13 @@ export class TestBroker {
     body: Input<typeof FetchRequest>,
     version = FETCH_VERSION,
     onClose?: (close: () => void) => void,
+    connectionId = 'connection',
   ) {
     const context = {
       apiVersion: version,
       principal: 'User:ANONYMOUS',
       clientId: 'consumer',
-      connectionId: 'connection',
+      connectionId,
       onClose: onClose ?? (() => {}),
       onSent: (callback: () => void) => this.unsent.push(callback),
     } as unknown as RequestContext;
@@ -288,6 +289,9 @@ export class TestCluster {
   isLinked: (from: number, to: number) => boolean = () => true;
   readonly alterPartitionRequests: Infer<typeof AlterPartitionRequest>[] = [];
   fetches = 0;
+  /** Whether the network holds a follower's fetch, and breaks its connection. `deliver` lets the fetch arrive. */
+  holdsFetch: (request: Input<typeof FetchRequest>, deliver: () => void) => boolean = () => false;
+  private connections = 0;
   /** Of each broker. */
   readonly logDirs: readonly string[];
   /** Transactions are verified where there is one. */
@@ -439,6 +443,11 @@ export class TestCluster {
 
   endPoint(from: TestBroker, leaderId: number, life: number): LeaderEndPoint {
     let closed = false;
+    let connection = this.connections++;
+    const breakOff = (): never => {
+      connection = this.connections++;
+      throw new KafkaError(Errors.NETWORK_EXCEPTION, 'the link is down');
+    };
     const call = async <T>(ask: (leader: TestBroker) => Promise<T>): Promise<T> => {
       const leader = this.broker(leaderId);
       const leaderLife = leader.life;
@@ -449,9 +458,8 @@ export class TestCluster {
           leader.life !== leaderLife ||
           !leader.isUp ||
           !this.isLinked(from.id, leaderId)
-        ) {
-          throw new KafkaError(Errors.NETWORK_EXCEPTION, 'the link is down');
-        }
+        )
+          breakOff();
       };
       check();
       const answer = await ask(leader);
@@ -463,7 +471,10 @@ export class TestCluster {
       fetch: body =>
         call(async leader => {
           this.fetches++;
-          return (await leader.fetch(body(FETCH_VERSION)))!;
+          const request = body(FETCH_VERSION);
+          const connectionId = `connection-${connection}`;
+          const deliver = () => leader.fetch(request, FETCH_VERSION, undefined, connectionId);
+          return this.holdsFetch(request, deliver) ? breakOff() : (await deliver())!;
         }),
       listOffsets: body => call(leader => leader.listOffsets(body)),
       offsetForLeaderEpoch: body => call(leader => leader.offsetForLeaderEpoch(body)),

@@ -197,7 +197,8 @@ describe('fetches of transactional records', () => {
       end(5, true);
       await cluster.run(1_000);
       const replica = leader().partition().replica(2)!;
-      await oldFetch(3, 1, { replicaId: 2 });
+      // The first fetch on another connection does not count.
+      for (let i = 0; i < 2; i++) await oldFetch(3, 1, { replicaId: 2 });
       expect(replica.logEndOffset).toBe(1);
     });
   });

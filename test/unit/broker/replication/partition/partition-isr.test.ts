@@ -104,6 +104,7 @@ async function leader(isr: readonly number[], minInsyncReplicas = 1) {
         currentLeaderEpoch: 1,
         nowMs,
         leaderEndOffset,
+        connectionId: 'connection',
         source: undefined,
       };
       partition.updateFollowerFetchState(brokerId, fetch);

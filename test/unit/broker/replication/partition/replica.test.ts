@@ -6,18 +6,15 @@ const LAG_MAX_MS = 100;
 /** A follower that names an idle partition once in each session. */
 function fetch(nowMs: number, source: FetchSource | undefined) {
   const position = { fetchOffset: 0, logStartOffset: 0, leaderEndOffset: 0 };
-  return { ...position, brokerEpoch: 7, currentLeaderEpoch: 1, nowMs, source };
+  return { ...position, brokerEpoch: 7, currentLeaderEpoch: 1, nowMs, connectionId: 'connection', source };
 }
 
 describe('a replica as its leader sees it', () => {
-  it('goes on with the session of its follower when one of late bytes has come and gone', () => {
+  it('goes on with the session of its follower when another one ends', () => {
     const replica = new Replica(2);
     const session: FetchSource = { lastFetchMs: 0 };
-    const late: FetchSource = { lastFetchMs: 0 };
     replica.update(fetch(0, session));
-    replica.update(fetch(10, undefined));
-    replica.attach(late);
-    replica.detach(late, 0);
+    replica.detach({ lastFetchMs: 0 }, 0);
     session.lastFetchMs = 1_000;
     expect(replica.isFetching(1_000, LAG_MAX_MS)).toBe(true);
     replica.detach(session, 0);
@@ -30,7 +27,7 @@ describe('a replica as its leader sees it', () => {
     const first: FetchSource = { lastFetchMs: 0 };
     const second: FetchSource = { lastFetchMs: 0 };
     replica.update(fetch(0, first));
-    replica.attach(second);
+    replica.update(fetch(0, second));
     replica.detach(first, 0);
     replica.detach(second, 0);
     first.lastFetchMs = second.lastFetchMs = 1_000;
@@ -52,6 +49,7 @@ describe('a follower whose session goes on fetching other partitions', () => {
       currentLeaderEpoch: 0,
       nowMs: 0,
       leaderEndOffset: 10,
+      connectionId: 'connection',
       source,
     });
     source.lastFetchMs = 60_000;
