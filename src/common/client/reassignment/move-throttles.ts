@@ -13,7 +13,9 @@ import { listTopics } from '../admin/topics.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { type BrokerDescription, describeCluster } from '../cluster/cluster-nodes.ts';
 import { RetryTimer } from '../cluster/retry-timer.ts';
+import { ConnectionError } from '../connection/connection-error.ts';
 import type { PlannedChange } from './placement.ts';
+import { PlanError } from './plan-error.ts';
 import { ifAnswered } from './settled-cluster.ts';
 
 /*
@@ -33,6 +35,8 @@ const NOTE = /^odradek-throttle:(\d+):([a-z.]+):(\d+):(.*)$/;
 const NOTE_QUOTA = 'controller_mutation_rate';
 const RATES = [LEADER_RATE, FOLLOWER_RATE, DIRECTORY_RATE];
 const VISIBLE_MS = 10_000;
+/** The cluster lists a dead broker as running until its session ends, which takes 9 s by default. */
+const FENCING_MS = 20_000;
 
 export interface RateNote {
   readonly broker: number;
@@ -70,7 +74,8 @@ export async function throttleChanges(
   ]);
   for (const broker of (await describeCluster(client, { withFenced: false })).brokers) {
     const keys = RATES.filter(key => users.get(key)!.has(broker.id));
-    if (keys.length > 0) await setRates(client, broker, keys, String(rate), written);
+    if (keys.length > 0)
+      await unlessFenced(client, broker.id, () => setRates(client, broker, keys, String(rate), written));
   }
   const byTopic = groupBy(copying, ({ topic }) => topic);
   const present = groupBy(await readLists(client, [...byTopic.keys()]), ({ name }) => name);
@@ -144,6 +149,21 @@ export async function restoreThrottles(
     else failed.push(id);
   }
   return failed;
+}
+
+/** Repeats `work` while it cannot reach its broker, and leaves it undone once the cluster has fenced that broker. */
+async function unlessFenced(client: ClusterClient, id: number, work: () => Promise<void>): Promise<void> {
+  for (const retry = new RetryTimer(client.runtime, FENCING_MS, 500); ; await retry.pause()) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof ConnectionError)) throw error;
+      const { brokers } = await describeCluster(client, { withFenced: false });
+      if (!brokers.some(each => each.id === id)) return;
+      if (retry.isExpired)
+        throw new PlanError({ kind: 'unreachable' }, `broker ${id} cannot be throttled: ${error.message}`);
+    }
+  }
 }
 
 async function setRates(

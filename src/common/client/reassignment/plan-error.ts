@@ -9,6 +9,8 @@ export type PlanObstacle =
   | { readonly kind: 'unknown-broker'; readonly broker: number }
   /** A broker that holds replicas is not running. */
   | { readonly kind: 'broker-down'; readonly broker: number }
+  /** The cluster lists a broker as running, but this client cannot reach it. */
+  | { readonly kind: 'unreachable' }
   /** A broker does not catch up with the metadata. */
   | { readonly kind: 'broker-behind'; readonly broker: number }
   /** The broker that is to leave still runs: it gets new partitions, or registers again. */
