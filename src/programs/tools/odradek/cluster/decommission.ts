@@ -2,7 +2,7 @@ import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type QuorumHealth, quorumHealth } from '../../../../common/client/admin/quorum-health.ts';
 import { progressPrinter } from './progress-line.ts';
 import { checkEmptiedDisks } from './emptied-disks.ts';
-import { withPlanAdvice } from './plan-advice.ts';
+import { whileMoving, withPlanAdvice } from './plan-advice.ts';
 import type { MoveLimits } from '../../../../common/client/reassignment/reassignment-executor.ts';
 import type { PlanOptions } from '../../../../common/client/reassignment/reassignment-planner.ts';
 import { printBrokers } from './print-plan.ts';
@@ -50,7 +50,8 @@ export async function decommission(
   }
   if (removeVoter) await checkVoterRemoval(client, node);
   const empty = () =>
-    withPlanAdvice(
+    whileMoving(
+      context,
       emptyBroker(client, node, {
         throttle,
         concurrency,

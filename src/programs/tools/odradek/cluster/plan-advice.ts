@@ -3,7 +3,8 @@ import {
   type PlanObstacle,
   type StallCause,
 } from '../../../../common/client/reassignment/plan-error.ts';
-import { ToolError } from '../../frame/tool-context.ts';
+import { withLastWords } from '../../frame/last-words.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 const MEND = 'Start, undrain, uncordon or repair such a broker, or free space on it';
 const STALL_ADVICE: Readonly<Record<StallCause, string>> = {
@@ -13,7 +14,21 @@ const STALL_ADVICE: Readonly<Record<StallCause, string>> = {
   unknown: "The log of the broker that gets the replica, or 'odradek why healing', may say why",
 };
 
-/** Waits for work that moves partitions. If it fails with a `PlanError`, throws a {@link ToolError} with advice. */
+const INTERRUPTED = [
+  'Interrupted. Moves that have started go on, and their throttles stay in place. No further move starts.',
+  'Run the same command again to finish the plan and to remove the throttles.',
+];
+
+/** Like {@link withPlanAdvice}, for work that moves partitions. At Ctrl-C it says what the command leaves behind. */
+export function whileMoving<T>(context: ToolContext, work: Promise<T>): Promise<T> {
+  return withLastWords(
+    context,
+    () => INTERRUPTED,
+    () => withPlanAdvice(work),
+  );
+}
+
+/** Waits for work with a plan. If it fails with a `PlanError`, throws a {@link ToolError} with advice. */
 export async function withPlanAdvice<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
@@ -27,6 +42,8 @@ function adviceFor(obstacle: PlanObstacle): string {
   switch (obstacle.kind) {
     case 'broker-down':
       return `: start it, or move its replicas off with 'odradek cluster decommission ${obstacle.broker}'`;
+    case 'unreachable':
+      return '. Start that broker, or make its address reachable from this machine. Then run this again';
     case 'broker-behind':
       return '. If nothing else changes partitions now, look at its log for why it does not follow the metadata';
     case 'broker-active':

@@ -3,7 +3,7 @@ import type { Plan } from '../../../../common/client/reassignment/plan.ts';
 import type { MoveLimits } from '../../../../common/client/reassignment/reassignment-executor.ts';
 import { previewRebalance, rebalanceCluster } from '../../../../common/client/reassignment/rebalance.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
-import { withPlanAdvice } from './plan-advice.ts';
+import { whileMoving, withPlanAdvice } from './plan-advice.ts';
 import { printPlan } from './print-plan.ts';
 import { progressPrinter } from './progress-line.ts';
 
@@ -31,7 +31,8 @@ export async function rebalance(
     }
     return;
   }
-  const { plan, hasLeaders } = await withPlanAdvice(
+  const { plan, hasLeaders } = await whileMoving(
+    context,
     rebalanceCluster(client, {
       throttle,
       concurrency,

@@ -8,7 +8,7 @@ import { lowerReplicationFactors } from '../../../../common/client/reassignment/
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../../common/client/cluster/cluster-nodes.ts';
 import { rebalance } from '../cluster/rebalance.ts';
-import { withPlanAdvice } from '../cluster/plan-advice.ts';
+import { whileMoving } from '../cluster/plan-advice.ts';
 import type { NodeSupervisor } from '../../../nodes/node-supervisor.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
@@ -83,7 +83,8 @@ async function dropReplicas(
   leaving: readonly number[],
   limits: MoveLimits,
 ): Promise<void> {
-  await withPlanAdvice(
+  await whileMoving(
+    context,
     lowerReplicationFactors(client, leaving, {
       ...limits,
       onPlanned({ changes }, factorMax) {

@@ -3,7 +3,7 @@ import type { MoveLimits } from '../../../../common/client/reassignment/reassign
 import type { PlanOptions } from '../../../../common/client/reassignment/reassignment-planner.ts';
 import { changeReplicationFactor } from '../../../../common/client/reassignment/replication-factor.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
-import { withPlanAdvice } from '../cluster/plan-advice.ts';
+import { whileMoving } from '../cluster/plan-advice.ts';
 import { progressPrinter } from '../cluster/progress-line.ts';
 import { printPlan } from '../cluster/print-plan.ts';
 
@@ -15,7 +15,8 @@ export async function alterReplicas(
   factor: number,
   { throttle, concurrency, acceptCrowding }: MoveLimits & PlanOptions,
 ): Promise<void> {
-  await withPlanAdvice(
+  await whileMoving(
+    context,
     changeReplicationFactor(client, topics, factor, {
       throttle,
       concurrency,
