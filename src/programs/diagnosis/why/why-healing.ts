@@ -1,11 +1,15 @@
 import { timeText } from '../../../common/base/text/time-text.ts';
+import { groupBy } from '../../../common/base/collections/lists.ts';
+import { describeTopics, listPartitions } from '../../../common/client/admin/topics.ts';
 import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
 import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
+import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
   DESCRIBE_HEALING,
   type NodeHealing,
 } from '../../../common/protocol/messages/30002-describe-healing.ts';
+import { someOf } from '../some-of.ts';
 import { type History, type Journal, journalProblem, type ToldCause } from './causes.ts';
 import { distinct, type Explanation, type ToldHealing } from './explanation.ts';
 
@@ -27,14 +31,48 @@ export interface ClusterHealing {
 export async function whyHealing(client: ClusterClient, topic?: string): Promise<Explanation> {
   const healing = await healingOf(client, topic);
   const { open, history } = healing;
-  const { answers, advice } = explainOpen(healing);
+  const parts = [await explainOffline(client, topic), explainOpen(healing)];
+  const [answers, advice] = [parts.flatMap(each => each.answers), parts.flatMap(each => each.advice)];
   const answered = history.journals.filter(({ problem }) => problem === undefined).length;
   const reach = answered < history.journals.length ? ' on the nodes that have answered' : '';
   const calm = answered === 0 ? 'No node reports its self-healing.' : `Nothing is being healed${reach}.`;
   const last = history.causes.at(-1);
   const past =
     last === undefined ? [] : [`The last act was at ${timeText(last.timestamp)}: ${last.message}.`];
-  return { answers: [...(open.length === 0 ? [calm] : answers), ...past], advice, open, history };
+  return { answers: [...(answers.length === 0 ? [calm] : answers), ...past], advice, open, history };
+}
+
+/**
+ * Names the stopped brokers that partitions without a leader wait for. The controller reports an election only once its
+ * candidate runs, so these come from the metadata.
+ */
+async function explainOffline(
+  client: ClusterClient,
+  topic: string | undefined,
+): Promise<Pick<Explanation, 'answers' | 'advice'>> {
+  const names = (await listPartitions(client)).flatMap(each =>
+    each.leader < 0 && each.topic === (topic ?? each.topic) ? [each.topic] : [],
+  );
+  const running = await client.brokers();
+  const waits = (await describeTopics(client, distinct(names))).flatMap(({ name, partitions }) =>
+    partitions.flatMap(({ partition, leader, isr, elr = [], lastKnownElr = [] }) => {
+      const eligible = [...isr, ...elr];
+      const down = (eligible.length > 0 ? eligible : lastKnownElr).filter(id => !running.has(id));
+      const brokers = `broker ${down.sort((a, b) => a - b).join(' or ')}`;
+      return leader < 0 && down.length > 0 ? [{ name: partitionKey(name, partition), brokers }] : [];
+    }),
+  );
+  const groups = [...groupBy(waits, ({ brokers }) => brokers)];
+  return {
+    answers: groups.map(
+      ([brokers, all]) =>
+        `Blocked: ${someOf(all.map(({ name }) => name))} cannot get a leader until ${brokers} is back.`,
+    ),
+    advice: groups.map(
+      ([brokers]) =>
+        `Start ${brokers}. If that is not possible, follow "KafkaPartitionsWithoutLeader" in TROUBLESHOOTING.md.`,
+    ),
+  };
 }
 
 /** A line for each open entry, and the advice of all. */

@@ -1,5 +1,8 @@
+import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
 import { type Admin, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { SPARE_ROOM_FILE } from '../../../../../../src/broker/log/disk/spare-room.ts';
@@ -27,6 +30,7 @@ import { rebalance } from '../../../../../../src/programs/tools/odradek/cluster/
 import { printStatus } from '../../../../../../src/programs/tools/odradek/cluster/status.ts';
 import type { ToolContext } from '../../../../../../src/programs/tools/frame/tool-context.ts';
 import { temporaryFolder } from '../../../../../support/broker-target.ts';
+import { builtFile } from '../../../../../support/built-program.ts';
 import { createTopicsWithLeaders } from '../../../../../support/kafkajs-topics.ts';
 import { TestBroker } from '../../../../../support/test-broker.ts';
 import { until } from '../../../../../support/until.ts';
@@ -41,6 +45,7 @@ import { planDecommission } from '../../../../../../src/common/client/reassignme
 import { ALTER_REPLICA_LOG_DIRS } from '../../../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
 import { Errors } from '../../../../../../src/common/protocol/errors.ts';
 
+const PROGRAM = builtFile('../bin/odradek.mjs');
 const runtime = new NodeRuntime();
 const open: (() => unknown)[] = [];
 
@@ -455,6 +460,46 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     await expect.poll(() => throttlesOf(tool)).toEqual([]);
   });
 
+  test('throttles wait for the fencing of a broker that has just died, and then leave it out', async () => {
+    const { cluster, kafka, admin, tool } = await start({ brokers: 3 });
+    await fill(kafka, admin, 'orders', [[1, 2]]);
+    // Broker 3 is still listed as running, but refuses connections. It is fenced after the first refusal.
+    const dead = cluster.brokers[2]!;
+    let stopped: Promise<void> | undefined;
+    const own = new NodeRuntime();
+    vi.spyOn(own.network, 'connect').mockImplementation(async options => {
+      if (options.port !== dead.port) return await runtime.network.connect(options);
+      stopped ??= dead.stop();
+      throw Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
+    });
+    const client = new ClusterClient(own, silentLogger, [cluster.brokers[0]!]);
+    open.push(() => client.close());
+    const change = { topic: 'orders', partition: 0, from: [1, 2], to: [1, 3], directories: [], bytes: 0 };
+    const notes: RateNote[] = [];
+    await throttleChanges(client, [change], 1000, notes);
+    await stopped;
+    expect(notes.map(({ broker }) => broker).sort()).toEqual([1, 2]);
+    expect((await describeCluster(tool, { withFenced: false })).brokers).toHaveLength(2);
+  });
+
+  test('Ctrl-C in a change of the replication factor says what goes on, and a second run cleans up', async () => {
+    const { cluster, kafka, admin, tool } = await start({ brokers: 3 });
+    await fill(kafka, admin, 'orders', [[1, 2]]);
+    await write(kafka, 4);
+    const words = ['topic', 'alter', 'orders', '-r', '3', '-b', cluster.bootstrapServers];
+    const child = spawn(process.execPath, [PROGRAM, ...words, '--throttle', '10000']);
+    open.push(() => child.kill('SIGKILL'));
+    const [stderr, closed] = [text(child.stderr), once(child, 'close')];
+    await until('the move has started', async () => (await listReassignments(tool)).length > 0, {
+      timeout: 30_000,
+    });
+    child.kill('SIGINT');
+    expect(await closed).toEqual([null, 'SIGINT']);
+    expect(await stderr).toMatch(/^Interrupted\. Moves .* throttles .*\nRun the same command again/);
+    expect(await runTool(words)).toMatchObject({ exitCode: 0 });
+    await until('the throttles are gone', async () => (await throttlesOf(tool)).length === 0);
+  });
+
   test('a command reads the throttles of other topics once, and removes earlier marks from them', async () => {
     const { kafka, admin, tool } = await start({ brokers: 2 });
     await fill(kafka, admin, 'orders', [[2]]);
@@ -635,6 +680,23 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     await rebalance(context, tool, { execute: true, json: false, ...LIMITS });
     expect(printed.join('\n')).toMatch(/^2 +4 +0 -> 2 /m);
     await expect.poll(leaders).toEqual({ 1: 2, 2: 2 });
+  });
+
+  test('why healing names the brokers that an offline partition waits for, until one of them is back', async () => {
+    const { cluster, kafka, admin } = await start({ brokers: 3 });
+    await fill(kafka, admin, 'orders', [[2, 3]]);
+    await fill(kafka, admin, 'other', [[1]]);
+    const why = async (...topic: string[]) =>
+      (await runTool(['why', 'healing', ...topic, '-b', `127.0.0.1:${cluster.brokers[0]!.port}`])).stdout;
+    await cluster.brokers[1]!.stop();
+    await cluster.brokers[2]!.stop();
+    await until('the partition is offline', async () => (await why()).startsWith('Blocked'));
+    expect(await why()).toMatch(
+      /^Blocked: orders-0 cannot get a leader until broker 2 or 3 is back\.\n.*Start broker 2 or 3\./s,
+    );
+    expect(await why('other')).toMatch(/^Nothing is being healed/);
+    await cluster.brokers[2]!.start();
+    await until('the partition is back', async () => (await why()).startsWith('Nothing is being healed'));
   });
 
   test('status shows brokers, controllers and what is not in sync', async () => {
