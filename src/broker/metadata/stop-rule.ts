@@ -99,7 +99,7 @@ export function judgeRemoval(voters: StopFacts['voters'], removed: number): Stop
   return keepsMajority(voters.size - 1, troubled.length) ? [] : troubled;
 }
 
-/** The replicas that a stop may wait for. Added ones that are not in sync count only if they raise the replication factor. */
+/** The replicas that a stop may wait for. A copy in progress counts only if it raises the replication factor. */
 function membersOf({ replicas, isr, adding, removing }: StopPartition): number[] {
   const copying = adding.filter(id => !isr.includes(id));
   const present = replicas.filter(id => !copying.includes(id));

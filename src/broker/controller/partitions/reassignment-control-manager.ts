@@ -133,8 +133,8 @@ export class ReassignmentControlManager {
 }
 
 /**
- * Checks that a planned move starts from the present replicas, and that the placement rule still accepts its new brokers.
- * A repeated request passes, and changes nothing.
+ * Checks that a planned move starts from the present replicas, and that the placement rule still accepts its new
+ * brokers. A repeated request passes, and changes nothing.
  */
 function checkPlan(
   partition: PartitionRegistration,

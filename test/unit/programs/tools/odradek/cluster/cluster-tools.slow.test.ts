@@ -695,7 +695,7 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
       /^Blocked: orders-0 cannot get a leader until broker 2 or 3 is back\.\n.*Start broker 2 or 3\./s,
     );
     expect(await why('other')).toMatch(/^Nothing is being healed/);
-    await cluster.brokers[2]!.start();
+    await cluster.brokers[2]!.restart();
     await until('the partition is back', async () => (await why()).startsWith('Nothing is being healed'));
   });
 
