@@ -318,8 +318,15 @@ export async function fetchConfluentJavaScript(): Promise<string> {
     const cwd = join(await npmPackages(join(path, 'client'), [`${name}@${version}`]), name);
     // A static build would download the sources of OpenSSL and others. Without optimization it compiles much sooner.
     const env = { ...process.env, CKJS_LINKING: 'dynamic', CFLAGS: '-O0 -g0', CXXFLAGS: '-O0 -g0' };
-    const flags = ['--build-from-source', `--nodedir=${dirname(dirname(process.execPath))}`];
-    await runCommand('npm', ['run', 'install', '--', ...flags], { cwd, env, timeoutMs: 600_000 });
+    // A machine's npmrc may name the headers of another Node, and would win over an option of node-gyp.
+    const args = [
+      'run',
+      `--nodedir=${dirname(dirname(process.execPath))}`,
+      'install',
+      '--',
+      '--build-from-source',
+    ];
+    await runCommand('npm', args, { cwd, env, timeoutMs: 600_000 });
   });
   return join(folder, 'client/node_modules');
 }
