@@ -65,6 +65,7 @@ export async function throttleChanges(
   changes: readonly PlannedChange[],
   rate: number,
   written: RateNote[],
+  onNotice: (text: string) => void = () => {},
 ): Promise<void> {
   const copying = changes.filter(each => addedBy(each).length > 0);
   const users = new Map([
@@ -75,7 +76,9 @@ export async function throttleChanges(
   for (const broker of (await describeCluster(client, { withFenced: false })).brokers) {
     const keys = RATES.filter(key => users.get(key)!.has(broker.id));
     if (keys.length > 0)
-      await unlessFenced(client, broker.id, () => setRates(client, broker, keys, String(rate), written));
+      await unlessFenced(client, broker.id, onNotice, () =>
+        setRates(client, broker, keys, String(rate), written),
+      );
   }
   const byTopic = groupBy(copying, ({ topic }) => topic);
   const present = groupBy(await readLists(client, [...byTopic.keys()]), ({ name }) => name);
@@ -152,7 +155,13 @@ export async function restoreThrottles(
 }
 
 /** Repeats `work` while it cannot reach its broker, and leaves it undone once the cluster has fenced that broker. */
-async function unlessFenced(client: ClusterClient, id: number, work: () => Promise<void>): Promise<void> {
+async function unlessFenced(
+  client: ClusterClient,
+  id: number,
+  onNotice: (text: string) => void,
+  work: () => Promise<void>,
+): Promise<void> {
+  let isFirst = true;
   for (const retry = new RetryTimer(client.runtime, FENCING_MS, 500); ; await retry.pause()) {
     try {
       return await work();
@@ -162,6 +171,9 @@ async function unlessFenced(client: ClusterClient, id: number, work: () => Promi
       if (!brokers.some(each => each.id === id)) return;
       if (retry.isExpired)
         throw new PlanError({ kind: 'unreachable' }, `broker ${id} cannot be throttled: ${error.message}`);
+      if (isFirst)
+        onNotice(`Broker ${id} cannot be reached. Waiting until it answers, or the cluster fences it`);
+      isFirst = false;
     }
   }
 }

@@ -122,7 +122,7 @@ export class ReassignmentExecutor {
     const own = await throttledAmong(client, ongoing);
     this.foreign = new Set(ongoing.filter(change => !own.includes(change)));
     if (options.throttle === 0) await this.restore();
-    else await throttleChanges(client, own, options.throttle, this.notes);
+    else await throttleChanges(client, own, options.throttle, this.notes, options.onNotice);
     for (const change of ongoing) this.watch.add(change, this.nowMs);
     await this.run(ongoing, []);
     await this.elect(own);
@@ -147,7 +147,7 @@ export class ReassignmentExecutor {
       try {
         if (options.throttle > 0 && next.some(change => !throttled.has(change))) {
           throttled = new Set([...watch.changes, ...next, ...waiting.slice(0, THROTTLED_AHEAD)]);
-          await throttleChanges(client, [...throttled], options.throttle, this.notes);
+          await throttleChanges(client, [...throttled], options.throttle, this.notes, options.onNotice);
         }
         await this.start(next);
       } catch (error) {

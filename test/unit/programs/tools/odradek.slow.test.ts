@@ -13,6 +13,7 @@ import { freePorts } from '../../../support/free-ports.ts';
 import { projectRoot } from '../../../support/project.ts';
 import { type CommandResult, runCommand } from '../../../support/run-command.ts';
 import { builtFile } from '../../../support/built-program.ts';
+import { until } from '../../../support/until.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 
 const PROGRAM = builtFile('programs/tools/odradek.js');
@@ -114,9 +115,10 @@ describe('the odradek command', () => {
     expect(output()).toContain(`odradek produce hello 'first record' -b ${bootstrap}`);
     expect(await odradek('produce', 'hello', 'first record', '-b', bootstrap)).toMatchObject({ exitCode: 0 });
     expect((await odradek('consume', 'hello', '--exit', '-b', bootstrap)).stdout).toBe('first record\n');
-    await expect
-      .poll(() => /^The console is at http:.*#token=/m.test(output()))
-      .toBe(!args.includes('--no-console'));
+    await until('the console is announced, unless it is off', output, {
+      holds: text => /^The console is at http:.*#token=/m.test(text) === !args.includes('--no-console'),
+      timeout: 60_000,
+    });
     const ended = exitCode(child);
     child.kill('SIGINT');
     expect(await ended).toBe(0);
@@ -387,7 +389,10 @@ describe('the odradek command', () => {
     const { child, output } = await startServer('"msg":"started"', config, '--format-if-new');
     const closed = once(child, 'close');
     child.kill('SIGTERM');
-    await expect.poll(output, { timeout: 30_000 }).toContain('"msg":"stopping"');
+    await until('the node stops', output, {
+      holds: text => text.includes('"msg":"stopping"'),
+      timeout: 30_000,
+    });
     child.kill('SIGINT');
     expect(await closed).toEqual([1, null]);
     expect(output()).toMatch(/"signal":"SIGINT".*"msg":"ended in the middle of the stop"/);

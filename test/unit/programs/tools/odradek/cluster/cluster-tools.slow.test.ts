@@ -463,20 +463,24 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
   test('throttles wait for the fencing of a broker that has just died, and then leave it out', async () => {
     const { cluster, kafka, admin, tool } = await start({ brokers: 3 });
     await fill(kafka, admin, 'orders', [[1, 2]]);
-    // Broker 3 is still listed as running, but refuses connections. It is fenced after the first refusal.
+    // Broker 3 is still listed as running, but refuses connections. It is fenced after the command's notice.
     const dead = cluster.brokers[2]!;
     let stopped: Promise<void> | undefined;
     const own = new NodeRuntime();
     vi.spyOn(own.network, 'connect').mockImplementation(async options => {
       if (options.port !== dead.port) return await runtime.network.connect(options);
-      stopped ??= dead.stop();
       throw Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
     });
     const client = new ClusterClient(own, silentLogger, [cluster.brokers[0]!]);
     open.push(() => client.close());
     const change = { topic: 'orders', partition: 0, from: [1, 2], to: [1, 3], directories: [], bytes: 0 };
     const notes: RateNote[] = [];
-    await throttleChanges(client, [change], 1000, notes);
+    const said: string[] = [];
+    await throttleChanges(client, [change], 1000, notes, text => {
+      said.push(text);
+      stopped ??= dead.stop();
+    });
+    expect(said).toEqual([expect.stringMatching(/^Broker 3 cannot be reached\. Waiting/)]);
     await stopped;
     expect(notes.map(({ broker }) => broker).sort()).toEqual([1, 2]);
     expect((await describeCluster(tool, { withFenced: false })).brokers).toHaveLength(2);
