@@ -124,13 +124,15 @@ describe('FrameDecoder', () => {
 
   test('memory follows what has arrived, not what is declared, however small the pieces are', () => {
     const decoders: FrameDecoder[] = [];
+    // A new buffer for each piece would count as growth until it is collected.
+    const piece = Buffer.alloc(1);
     const before = process.memoryUsage();
     const length = Buffer.alloc(4);
     length.writeInt32BE(100 * 1024 * 1024);
     for (let i = 0; i < 200; i++) {
       const decoder = new FrameDecoder(100 * 1024 * 1024);
       decoder.push(Buffer.from(length));
-      for (let sent = 0; sent < 1000; sent++) decoder.push(Buffer.from([sent]));
+      for (let sent = 0; sent < 1000; sent++) decoder.push(piece);
       expect(decoder.next()).toBeUndefined();
       decoders.push(decoder);
     }

@@ -14,7 +14,8 @@ import { KNOWS_MALLOC, usedMemory } from '../../../../../support/used-memory.ts'
 /** A few connections show the leak of so large a certificate. Node resumes no session of more than 10 KB. */
 const CERTIFICATE_BYTES = 8_000;
 const ROUNDS = 5;
-const CONNECTIONS = 6;
+/** Node takes memory for small buffers in pieces of up to 64 KiB. A round must leak far more than that. */
+const CONNECTIONS = 30;
 
 const comment = Extension.comment('x'.repeat(CERTIFICATE_BYTES));
 const extensions = [Extension.authority(), comment];
