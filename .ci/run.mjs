@@ -179,7 +179,8 @@ async function main(args) {
     return 0;
   }
   if (args.length === 1 && args[0] === '--save-times') {
-    times.save(namesOf(STEPS));
+    if (times.save(namesOf(STEPS)) === 0)
+      throw new UsageError('No step has passed on this machine yet. Run some first');
     process.stdout.write(times.list(namesOf(STEPS)));
     return 0;
   }
@@ -194,7 +195,7 @@ async function main(args) {
   process.stdout.write(
     `seed ${selected.seed}; steps: ${namesOf(steps).join(' ') || 'none, no file has changed'}\n`,
   );
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
+  for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
   // The step `install` puts the binary there.
   process.env.PATH = nodeFolder(NODE_OF_PACKAGES.version, process.arch) + delimiter + process.env.PATH;
   process.setMaxListeners(0);
@@ -208,6 +209,6 @@ try {
   process.exitCode = await main(process.argv.slice(2));
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;
-  process.stderr.write(`${error.message}\n\n${usage()}`);
+  process.stderr.write(`${error.message}\n.ci/run --help lists the arguments and the steps.\n`);
   process.exitCode = 2;
 }

@@ -47,7 +47,9 @@ export function rootNotice(steps) {
 }
 
 /** The names that select whole tiers. */
-const TIERS_OF = new Map(Object.entries({ all: ['gate', 'full'], wide: ['wide'], release: ['release'] }));
+const TIERS_OF = new Map(
+  Object.entries({ gate: ['gate'], all: ['gate', 'full'], wide: ['wide'], release: ['release'] }),
+);
 
 function stepsFor(steps, args, changedSince) {
   if (args.length === 0) return steps.filter(({ tier }) => tier === 'gate');

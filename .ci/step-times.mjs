@@ -7,6 +7,15 @@ const PASSES = 5;
 
 const linesOf = file => (existsSync(file) ? readFileSync(file, 'utf8').split('\n').filter(Boolean) : []);
 
+/** A full disk or a kill may have torn a line. It only costs one of several times. */
+function resultsIn(line) {
+  try {
+    return [JSON.parse(line)];
+  } catch {
+    return [];
+  }
+}
+
 /** The results of the steps on this machine, and their usual times, which are in the repository. */
 export class StepTimes {
   /**
@@ -28,11 +37,11 @@ export class StepTimes {
     );
   }
 
-  /** Stores the usual time of each step that has passed here. The other steps of `names` keep theirs. */
+  /** Stores the usual time of each step that has passed here. The other steps of `names` keep theirs. Counts the passes. */
   save(names) {
     const usual = this.#usual();
     const passes = linesOf(this.resultsFile)
-      .map(line => JSON.parse(line))
+      .flatMap(resultsIn)
       .filter(({ failed }) => failed === 0);
     const entries = names.map(name => {
       const latest = passes.filter(each => each.name === name).slice(-PASSES);
@@ -40,6 +49,7 @@ export class StepTimes {
       return [name, seconds[(seconds.length - 1) >> 1] ?? usual[name]];
     });
     writeFileSync(this.usualFile, `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
+    return passes.length;
   }
 
   /** One line for each step: its name, and its usual time. */

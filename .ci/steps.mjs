@@ -328,7 +328,7 @@ const FULL = [
     limitMinutes: 20,
     needsRoot: INSTALLS,
     shards: 2,
-    concerns: [...BROKER, ...DRIVERS, ...tests('interop/streams-and-connect')],
+    concerns: [...BROKER, ...DRIVERS, ...tests('interop/streams-and-connect'), 'docs/operators/MIRRORING.md'],
     // Each program once, for a short time. `npm run conformance` runs all sizes for minutes, and Streams' smoke test. The
     // step "clients" runs the bank.
     ...checks({

@@ -1,13 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { OWN_APIS_FROM } from '../../../../src/common/protocol/api-keys.ts';
-import { FIRST_OWN_TAG, type Fields, type Message } from '../../../../src/common/protocol/schema.ts';
+import { FIRST_OWN_TAG, type Fields, type Message, parseVersions } from '../../../../src/common/protocol/schema.ts';
 import { projectRoot } from '../../../support/project.ts';
 import { ALL_MESSAGES, innerFields } from '../../../support/protocol/all-messages.ts';
-import { OWN_APIS, OWN_TAGS } from './own-numbers.ts';
+import { OWN_APIS, OWN_TAGS, RETIRED_TAGS } from './own-numbers.ts';
 
-const LIST = 'test/unit/common/protocol/own-numbers.ts must list each number of our own';
+const LIST = 'test/unit/common/protocol/own-numbers.ts must list each number of our own. Our tags begin at 10,000';
 
 /** The sources that define a message. They are searched for, so that a new file needs no entry here. */
 const files = readdirSync(join(projectRoot, 'src'), { recursive: true, encoding: 'utf8' })
@@ -26,12 +27,14 @@ interface Place {
   readonly struct: string;
   readonly path: string;
   readonly tag: number | undefined;
+  readonly field: Fields[string];
 }
 
 function placesIn(struct: string, fields: Fields): Place[] {
-  return Object.entries(fields).flatMap(([name, { type, options }]) => {
+  return Object.entries(fields).flatMap(([name, field]) => {
+    const { type, options } = field;
     const path = `${struct}.${name}`;
-    return [{ struct, path, tag: options.tag }, ...placesIn(path, innerFields(type) ?? {})];
+    return [{ struct, path, tag: options.tag, field }, ...placesIn(path, innerFields(type) ?? {})];
   });
 }
 
@@ -61,6 +64,24 @@ test('no two fields of a struct have the same tag', () => {
     tagged.some(({ struct, path, tag }) => struct === one.struct && tag === one.tag && path !== one.path),
   );
   expect(clashes).toEqual([]);
+});
+
+test('no field has a retired tag', () => {
+  const structs = new Set(places.map(({ struct }) => struct));
+  expect(Object.keys(RETIRED_TAGS).filter(struct => !structs.has(struct))).toEqual([]);
+  const reused = places.filter(({ struct, tag = -1 }) => RETIRED_TAGS[struct]?.includes(tag));
+  expect(reused.map(({ path }) => path), 'earlier releases use this tag. Choose another').toEqual([]);
+});
+
+test('a field with a tag is tagged in all its versions, and these are flexible', () => {
+  const wrong = messages.flatMap(({ name, fields, flexible }) =>
+    placesIn(name, fields).filter(({ tag = 0, field }) => {
+      const [versions, tagged] = [parseVersions(field.versions), parseVersions(field.options.tagged)];
+      return tag >= FIRST_OWN_TAG && (versions.min < flexible.min || !isDeepStrictEqual(versions, tagged));
+    }),
+  );
+  const rule = "give the field `tagged` with the same versions as its own, from the message's first flexible one or later";
+  expect(wrong.map(({ path }) => path), rule).toEqual([]);
 });
 
 test('a definition that extends a message of Apache Kafka adds only fields with a tag of our own', () => {

@@ -1,5 +1,5 @@
 /*
- * The numbers that Odradek has taken in Apache Kafka's protocol. `own-numbers.test.ts` holds both lists against the
+ * The numbers that Odradek has taken in Apache Kafka's protocol. `own-numbers.test.ts` holds the lists against the
  * sources. Nodes of different releases talk to each other, so a released number never changes and is never reused.
  */
 
@@ -44,6 +44,16 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
   'OffsetCommitRequest.topics.partitions.replacedOffset': 30_000,
   'RequestHeader.stamp': 30_000,
   'TransactionLogValue.lastProducerEpoch': 10_040,
+};
+
+/** The tags that earlier releases send or read, and that no field has now, by their struct. */
+export const RETIRED_TAGS: Readonly<Record<string, readonly number[]>> = {
+  FetchRequest: [30_002],
+  'FetchRequest.topics.partitions': [30_001, 30_002],
+  FetchResponse: [30_000],
+  'FetchResponse.responses.partitions': [30_001, 30_002],
+  'FetchResponse.responses.partitions.removals': [0, 1],
+  'ListOffsetsResponse.topics.partitions': [30_000, 30_001],
 };
 
 /** The keys of the APIs that only Odradek has. */
