@@ -330,8 +330,8 @@ export class GroupCoordinator extends Coordinator<GroupCoordinatorShard, GroupRe
    * Confirms that this broker still coordinates the groups, before they are described to a client. Returns the error of
    * each group for which that fails.
    */
-  confirm(groupIds: readonly string[]): Promise<ReadonlyMap<string, KafkaError>> {
-    return this.shards.confirmEach(groupIds, groupId => this.activePartition(groupId));
+  confirm(groupIds: readonly string[], arrivedMs?: number): Promise<ReadonlyMap<string, KafkaError>> {
+    return this.shards.confirmEach(groupIds, groupId => this.activePartition(groupId), arrivedMs);
   }
 
   private describe<T>(
@@ -466,9 +466,13 @@ export class GroupCoordinator extends Coordinator<GroupCoordinatorShard, GroupRe
    * Returns a group's offsets for the requested topics, or for all topics if they are null. With `requireStable`, a
    * partition with an offset in an open transaction gets `UNSTABLE_OFFSET_COMMIT`.
    */
-  async fetchOffsets(request: OffsetFetchGroup, requireStable: boolean): Promise<OffsetFetchGroupAnswer> {
+  async fetchOffsets(
+    request: OffsetFetchGroup,
+    requireStable: boolean,
+    arrivedMs?: number,
+  ): Promise<OffsetFetchGroupAnswer> {
     const partition = this.activePartition(request.groupId);
-    const confirmation = this.shards.confirm(partition);
+    const confirmation = this.shards.confirm(partition, arrivedMs);
     if (confirmation !== undefined) await confirmation;
     if (!requireStable) {
       return this.shards.read(partition, (shard, committedOffset) =>

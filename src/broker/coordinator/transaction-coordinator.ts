@@ -190,9 +190,9 @@ export class TransactionCoordinator extends Coordinator<TransactionCoordinatorSh
    * Confirms that this broker still coordinates the ids, before they are described to a client. Returns the error of
    * each id for which that fails.
    */
-  confirm(transactionalIds: readonly string[]): Promise<ReadonlyMap<string, KafkaError>> {
+  confirm(transactionalIds: readonly string[], arrivedMs?: number): Promise<ReadonlyMap<string, KafkaError>> {
     const valid = transactionalIds.filter(id => id !== '');
-    return this.shards.confirmEach(valid, id => this.activePartition(id));
+    return this.shards.confirmEach(valid, id => this.activePartition(id), arrivedMs);
   }
 
   /** Errors: `INVALID_REQUEST` for an empty id, `TRANSACTIONAL_ID_NOT_FOUND`. */

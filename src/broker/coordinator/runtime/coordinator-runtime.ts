@@ -12,6 +12,7 @@ import { loadShard } from './coordinator-loader.ts';
 import type { CoordinatorResult, CoordinatorShard, OperationOutcome } from './coordinator-shard.ts';
 import { OperationTurns } from './operation-turns.ts';
 import type { ClientTransaction, PartitionReader } from './partition-writer.ts';
+import { ShardConfirmations } from './shard-confirmations.ts';
 
 export interface CoordinatorRuntimeOptions<S extends CoordinatorShard<R>, R>
   extends CoordinatorOptions<S, R> {
@@ -40,12 +41,16 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   private readonly options: CoordinatorRuntimeOptions<S, R>;
   private readonly contexts = new Map<number, CoordinatorContext<S, R>>();
   private readonly operationTurns: OperationTurns;
+  private readonly confirmations: ShardConfirmations;
 
   constructor(runtime: Runtime, logger: Logger, options: CoordinatorRuntimeOptions<S, R>) {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
     this.operationTurns = new OperationTurns(runtime);
+    this.confirmations = new ShardConfirmations(runtime.clock, options.reader, () =>
+      [...this.contexts.values()].filter(({ state }) => state === 'ACTIVE'),
+    );
   }
 
   /**
@@ -273,30 +278,28 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
 
   /**
    * Confirms that no other broker has replaced this one as the coordinator of `partition`. A later read then sees all
-   * writes that were acknowledged before this call. Returns `undefined` if there is nothing to wait for. Throws or
-   * rejects with `NOT_COORDINATOR`, or with `COORDINATOR_NOT_AVAILABLE` if no other node can tell.
+   * writes that were acknowledged before `arrivedMs`, by default before this call. Returns `undefined` if there is
+   * nothing to wait for. Throws or rejects with `NOT_COORDINATOR`, or with `COORDINATOR_NOT_AVAILABLE` if no other node
+   * can tell.
    */
-  confirm(partition: number): Promise<void> | undefined {
+  confirm(partition: number, arrivedMs?: number): Promise<void> | undefined {
     const context = this.contexts.get(partition);
     if (context === undefined) throw new KafkaError(Errors.NOT_COORDINATOR);
-    const refuse = (error: unknown): never => {
-      throw new KafkaError(coordinatorErrorOf(error));
-    };
-    try {
-      return this.options.reader.confirmLeadership(context.partition, context.epoch)?.catch(refuse);
-    } catch (error) {
-      return refuse(error);
-    }
+    return this.confirmations.confirm(context, arrivedMs);
   }
 
   /** Runs {@link confirm} for the shards of `keys`. Returns the error of each key whose shard is not confirmed. */
-  async confirmEach<K>(keys: readonly K[], partitionOf: (key: K) => number): Promise<Map<K, KafkaError>> {
+  async confirmEach<K>(
+    keys: readonly K[],
+    partitionOf: (key: K) => number,
+    arrivedMs?: number,
+  ): Promise<Map<K, KafkaError>> {
     const confirmations = new Map<number, Promise<void> | undefined>();
     const refusals = new Map<K, KafkaError>();
     const confirmOne = async (key: K): Promise<void> => {
       try {
         const partition = partitionOf(key);
-        if (!confirmations.has(partition)) confirmations.set(partition, this.confirm(partition));
+        if (!confirmations.has(partition)) confirmations.set(partition, this.confirm(partition, arrivedMs));
         await confirmations.get(partition);
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;

@@ -15,6 +15,8 @@ import { defineHandler } from './handler.ts';
 import type { Rights } from './rights.ts';
 
 type Answer = Input<typeof OffsetFetchResponse>;
+/** Asks the coordinator. */
+type Read = (group: OffsetFetchGroup) => Promise<OffsetFetchGroupAnswer>;
 
 /** The first version with an error code for the group. */
 const TOP_LEVEL_ERROR_MIN_VERSION = 2;
@@ -35,12 +37,13 @@ const INVALID_OFFSET = -1;
 export const offsetFetch = defineHandler({
   ...OFFSET_FETCH,
   authorize: ['Describe Group', 'Describe Topic'],
-  handle({ apiVersion }, request, broker, rights) {
+  handle({ apiVersion, arrivedMs }, request, broker, rights) {
     if (apiVersion === 0) {
       throw new KafkaError(Errors.UNSUPPORTED_VERSION, 'offsets of version 0 were kept in ZooKeeper');
     }
     const asked = groupsOf(request, apiVersion);
-    const fetches = asked.map(group => fetchGroup(group, request.requireStable, apiVersion, broker, rights));
+    const read: Read = group => broker.groupCoordinator.fetchOffsets(group, request.requireStable, arrivedMs);
+    const fetches = asked.map(group => fetchGroup(group, read, apiVersion, broker, rights));
     return Promise.all(fetches).then(groups => {
       const isOfConsumer = asked.length === 1 && asked[0]!.topics !== null;
       if (isOfConsumer && groups[0]!.errorCode === Errors.COORDINATOR_NOT_AVAILABLE)
@@ -65,7 +68,7 @@ function groupsOf(request: OffsetFetchRequest, apiVersion: number): OffsetFetchG
 /** Never rejects. An error is returned in the answer for the group. */
 async function fetchGroup(
   group: OffsetFetchGroup,
-  requireStable: boolean,
+  read: Read,
   apiVersion: number,
   broker: BrokerServices,
   rights: Rights<'Describe Group' | 'Describe Topic'>,
@@ -77,11 +80,11 @@ async function fetchGroup(
     const mayDescribe = rights.filter('Describe Topic');
     if (topics !== null) {
       return byId || mayDescribe !== undefined
-        ? await fetchSome(group, topics, requireStable, broker, byId, mayDescribe)
-        : await broker.groupCoordinator.fetchOffsets(group, requireStable);
+        ? await fetchSome(group, topics, read, broker, byId, mayDescribe)
+        : await read(group);
     }
     const topicIdOf = byId ? (name: string) => broker.metadata().topics.topic(name)?.id : undefined;
-    const all = await broker.groupCoordinator.fetchOffsets({ ...group, topicIdOf }, requireStable);
+    const all = await read({ ...group, topicIdOf });
     const visible = all.topics?.filter(({ name }) => rights.allowsQuietly('Describe Topic', name)) ?? [];
     return { ...all, topics: visible };
   } catch (error) {
@@ -93,7 +96,7 @@ async function fetchGroup(
 async function fetchSome(
   group: OffsetFetchGroup,
   topics: NonNullable<OffsetFetchGroup['topics']>,
-  requireStable: boolean,
+  read: Read,
   broker: BrokerServices,
   byId: boolean,
   mayDescribe: ((topic: string) => boolean) | undefined,
@@ -107,7 +110,7 @@ async function fetchSome(
     return { topic: { ...topic, name: name ?? '' }, refusal };
   });
   const asked = resolved.filter(({ refusal }) => refusal === undefined).map(({ topic }) => topic);
-  const answer = await broker.groupCoordinator.fetchOffsets({ ...group, topics: asked }, requireStable);
+  const answer = await read({ ...group, topics: asked });
   let next = 0;
   return {
     ...answer,

@@ -9,11 +9,11 @@ import { defineHandler } from './handler.ts';
 export const describeGroups = defineHandler({
   ...DESCRIBE_GROUPS,
   authorize: ['Describe Group'],
-  async handle({ apiVersion }, request, broker, rights) {
+  async handle({ apiVersion, arrivedMs }, request, broker, rights) {
     const mayDescribe = rights.filter('Describe Group');
     const visible = request.groups.filter(groupId => mayDescribe?.(groupId) !== false);
     const hidden = request.groups.filter(groupId => mayDescribe?.(groupId) === false);
-    const refusals = await broker.groupCoordinator.confirm(visible);
+    const refusals = await broker.groupCoordinator.confirm(visible, arrivedMs);
     const groups = visible
       .map(groupId => {
         const errorCode = refusals.get(groupId)?.code;

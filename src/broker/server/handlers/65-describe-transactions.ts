@@ -9,11 +9,11 @@ import { defineHandler } from './handler.ts';
 export const describeTransactions = defineHandler({
   ...DESCRIBE_TRANSACTIONS,
   authorize: ['Describe TransactionalId', 'Describe Topic'],
-  async handle(_context, { transactionalIds }, broker, rights) {
+  async handle({ arrivedMs }, { transactionalIds }, broker, rights) {
     const mayDescribe = rights.filter('Describe TransactionalId');
     const mayDescribeTopic = rights.filter('Describe Topic');
     const allowed = transactionalIds.filter(id => mayDescribe?.(id) !== false);
-    const refusals = await broker.transactionCoordinator.confirm(allowed);
+    const refusals = await broker.transactionCoordinator.confirm(allowed, arrivedMs);
     const described = allowed
       .map(transactionalId => {
         const errorCode = refusals.get(transactionalId)?.code;

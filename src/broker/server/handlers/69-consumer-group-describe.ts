@@ -16,11 +16,11 @@ const MEMBER = memberMessageOf(ConsumerGroupDescribeResponse);
 export const consumerGroupDescribe = defineHandler({
   ...CONSUMER_GROUP_DESCRIBE,
   authorize: ['Describe Group', 'Describe Topic'],
-  handle({ apiVersion }, request, broker, rights) {
+  handle({ apiVersion, arrivedMs }, request, broker, rights) {
     requireGroupProtocol('consumer', broker);
     return describeAuthorizedGroups<DescribedConsumerGroup>(broker.runtime, apiVersion, request, rights, {
       member: MEMBER,
-      confirm: groupIds => broker.groupCoordinator.confirm(groupIds),
+      confirm: groupIds => broker.groupCoordinator.confirm(groupIds, arrivedMs),
       describe: groupId => broker.groupCoordinator.describeConsumerGroups([groupId])[0]!,
       topicsOf,
       withoutTopics: topicsRefused,

@@ -13,11 +13,11 @@ const MEMBER = memberMessageOf(ShareGroupDescribeResponse);
 export const shareGroupDescribe = defineHandler({
   ...SHARE_GROUP_DESCRIBE,
   authorize: ['Describe Group', 'Describe Topic'],
-  handle({ apiVersion }, request, broker, rights) {
+  handle({ apiVersion, arrivedMs }, request, broker, rights) {
     requireGroupProtocol('share', broker);
     return describeAuthorizedGroups<DescribedShareGroup>(broker.runtime, apiVersion, request, rights, {
       member: MEMBER,
-      confirm: groupIds => broker.groupCoordinator.confirm(groupIds),
+      confirm: groupIds => broker.groupCoordinator.confirm(groupIds, arrivedMs),
       describe: groupId => broker.groupCoordinator.describeShareGroups([groupId])[0]!,
       topicsOf,
       withoutTopics: topicsRefused,

@@ -17,11 +17,11 @@ const MEMBER = memberMessageOf(StreamsGroupDescribeResponse);
 export const streamsGroupDescribe = defineHandler({
   ...STREAMS_GROUP_DESCRIBE,
   authorize: ['Describe Group', 'Describe Topic'],
-  handle({ apiVersion }, request, broker, rights) {
+  handle({ apiVersion, arrivedMs }, request, broker, rights) {
     requireGroupProtocol('streams', broker);
     return describeAuthorizedGroups<DescribedStreamsGroup>(broker.runtime, apiVersion, request, rights, {
       member: MEMBER,
-      confirm: groupIds => broker.groupCoordinator.confirm(groupIds),
+      confirm: groupIds => broker.groupCoordinator.confirm(groupIds, arrivedMs),
       describe: groupId =>
         broker.groupCoordinator.describeStreamsGroups([groupId], request.includeTopologyDescription)[0]!,
       topicsOf,

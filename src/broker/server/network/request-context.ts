@@ -42,6 +42,8 @@ export interface RequestContext extends Requester {
   readonly sendsFiles?: boolean | undefined;
   /** The time at which the frame was complete, monotonic, ms. */
   readonly receivedMs: number;
+  /** The frame had arrived by this time, and may then have waited for earlier requests. Monotonic, ms. */
+  readonly arrivedMs?: number | undefined;
   /** Header and body as they were received. The memory is the request's: it lives until the request is answered. */
   readonly frame: Buffer;
   /**

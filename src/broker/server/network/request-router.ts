@@ -422,7 +422,7 @@ export class RoutedContext implements RequestContext, RequestTimes {
   busyMs = 0;
   /** Undefined if the request is not measured. */
   metrics: RequestRecorder | undefined;
-  arrivedMs = 0;
+  arrivedMs: number;
   startedMs = 0;
   handledMs = 0;
   answeredMs = 0;
@@ -460,6 +460,7 @@ export class RoutedContext implements RequestContext, RequestTimes {
     this.localAddress = peer.localAddress;
     this.connectionId = peer.connectionId;
     this.receivedMs = receivedMs;
+    this.arrivedMs = receivedMs;
     this.frame = frame;
   }
 
