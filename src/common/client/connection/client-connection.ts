@@ -41,6 +41,8 @@ export interface ClientConnectionOptions {
   readonly sasl?: SaslLogin | undefined;
   /** Where the connection counts what it sends and receives. */
   readonly traffic?: ClientTraffic | undefined;
+  /** Gets the size of each answer. */
+  readonly onAnswerBytes?: ((bytes: number) => void) | undefined;
 }
 
 /** The requests and answers of some connections, for metrics. */
@@ -58,6 +60,8 @@ export interface PendingRequest extends Api {
   body(version: number): unknown;
   /** On the monotonic clock. */
   readonly deadlineMs: number;
+  /** If set, the request does not time out before the connection has made no progress for this long. */
+  readonly stallMs?: number;
   /** See `SendOptions.onFrame`. */
   readonly onFrame?: ((frame: MemoryReference) => void) | undefined;
   /** The encoded `RequestStamp`. It is sent only to a peer that checks stamps. */
@@ -70,6 +74,7 @@ export interface PendingRequest extends Api {
 interface InFlight {
   readonly correlationId: number;
   readonly version: number;
+  readonly bytes: number;
   readonly pending: PendingRequest;
 }
 
@@ -93,6 +98,8 @@ const NO_TAGGED_FIELDS = 0;
 const RENEWAL_SHARE = 0.85;
 /** The memory that a connection allocates at a time for its requests, bytes. */
 const WRITER_BYTES = 4096;
+/** So many bytes count as progress. A peer cannot keep a request alive with a trickle. */
+const PROGRESS_BYTES = 16 * 1024;
 
 /**
  * One connection to a node.
@@ -138,6 +145,9 @@ export class ClientConnection {
   private timer: Timer | undefined;
   private timerAtMs = Number.POSITIVE_INFINITY;
   private readyByMs = 0;
+  /** The bytes of partial answers, and of whole answers with their requests, since the last progress or idle time. */
+  private movedBytes = 0;
+  private progressMs = Number.NEGATIVE_INFINITY;
   /** When the look-up that is under way began, monotonic, ms. */
   private lookUpSinceMs: number | undefined;
   /** The IP addresses that further attempts leave out. */
@@ -432,7 +442,7 @@ export class ClientConnection {
     }
     writer.patchInt32(0, writer.size - 4);
     this.nextCorrelationId = (correlationId + 1) & 0x7fff_ffff;
-    this.inFlight.push({ correlationId, version, pending });
+    this.inFlight.push({ correlationId, version, bytes: writer.size, pending });
     this.armTimer(pending.deadlineMs);
     const { traffic } = this.options;
     if (traffic !== undefined) {
@@ -445,6 +455,7 @@ export class ClientConnection {
   private onData(chunk: Buffer): void {
     if (this.state === 'closed') return;
     this.decoder.push(chunk);
+    if (this.decoder.missingBytes > 0) this.noteMoved(chunk.length);
     try {
       while (!this.isClosed()) {
         const frame = this.decoder.nextReference();
@@ -457,6 +468,13 @@ export class ClientConnection {
       this.logger.warn('a peer sent what is no answer; the connection is closed', { host, port, reason });
       this.giveUp('other', `sent what is no answer: ${reason}`);
     }
+  }
+
+  private noteMoved(bytes: number): void {
+    this.movedBytes += bytes;
+    if (this.movedBytes < PROGRESS_BYTES) return;
+    this.movedBytes = 0;
+    this.progressMs = this.runtime.clock.monotonicMs();
   }
 
   private isClosed(): boolean {
@@ -490,10 +508,13 @@ export class ClientConnection {
       skipTaggedFields(reader);
     }
     const answer = codecOf(response, version).decode(reader);
+    this.options.onAnswerBytes?.(frame.length);
+    this.noteMoved(oldest.bytes + frame.length);
     this.head++;
     if (this.head === this.inFlight.length) {
       this.inFlight = [];
       this.head = 0;
+      this.movedBytes = 0;
     } else if (this.head > 64) {
       this.inFlight.splice(0, this.head);
       this.head = 0;
@@ -519,9 +540,10 @@ export class ClientConnection {
     const now = this.runtime.clock.monotonicMs();
     let nextMs = Number.POSITIVE_INFINITY;
     for (let index = this.head; index < this.inFlight.length; index++) {
-      const { deadlineMs, request } = this.inFlight[index]!.pending;
+      const { pending } = this.inFlight[index]!;
+      const deadlineMs = Math.max(pending.deadlineMs, this.progressMs + (pending.stallMs ?? 0));
       if (deadlineMs <= now) {
-        this.giveUp('silent', `did not answer ${request.name} in time`);
+        this.giveUp('silent', `did not answer ${pending.request.name} in time`);
         if (this.isClosed()) return;
         break;
       }

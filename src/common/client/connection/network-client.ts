@@ -17,7 +17,10 @@ export type { VersionRange } from './client-connection.ts';
 export { ConnectionRefusedError } from './connection-error.ts';
 
 export interface SendOptions {
-  /** The longest time from the call to the response, including the time to connect. */
+  /**
+   * The longest time from the call to the response, including the time to connect. It begins anew whenever the
+   * connection has carried another 16 KiB, so a large transfer on a slow link is not given up.
+   */
   readonly timeoutMs: number;
   /** The lowest version that can express the request. Default: the API's first version. */
   readonly minVersion?: number;
@@ -112,6 +115,7 @@ export class NetworkClient {
         maxVersion: Math.min(maxVersion ?? lastStable, request.maxVersion),
         body: typeof body === 'function' ? body : () => body,
         deadlineMs: this.runtime.clock.monotonicMs() + timeoutMs,
+        stallMs: timeoutMs,
         onFrame,
         stamp: leaderships && this.stampOf(connection, leaderships),
         resolve: resolve as (answer: unknown) => void,

@@ -1,5 +1,6 @@
 import { fetchFrom, type PartitionAnswer } from '../cluster/fetch.ts';
-import type { HostAndPort } from '../connection/network-client.ts';
+import { FetchSize } from '../cluster/fetch-size.ts';
+import { addressKey, type HostAndPort } from '../connection/network-client.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { type ClusterClient, RefusedError } from '../cluster/cluster-client.ts';
 import { type ReadRecord, readFetched } from './fetched-records.ts';
@@ -23,6 +24,8 @@ export class RecordReader {
   private readonly options: ReaderOptions;
   private readonly leaders: TopicLeaders;
   private readonly positions: Map<string, Position>;
+  /** By the `addressKey` of the leader. */
+  private readonly sizes = new Map<string, FetchSize>();
   private isStale = true;
 
   constructor(client: ClusterClient, positions: readonly Position[], options: ReaderOptions = {}) {
@@ -56,12 +59,16 @@ export class RecordReader {
     positions: readonly Position[],
     waitMs: number,
   ): Promise<ReadRecord[]> {
+    const { clock } = this.client.runtime;
+    const size = this.sizes.get(addressKey(leader)) ?? new FetchSize(() => ANSWER_BYTES);
+    this.sizes.set(addressKey(leader), size);
+    const [{ maxBytes }, begunMs] = [size, clock.monotonicMs()];
     let answers: PartitionAnswer[];
     try {
       answers = await fetchFrom(this.client, 'read records', leader, {
         positions,
         maxWaitMs: waitMs,
-        maxBytes: ANSWER_BYTES,
+        maxBytes,
         partitionMaxBytes: PARTITION_BYTES,
         onlyCommitted: this.options.onlyCommitted,
       });
@@ -71,9 +78,22 @@ export class RecordReader {
       this.isStale = true;
       return [];
     }
-    const found: ReadRecord[] = [];
-    for (const answer of answers) found.push(...(await this.take(answer)));
-    return found;
+    const bytes = answers.reduce((sum, each) => sum + each.bytes.length, 0);
+    size.onAnswer(bytes, clock.monotonicMs() - begunMs);
+    const found: ReadRecord[][] = [];
+    for (const answer of answers) found.push(await this.take(answer));
+    if (bytes >= maxBytes / 2) this.putLast(answers.filter(each => each.bytes.length > 0));
+    return found.flat();
+  }
+
+  /** A broker fills its answer in the order of the request, so the partitions that had no room come first next time. */
+  private putLast(answers: readonly PartitionAnswer[]): void {
+    for (const { topic, partition } of answers) {
+      const key = partitionKey(topic, partition);
+      const position = this.positions.get(key)!;
+      this.positions.delete(key);
+      this.positions.set(key, position);
+    }
   }
 
   private async take(answer: PartitionAnswer): Promise<ReadRecord[]> {

@@ -543,3 +543,40 @@ describe('NetworkClient', () => {
     expect(error.code).toBe(Errors.NETWORK_EXCEPTION);
   });
 });
+
+describe('a large answer on a slow link', () => {
+  /** Delivers an answer of 1 MB in pieces, one in each 400 ms, to a request with a timeout of 500 ms. */
+  async function download(pieceBytes: number, pieces: number) {
+    const harness = new Harness(2_000_000);
+    const fetching = harness.client.send(ADDRESS, FETCH, {}, { timeoutMs: 500, maxVersion: 12 });
+    const behind = harness.heartbeat(500);
+    for (const each of [fetching, behind]) each.catch(() => {});
+    await harness.handshake();
+    const responses = [{ topic: 't', partitions: [{ partitionIndex: 0, records: Buffer.alloc(1_000_000) }] }];
+    const bytes = answer(FetchResponse, 12, { responses }, headerOf(harness.socket.writes[1]!).correlationId);
+    for (let piece = 0; piece < pieces && !harness.socket.destroyed; piece++) {
+      harness.socket.receive(bytes.subarray(piece * pieceBytes, (piece + 1) * pieceBytes));
+      harness.manual.advance(400);
+    }
+    return { harness, fetching, behind };
+  }
+
+  it('is not timed out while it arrives, and neither is the request behind it', async () => {
+    const { harness, fetching, behind } = await download(21_000, 48);
+    expect((await fetching).responses[0]!.partitions[0]!.records).toHaveLength(1_000_000);
+    harness.answerHeartbeat(harness.last, Errors.NONE);
+    expect(await behind).toMatchObject({ errorCode: Errors.NONE });
+  });
+
+  it('is timed out when it stops', async () => {
+    const { harness, fetching } = await download(20_000, 10);
+    expect(harness.socket.destroyed).toBe(false);
+    harness.manual.advance(100);
+    expect((await failure(fetching)).code).toBe(Errors.REQUEST_TIMED_OUT);
+  });
+
+  it('is timed out when it only trickles', async () => {
+    const { fetching } = await download(100, 2);
+    expect((await failure(fetching)).code).toBe(Errors.REQUEST_TIMED_OUT);
+  });
+});
