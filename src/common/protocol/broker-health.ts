@@ -25,7 +25,7 @@ const OWN_FIELD = { tag: 10_020, tagged: '0+', nullable: '0+', default: null } a
 const HEALTH_REPORT = struct('HealthReport', {
   /** Grows with each report of a process, so that the controller can ignore one that arrives late. */
   sequence: f('int64', '0+'),
-  /** The broker's event loop is often late, which delays its answers to probes. */
+  /** The broker's event loop is often late, or it sends or receives in bulk. That delays its answers to probes. */
   isBusy: f('bool', '0+'),
   links: f(
     array(

@@ -33,6 +33,8 @@ export interface HealthMonitorOptions {
    * Sends a request that needs no work to another broker. Resolves with any answer, and rejects if none comes in time.
    */
   readonly probe: (brokerId: number, timeoutMs: number) => Promise<unknown>;
+  /** Whether large messages may fill the queues of this broker's links, where probes then wait. */
+  readonly hasBulkTraffic: () => boolean;
   /** Called when the report has changed, so that the controller need not wait for the next heartbeat. */
   readonly onChange: () => void;
 }
@@ -112,7 +114,7 @@ export class HealthMonitor {
     const nowMs = this.runtime.clock.monotonicMs();
     this.updateLinks();
     for (const link of this.links.values()) {
-      link.endRound(this.wasBusy);
+      link.endRound(this.wasBusy || this.options.hasBulkTraffic());
       link.probe();
     }
     this.disks.endRound(this.options.logs(), nowMs);
@@ -153,7 +155,7 @@ export class HealthMonitor {
       stall: of(stall),
     }));
     return {
-      isBusy: nowMs < this.busyUntilMs,
+      isBusy: nowMs < this.busyUntilMs || this.options.hasBulkTraffic(),
       links: links.filter(({ silence, delay }) => Math.max(silence, delay) !== Condition.HEALTHY),
       directories: directories.filter(
         ({ fullness, stall }) => Math.max(fullness, stall) !== Condition.HEALTHY,

@@ -49,7 +49,7 @@ export class LinkWatch {
     );
   }
 
-  /** `wasBusy`: this broker's event loop was late in the round, which explains a late answer. */
+  /** `wasBusy`: this broker's event loop was late or it moved bulk data in the round, which explains a late answer. */
   endRound(wasBusy: boolean): void {
     const nowMs = this.clock.monotonicMs();
     const isOverdue = this.sentMs !== undefined && nowMs - this.sentMs > this.quickestMs + LATE_MS;

@@ -47,6 +47,8 @@ export interface ConnectionOptions {
   readonly maxFrameBytes: number;
   /** `connections.max.idle.ms`; negative for no limit. */
   readonly maxIdleMs: number;
+  /** Gets the size of each request, and of each write of responses. */
+  readonly onMessageBytes?: ((bytes: number) => void) | undefined;
 }
 
 /** The properties of a peer that are known when it connects. */
@@ -130,7 +132,7 @@ export class Connection implements Peer {
     this.runtime = runtime;
     this.share = runtime.turns.requests[peer.listenerKind];
     this.socket = socket;
-    this.sender = new ResponseSender(socket, runtime.memory.responses);
+    this.sender = new ResponseSender(socket, runtime.memory.responses, owner.options.onMessageBytes);
     this.principal = peer.principal;
     this.listenerName = peer.listenerName;
     this.listenerKind = peer.listenerKind;
@@ -365,6 +367,7 @@ export class Connection implements Peer {
       return false;
     }
     this.parked = undefined;
+    this.owner.options.onMessageBytes?.(frameBytes);
     const exchange = this.inFlight.add(request, frameBytes);
     const outcome = this.owner.router.dispatch(request);
     if (outcome instanceof Promise) {

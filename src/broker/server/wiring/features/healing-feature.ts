@@ -77,6 +77,7 @@ export class HealingFeature implements BrokerFeature {
       directoryIdOf: logDir => logManager.directoryIdOf(logDir),
       unfit: replicaManager.unfit,
       probe: (id, timeoutMs) => probeBroker(probes, nodeId, addressOf(id), timeoutMs),
+      hasBulkTraffic: () => this.context.bulk.isUnderWay,
       onChange: () => lifecycle.onHealthChanged(),
     });
     declareCorruptUnfit(logManager, replicaManager.unfit);
