@@ -14,6 +14,7 @@ const TIMEOUT_MS = 5_000;
 /** A registration may wait for others, and a list may be long. */
 const CALL_MS = 30_000;
 const CALL_BYTES_MAX = 256 * 1024 * 1024;
+const CLOSED: ReadonlySet<unknown> = new Set(['ECONNRESET', 'EPIPE']);
 
 export interface RegistrySettings {
   /** Without credentials and without a slash at the end. They are tried in order. */
@@ -99,9 +100,7 @@ export class SchemaRegistry extends SchemaReader {
     let failure = '';
     for (let attempt = 0; attempt < urls.length; attempt++) {
       const index = (first + attempt) % urls.length;
-      const answer = await this.http
-        .ask({ ...request, headers, tls, url: urls[index] + path })
-        .catch((error: Error) => error);
+      const answer = await this.send({ ...request, headers, tls, url: urls[index] + path });
       if (answer instanceof Error) {
         failure = `${urls[index]} gave no answer: ${answer.message}`;
         continue;
@@ -115,6 +114,16 @@ export class SchemaRegistry extends SchemaReader {
       failure = `${urls[index]} answered with status ${answer.status} and no schema${advice}`;
     }
     throw new RegistryAway(`the schema registry at ${failure}`);
+  }
+
+  /** Only a read shares a connection: it can be repeated if the registry has just closed that one. */
+  private async send(request: HttpRequest): Promise<HttpAnswer | Error> {
+    const ask = (keepsAlive: boolean) =>
+      this.http.ask({ ...request, keepsAlive }).catch((error: Error) => error);
+    const isRead = request.method === 'GET';
+    const answer = await ask(isRead);
+    const wasClosed = answer instanceof Error && CLOSED.has((answer as { code?: unknown }).code);
+    return isRead && wasClosed ? await ask(false) : answer;
   }
 }
 

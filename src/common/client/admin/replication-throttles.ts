@@ -1,7 +1,8 @@
+import { chunksOf, groupBy } from '../../base/collections/lists.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { describeCluster } from '../cluster/cluster-nodes.ts';
 import type { TopicPartition } from '../cluster/topic-partition.ts';
-import { alterConfigs, ConfigType } from './configs.ts';
+import { alterConfigs, applySettings, ConfigType } from './configs.ts';
 import type { Reassignment } from './reassignments.ts';
 
 export const LEADER_RATE = 'leader.replication.throttled.rate';
@@ -9,6 +10,8 @@ export const FOLLOWER_RATE = 'follower.replication.throttled.rate';
 export const DIRECTORY_RATE = 'replica.alter.log.dirs.io.max.bytes.per.second';
 export const LEADER_REPLICAS = 'leader.replication.throttled.replicas';
 export const FOLLOWER_REPLICAS = 'follower.replication.throttled.replicas';
+
+const TOPICS_PER_REQUEST = 1_000;
 
 /** The brokers that a partition is copied from and to. */
 export interface PartitionMove extends TopicPartition {
@@ -27,19 +30,16 @@ export async function throttleMoves(
   moves: readonly PartitionMove[],
   rate: number,
 ): Promise<void> {
-  const listed = (topic: string, brokers: (move: PartitionMove) => readonly number[]): string =>
-    moves
-      .filter(move => move.topic === topic)
-      .flatMap(move => brokers(move).map(id => `${move.partition}:${id}`))
+  const byTopic = groupBy(moves, move => move.topic);
+  await setThrottledReplicas(client, byTopic.keys(), (topic, key) =>
+    byTopic
+      .get(topic)!
+      .flatMap(move =>
+        (key === LEADER_REPLICAS ? move.sources : move.destinations).map(id => `${move.partition}:${id}`),
+      )
       .sort()
-      .join(',');
-  for (const topic of new Set(moves.map(move => move.topic))) {
-    const replicas = new Map([
-      [LEADER_REPLICAS, listed(topic, ({ sources }) => sources)],
-      [FOLLOWER_REPLICAS, listed(topic, ({ destinations }) => destinations)],
-    ]);
-    await alterConfigs(client, ConfigType.topic, topic, replicas);
-  }
+      .join(','),
+  );
   const brokers = new Set(moves.flatMap(({ sources, destinations }) => [...sources, ...destinations]));
   const rates = new Map([LEADER_RATE, FOLLOWER_RATE].map(key => [key, String(rate)]));
   await alterBrokers(client, brokers, rates);
@@ -60,8 +60,25 @@ export async function clearBrokerThrottles(client: ClusterClient, brokers: Itera
 }
 
 export async function clearTopicThrottles(client: ClusterClient, topics: Iterable<string>): Promise<void> {
-  const keys = new Map([LEADER_REPLICAS, FOLLOWER_REPLICAS].map(key => [key, null]));
-  for (const topic of topics) await alterConfigs(client, ConfigType.topic, topic, keys);
+  await setThrottledReplicas(client, topics, () => null);
+}
+
+async function setThrottledReplicas(
+  client: ClusterClient,
+  topics: Iterable<string>,
+  listOf: (topic: string, key: string) => string | null,
+): Promise<void> {
+  for (const names of chunksOf([...topics], TOPICS_PER_REQUEST)) {
+    const settings = names.flatMap(name =>
+      [LEADER_REPLICAS, FOLLOWER_REPLICAS].map(key => ({
+        type: ConfigType.topic,
+        name,
+        key,
+        value: listOf(name, key),
+      })),
+    );
+    await applySettings(client, settings);
+  }
 }
 
 async function alterBrokers(

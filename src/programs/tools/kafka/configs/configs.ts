@@ -1,3 +1,4 @@
+import { allAtOnce } from '../../frame/all-at-once.ts';
 import {
   QuotaEntityType,
   IP_QUOTA_KEYS,
@@ -201,14 +202,14 @@ async function describe(
     context.print(`The ${singular} '${name}' doesn't exist and doesn't have dynamic config.`);
     return;
   }
-  for (const each of name === undefined ? await namesOf(client, type) : [name]) {
-    context.print(
+  await allAtOnce(context, name === undefined ? await namesOf(client, type) : [name], async (each, own) => {
+    own.print(
       each === ''
         ? `Default configs for ${type} in the cluster are:`
         : `${withAll ? 'All' : 'Dynamic'} configs for ${singular} ${each} are:`,
     );
-    for (const entry of await configOf(client, type, each, { withAll })) context.print(entryLine(entry));
-  }
+    for (const entry of await configOf(client, type, each, { withAll })) own.print(entryLine(entry));
+  });
 }
 
 const SOURCE_NAMES: ReadonlyMap<number, string> = new Map([

@@ -1,3 +1,4 @@
+import { allAtOnce } from '../../frame/all-at-once.ts';
 import { Errors, errorName, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { withClient } from '../../frame/with-cluster.ts';
@@ -179,27 +180,28 @@ const RUN: Readonly<
   },
 
   async describe(context, client, options) {
-    for (const id of await groupIds(client, options)) {
+    await allAtOnce(context, await groupIds(client, options), async (id, own) => {
       const group = await describeGroup(client, id);
       const isVerbose = options.has('verbose');
-      if (options.has('members')) printMembers(context, group, isVerbose);
-      else if (options.has('state')) await printState(context, client, group, isVerbose);
-      else await printOffsets(context, client, group, isVerbose);
-    }
+      if (options.has('members')) printMembers(own, group, isVerbose);
+      else if (options.has('state')) await printState(own, client, group, isVerbose);
+      else await printOffsets(own, client, group, isVerbose);
+    });
   },
 
   async delete(context, client, options) {
-    const deleted: string[] = [];
-    const failed: string[] = [];
-    for (const id of await groupIds(client, options)) {
+    const ids = await groupIds(client, options);
+    const failures = await allAtOnce(context, ids, async id => {
       try {
         await deleteGroup(client, id);
-        deleted.push(id);
+        return undefined;
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
-        failed.push(`* Group '${id}' could not be deleted due to: ${exceptionText(error)}`);
+        return `* Group '${id}' could not be deleted due to: ${exceptionText(error)}`;
       }
-    }
+    });
+    const deleted = ids.filter((_, index) => failures[index] === undefined);
+    const failed = failures.filter(line => line !== undefined);
     const names = `'${deleted.join(', ')}'`;
     if (failed.length === 0) {
       context.print(`Deletion of requested consumer groups (${names}) was successful.`);
@@ -212,21 +214,18 @@ const RUN: Readonly<
   },
 
   async 'reset-offsets'(context, client, options) {
-    const plans: { group: string; positions: readonly Position[] }[] = [];
-    for (const group of await groupIds(client, options)) {
+    const plans = await allAtOnce(context, await groupIds(client, options), async (group, own) => {
       const state = await stateOf(describeGroup(client, group));
-      if (state !== 'Empty' && state !== 'Dead') {
-        printError(
-          context,
-          `Assignments can only be reset if the group '${group}' is inactive, but the current state is ${state}.`,
-        );
-        plans.push({ group, positions: [] });
-        continue;
-      }
-      const positions = await resetPlan(context, client, options, group);
-      if (options.has('execute')) await commitOffsets(client, group, positions);
-      plans.push({ group, positions });
-    }
+      if (state === 'Empty' || state === 'Dead')
+        return { group, positions: await resetPlan(own, client, options, group) };
+      printError(
+        own,
+        `Assignments can only be reset if the group '${group}' is inactive, but the current state is ${state}.`,
+      );
+      return { group, positions: [] };
+    });
+    if (options.has('execute'))
+      await Promise.all(plans.map(({ group, positions }) => commitOffsets(client, group, positions)));
     if (options.has('export')) {
       const isOne = options.values('group').length === 1;
       const lines = plans.flatMap(({ group, positions }) =>

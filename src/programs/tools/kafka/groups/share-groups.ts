@@ -1,3 +1,4 @@
+import { allAtOnce } from '../../frame/all-at-once.ts';
 import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { withClient } from '../../frame/with-cluster.ts';
@@ -180,26 +181,29 @@ const RUN: Readonly<
 
   async describe(context, client, options) {
     const isVerbose = options.has('verbose');
-    for (const id of await groupIds(client, options)) {
+    await allAtOnce(context, await groupIds(client, options), async (id, own) => {
       const group = await describeShareGroup(client, id);
-      if (options.has('members')) printMembers(context, group, isVerbose);
-      else if (options.has('state')) await printState(context, client, group, isVerbose);
-      else printOffsets(context, id, await shareOffsets(client, id), isVerbose);
-    }
+      if (options.has('members')) printMembers(own, group, isVerbose);
+      else if (options.has('state')) await printState(own, client, group, isVerbose);
+      else printOffsets(own, id, await shareOffsets(client, id), isVerbose);
+    });
   },
 
   async delete(context, client, options) {
     const known = new Map((await listGroups(client)).map(group => [group.id, group]));
+    const ids = await groupIds(client, options);
+    const refusals = await allAtOnce(context, ids, async id => {
+      const group = known.get(id);
+      if (group !== undefined && !isShareGroup(group))
+        return `java.lang.IllegalArgumentException: Group '${id}' is not a share group.`;
+      if (group !== undefined && group.state !== 'Empty')
+        return `${exceptionName(Errors.NON_EMPTY_GROUP)}: Share group '${id}' is not EMPTY.`;
+      return await refusalOf(() => deleteGroup(client, id));
+    });
     const deleted: string[] = [];
     const failed: string[] = [];
-    for (const id of await groupIds(client, options)) {
-      const group = known.get(id);
-      let refusal: string | undefined;
-      if (group !== undefined && !isShareGroup(group))
-        refusal = `java.lang.IllegalArgumentException: Group '${id}' is not a share group.`;
-      else if (group !== undefined && group.state !== 'Empty')
-        refusal = `${exceptionName(Errors.NON_EMPTY_GROUP)}: Share group '${id}' is not EMPTY.`;
-      else refusal = await refusalOf(() => deleteGroup(client, id));
+    for (const [index, id] of ids.entries()) {
+      const refusal = refusals[index];
       if (refusal === undefined) deleted.push(`'${id}'`);
       else failed.push(`* Group '${id}' could not be deleted due to: ${refusal}`);
     }

@@ -1,3 +1,4 @@
+import { allAtOnce } from '../../frame/all-at-once.ts';
 import { sub64 } from '../../../../common/base/int64.ts';
 import { sentenceOf } from '../../../../common/protocol/error-sentences.ts';
 import { errorName, Errors, KafkaError } from '../../../../common/protocol/errors.ts';
@@ -203,18 +204,18 @@ const RUN: Readonly<Record<(typeof ACTIONS)[number], Run>> = {
   async describe(context, client, options) {
     let exitCode = 0;
     const isVerbose = options.has('verbose');
-    for (const id of await groupIds(client, options)) {
+    await allAtOnce(context, await groupIds(client, options), async (id, own) => {
       const group = await describeStreamsGroup(client, id, options.has('topology'));
       if (options.has('topology')) {
-        if (group.description !== undefined) printLines(context, topologyLines(group.description));
+        if (group.description !== undefined) printLines(own, topologyLines(group.description));
         else {
-          printError(context, `No topology description is stored for streams group '${id}'.`);
+          printError(own, `No topology description is stored for streams group '${id}'.`);
           exitCode = 1;
         }
-      } else if (options.has('members')) printMembers(context, group, isVerbose);
-      else if (options.has('state')) await printState(context, client, group, isVerbose);
-      else await printOffsets(context, client, group, isVerbose);
-    }
+      } else if (options.has('members')) printMembers(own, group, isVerbose);
+      else if (options.has('state')) await printState(own, client, group, isVerbose);
+      else await printOffsets(own, client, group, isVerbose);
+    });
     return exitCode;
   },
 

@@ -1,10 +1,10 @@
+import { allAtOnce } from '../../frame/all-at-once.ts';
 import { compareText } from '../../../../common/base/collections/lists.ts';
 import type { HostAndPort } from '../../../../common/client/connection/network-client.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { describeCluster, nodeAddress } from '../../../../common/client/cluster/cluster-nodes.ts';
 import {
   alterConfigs,
-  type ConfigEntry,
   ConfigType,
   describeConfigs,
   isOwn,
@@ -83,14 +83,16 @@ const show = command({
   async run(context, args) {
     const shown = await withCluster(context, args, async client => {
       const names = args.name === undefined ? await namesOf(client, args.kind) : [args.name];
-      const entries: { name: string; config: ConfigEntry }[] = [];
-      for (const name of names) {
+      const entries = await allAtOnce(context, names, async name => {
         const { type, name: own, from } = await targetOf(client, args.kind, name);
         const configs = (await describeConfigs(client, type, [own], { from })).get(own) ?? [];
-        for (const config of configs)
-          if (args.all || isOwn(type, own, config)) entries.push({ name, config });
-      }
-      return entries.sort((a, b) => compareText(a.name, b.name) || compareText(a.config.name, b.config.name));
+        return configs
+          .filter(config => args.all || isOwn(type, own, config))
+          .map(config => ({ name, config }));
+      });
+      return entries
+        .flat()
+        .sort((a, b) => compareText(a.name, b.name) || compareText(a.config.name, b.config.name));
     });
     const lines = shown.map(({ name, config }) => ({
       name,
