@@ -13,7 +13,7 @@ import { groupsAsOf, isPromoting, latestCheckpointOf, type Mirror, mirrorsOf } f
 import { InternalTopic } from '../metadata/topic-name.ts';
 import { olderNodeOf } from './control/alter-mirror.ts';
 import { CompactionHold } from './copy/compaction-hold.ts';
-import { FetchLimits } from './copy/fetch-pace.ts';
+import { FetchLimits } from './copy/fetch-limits.ts';
 import { MirrorPuller } from './copy/mirror-puller.ts';
 import type { MirrorBroker } from './shared/mirror-broker.ts';
 import { note } from './shared/notes.ts';

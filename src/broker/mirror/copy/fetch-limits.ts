@@ -1,15 +1,11 @@
-import { Backoff } from '../../../common/base/backoff.ts';
 import { TokenBucket } from '../../../common/base/metrics/token-bucket.ts';
 import type { MirrorBroker } from '../shared/mirror-broker.ts';
 
-const FETCH_BYTES_MIN = 64 * 1024;
-const FETCH_BYTES_FIRST = 1024 * 1024;
 const FETCH_BYTES_MAX = 16 * 1024 * 1024;
-/** The size of fetches moves towards what the link carries in a time between these. */
-const QUICK_MS = 1_500;
-const SLOW_MS = 4_000;
-/** A batch comes whole, however long a slow link takes for it. */
-const TIMEOUT = new Backoff(30_000, 300_000);
+/** One TCP connection gets only a part of a distant link that loses packets, or of a source with small send buffers. */
+const CATCH_UP_LOOPS_MAX = 8;
+/** A limited rate needs one connection for this much of it. More would only fetch in larger bursts. */
+const BYTES_PER_SECOND_OF_LOOP = 1024 * 1024;
 
 /** The limits that all fetch loops of a broker share: a quarter of its memory for responses, and its rate. */
 export class FetchLimits {
@@ -23,7 +19,13 @@ export class FetchLimits {
 
   /** A loop has two answers at most: one is appended while the next arrives. */
   get bytesPerFetch(): number {
-    return Math.min(this.broker.runtime.memory.responses.limitBytes / 8, this.rate) / this.loops;
+    const sharedBytes = Math.min(this.broker.runtime.memory.responses.limitBytes / 8, this.rate);
+    return Math.min(FETCH_BYTES_MAX, sharedBytes / this.loops);
+  }
+
+  /** How many loops fetch the partitions that catch up with one broker of a source. */
+  get catchUpLoops(): number {
+    return Math.max(1, Math.min(CATCH_UP_LOOPS_MAX, Math.floor(this.rate / BYTES_PER_SECOND_OF_LOOP)));
   }
 
   /** Counts fetched bytes, and returns the time until the next fetch may begin. */
@@ -35,35 +37,5 @@ export class FetchLimits {
 
   private get rate(): number {
     return this.broker.config().long('odradek.mirror.max.bytes.per.second');
-  }
-}
-
-/** Fits the size of a mirror's fetches to its link. */
-export class FetchPace {
-  readonly limits: FetchLimits;
-  private bytes = FETCH_BYTES_FIRST;
-  private timeouts = 0;
-
-  constructor(limits: FetchLimits) {
-    this.limits = limits;
-  }
-
-  get maxBytes(): number {
-    return Math.max(FETCH_BYTES_MIN, Math.floor(Math.min(this.bytes, this.limits.bytesPerFetch)));
-  }
-
-  get timeoutMs(): number {
-    return TIMEOUT.delayMs(this.timeouts);
-  }
-
-  onAnswer(bytes: number, elapsedMs: number): void {
-    if (elapsedMs < TIMEOUT.delayMs(0) / 2) this.timeouts = 0;
-    if (elapsedMs > SLOW_MS) this.bytes = this.maxBytes / 2;
-    else if (elapsedMs < QUICK_MS) this.bytes = Math.min(FETCH_BYTES_MAX, Math.max(this.bytes, 2 * bytes));
-  }
-
-  onTimeout(): void {
-    this.timeouts++;
-    this.bytes = FETCH_BYTES_MIN;
   }
 }

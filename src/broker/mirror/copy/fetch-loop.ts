@@ -7,20 +7,23 @@ import {
   type PartitionAnswer,
   partitionAnswersOf,
 } from '../../../common/client/cluster/fetch.ts';
+import { FetchSize } from '../../../common/client/cluster/fetch-size.ts';
 import { EARLIEST, LATEST, offsetsAt } from '../../../common/client/cluster/list-offsets.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
-import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import { FetcherSession } from '../../replication/follower/fetcher-session.ts';
 import type { MirrorBroker } from '../shared/mirror-broker.ts';
 import { openSource } from '../source/source-file.ts';
 import { FETCH_VERSION_MIN } from '../source/source-survey.ts';
-import type { FetchPace } from './fetch-pace.ts';
+import type { FetchLimits } from './fetch-limits.ts';
+import { type Standing, standingAfter, TRIAL_BYTES } from './lane-rules.ts';
 import type { Link, PartitionCopy } from './partition-copy.ts';
 import { FETCH } from '../../../common/protocol/messages/01-fetch.ts';
 
 const MAX_WAIT_MS = 500;
+const TIMEOUT_MS = 30_000;
 /** The most records of one partition in an answer. */
 const PARTITION_BYTES_MAX = 4 * 1024 * 1024;
 /** The least time from one fetch to the next if the answer was small. Records then arrive in fewer, larger answers. */
@@ -35,24 +38,36 @@ const SESSION_ERRORS: ReadonlySet<number> = new Set([
   Errors.FETCH_SESSION_TOPIC_ID_ERROR,
 ]);
 
+/** The things that all loops of one mirror share on a broker. */
+export interface LoopContext {
+  readonly broker: MirrorBroker;
+  readonly mirrorName: string;
+  readonly limits: FetchLimits;
+  onFetched(bytes: number): void;
+}
+
+/** Takes a link that has left a loop, for another loop. */
+type OnMoved = (copy: PartitionCopy, link: Link, standing: Standing) => void;
+
 interface Member {
   readonly copy: PartitionCopy;
   readonly link: Link;
-  /** The offset that the source's session has. */
+  standing: Standing;
+  /** The offset that the source's session has; `undefined` if the partition must be sent again. */
   sentOffset: Offset | undefined;
 }
 
 /**
- * Fetches the partitions that one broker of the source leads, as a consumer of uncommitted records. An answer says
- * nothing about a partition that it omits: some brokers do that when the answer is full, or their disk is slow. So the
- * loop also lists the ends of its partitions.
+ * Fetches partitions from one broker of the source, on one connection, as a consumer of uncommitted records. An answer
+ * says nothing about a partition that it omits: some brokers do that when the answer is full, or their disk is slow.
+ * So the loop also lists the ends of its partitions.
  */
 export class FetchLoop {
   private readonly broker: MirrorBroker;
-  private readonly mirrorName: string;
+  private readonly context: LoopContext;
   private readonly address: HostAndPort;
-  private readonly pace: FetchPace;
-  private readonly onFetched: (bytes: number) => void;
+  private readonly onMoved: OnMoved;
+  private readonly size: FetchSize;
   private readonly members = new Map<PartitionCopy, Member>();
   /** By `partitionKey`, with the topic's name and with its id. Only a full fetch changes it. */
   private readonly asked = new Map<string, Member>();
@@ -63,37 +78,36 @@ export class FetchLoop {
   /** The members that the last answer has concerned. Only their positions can have moved. */
   private visited: readonly Member[] = [];
   private sweptMs = Number.NEGATIVE_INFINITY;
+  /** The members that were behind their source when they were last visited, and when there last was one. */
+  private readonly behind = new Set<Member>();
+  private behindMs: number;
 
-  constructor(
-    broker: MirrorBroker,
-    mirrorName: string,
-    address: HostAndPort,
-    pace: FetchPace,
-    onFetched: (bytes: number) => void,
-  ) {
-    this.broker = broker;
-    this.mirrorName = mirrorName;
+  constructor(context: LoopContext, address: HostAndPort, onMoved: OnMoved) {
+    this.broker = context.broker;
+    this.context = context;
     this.address = address;
-    this.pace = pace;
-    this.onFetched = onFetched;
+    this.onMoved = onMoved;
+    this.size = new FetchSize(() => context.limits.bytesPerFetch);
+    this.behindMs = this.broker.runtime.clock.monotonicMs();
+  }
+
+  get linkCount(): number {
+    return this.members.size;
   }
 
   get isEnded(): boolean {
     return this.ended.signal.aborted;
   }
 
-  add(copy: PartitionCopy, link: Link): void {
-    this.members.set(copy, { copy, link, sentOffset: undefined });
+  add(copy: PartitionCopy, link: Link, standing: Standing): void {
+    this.remove(copy);
+    this.members.set(copy, { copy, link, standing, sentOffset: undefined });
     this.hasOtherMembers = true;
   }
 
   /** Drops the links that have ended. The loop ends with the last one, even if its broker is frozen. */
   prune(): void {
-    for (const { copy, link } of this.members.values()) {
-      if (copy.link === link) continue;
-      this.members.delete(copy);
-      this.hasOtherMembers = true;
-    }
+    for (const { copy, link } of this.members.values()) if (copy.link !== link) this.remove(copy);
     if (this.members.size > 0) return;
     this.ended.abort();
     this.client?.close();
@@ -101,19 +115,18 @@ export class FetchLoop {
 
   /** Runs until the loop has no link left. Never rejects. */
   async run(): Promise<void> {
-    const { limits } = this.pace;
+    const { limits, mirrorName } = this.context;
     limits.loops++;
     let previous: Promise<unknown> | undefined;
     try {
-      this.client = openSource(this.broker, this.mirrorName);
       for (this.prune(); !this.isEnded; this.prune()) {
+        this.client ??= openSource(this.broker, mirrorName);
         const { committed, pauseMs } = await this.fetch(this.client);
         await previous;
         previous = committed;
         if (pauseMs > 0) await sleep(this.broker.runtime.timers, pauseMs, this.ended.signal);
       }
     } catch (error) {
-      if (errorCodeOf(error) === Errors.REQUEST_TIMED_OUT) this.pace.onTimeout();
       for (const { copy, link } of this.members.values()) copy.failLink(link, error);
       this.prune();
     } finally {
@@ -121,10 +134,18 @@ export class FetchLoop {
     }
   }
 
+  private remove(copy: PartitionCopy): void {
+    const member = this.members.get(copy);
+    if (member === undefined) return;
+    this.members.delete(copy);
+    this.behind.delete(member);
+    this.hasOtherMembers = true;
+  }
+
   private async fetch(client: ClusterClient): Promise<{ committed?: Promise<unknown>; pauseMs: number }> {
     const { clock, memory } = this.broker.runtime;
-    const { session, pace } = this;
-    const { maxBytes, timeoutMs } = pace;
+    const { session, size, context } = this;
+    const { maxBytes } = size;
     const [askedMs, begunMs] = [clock.wallMs(), clock.monotonicMs()];
     const members = [...this.members.values()];
     const hasIds = members.every(({ link }) => link.sourceTopicId !== undefined);
@@ -139,7 +160,7 @@ export class FetchLoop {
       FETCH,
       this.request(members, maxBytes),
       {
-        timeoutMs,
+        timeoutMs: TIMEOUT_MS,
         minVersion: FETCH_VERSION_MIN,
         ...(!hasIds && { maxVersion: LAST_VERSION_WITH_NAMES }),
         onFrame: reference => {
@@ -156,27 +177,56 @@ export class FetchLoop {
     session.onAnswer(response.sessionId);
     const answers = partitionAnswersOf(response);
     const bytes = answers.reduce((sum, each) => sum + each.bytes.length, 0);
-    pace.onAnswer(bytes, clock.monotonicMs() - begunMs);
-    this.onFetched(bytes);
+    size.onAnswer(bytes, clock.monotonicMs() - begunMs);
+    context.onFetched(bytes);
     memory.responses.take(bytes);
     let committed: Promise<unknown>;
+    let moved: Member[] = [];
     try {
-      const { answered, outside } = await this.takeAnswers(answers, askedMs);
+      const { answered, outside, filled } = await this.takeAnswers(answers, askedMs);
       this.visited = isSweep ? members : answered;
       await this.askBounds(client, outside);
       // A source that throttles answers as if nothing had changed.
       if (answers.length > 0 || response.throttleTimeMs === 0) {
-        for (const { copy, link } of this.visited)
-          copy.attempt(link, log => copy.onAnswered(link, log, bytes < maxBytes / 2));
+        const hadRoom = bytes < maxBytes / 2;
+        for (const { copy, link, standing } of this.visited)
+          copy.attempt(link, log => copy.onAnswered(link, log, hadRoom && standing !== 'on trial'));
+        moved = this.judge(member => hadRoom || filled.has(member));
       }
     } finally {
       frame?.release();
       const commits = this.visited.flatMap(({ copy }) => copy.commits.splice(0));
       committed = Promise.all(commits).then(() => memory.responses.release(bytes));
     }
+    for (const { copy, link, standing } of moved) {
+      this.remove(copy);
+      this.onMoved(copy, link, standing);
+    }
     const lingerMs = bytes < SMALL_ANSWER_BYTES ? begunMs + LINGER_MS - clock.monotonicMs() : 0;
-    const throttleMs = Math.min(response.throttleTimeMs, timeoutMs);
-    return { committed, pauseMs: Math.max(lingerMs, throttleMs, pace.limits.record(bytes)) };
+    const throttleMs = Math.min(response.throttleTimeMs, TIMEOUT_MS);
+    return { committed, pauseMs: Math.max(lingerMs, throttleMs, context.limits.record(bytes)) };
+  }
+
+  /** Gives the visited members their new standing, and returns those that belong to another loop now. */
+  private judge(wasServed: (member: Member) => boolean): Member[] {
+    const { behind } = this;
+    const nowMs = this.broker.runtime.clock.monotonicMs();
+    const present = this.visited.filter(({ copy, link }) => copy.link === link);
+    for (const member of present) {
+      const { copy, link } = member;
+      if (copy.attempt(link, log => copy.isBehind(link, log))) behind.add(member);
+      else behind.delete(member);
+    }
+    if (behind.size > 0) this.behindMs = nowMs;
+    const calmMs = nowMs - this.behindMs;
+    return present.filter(member => {
+      const before = member.standing;
+      const turn = { isBehind: behind.has(member), wasServed: wasServed(member), calmMs };
+      member.standing = standingAfter(before, turn);
+      if (member.standing === before) return false;
+      member.sentOffset = undefined;
+      return before === 'catching up' || member.standing === 'catching up';
+    });
   }
 
   private request(members: readonly Member[], maxBytes: number) {
@@ -200,6 +250,7 @@ export class FetchLoop {
           offset,
           currentLeaderEpoch: link.leader.leaderEpoch,
           ...(topicId && { topicId }),
+          ...(member.standing === 'on trial' && { maxBytes: TRIAL_BYTES }),
         },
       ];
     });
@@ -213,12 +264,13 @@ export class FetchLoop {
     });
   }
 
-  /** Returns the members that have an answer, and those among them whose end the source does not have. */
+  /** Returns the members that have an answer, those with records, and those whose end the source does not have. */
   private async takeAnswers(answers: readonly PartitionAnswer[], askedMs: number) {
     const { background } = this.broker.runtime.turns;
     const isOver = background.begin();
     const outside: Member[] = [];
     const seen = new Set<Member>();
+    const filled = new Set<Member>();
     for (const answer of answers) {
       const member = this.asked.get(partitionKey(answer.topic || `:${answer.topicId}`, answer.partition));
       if (member === undefined || member.copy.link !== member.link || seen.has(member)) continue;
@@ -229,6 +281,7 @@ export class FetchLoop {
       } catch (error) {
         copy.failLink(link, error);
       }
+      if (answer.bytes.length > 0) filled.add(member);
       // Without a session the source serves partitions in the order of the request, so each must get its turn.
       if (answer.bytes.length > 0 && this.members.get(copy) === member) {
         this.members.delete(copy);
@@ -236,7 +289,7 @@ export class FetchLoop {
       }
       if (isOver()) await background.next();
     }
-    return { answered: [...seen], outside };
+    return { answered: [...seen], outside, filled };
   }
 
   /** A partition with an error gets no end. Its fetch reports any error that lasts. */

@@ -16,9 +16,10 @@ import {
   type SourceTopic,
 } from '../source/source-cluster.ts';
 import { SealFlushes } from './copy-seal.ts';
-import { FetchLoop } from './fetch-loop.ts';
-import { type FetchLimits, FetchPace } from './fetch-pace.ts';
+import type { FetchLimits } from './fetch-limits.ts';
+import type { LoopContext } from './fetch-loop.ts';
 import { type CopyOwner, Link, PartitionCopy, type Problem } from './partition-copy.ts';
+import { SourceLanes } from './source-lanes.ts';
 
 /** The least time between two steps, so that many events share one request. */
 const STEP_MS = 200;
@@ -37,14 +38,14 @@ export class MirrorPuller implements CopyOwner {
   fetchedBytes = 0;
   private readonly broker: MirrorBroker;
   private readonly source: SourceCluster;
-  private readonly pace: FetchPace;
+  private readonly loopContext: LoopContext;
   private readonly logger: LimitedLogger;
   private readonly copies = new Map<Partition, PartitionCopy>();
   /** The copies that need a link, a step of their promotion, or the report of a stop. */
   private readonly pending = new Set<PartitionCopy>();
   private readonly flushes = new SealFlushes();
   /** By `addressKey`. */
-  private readonly loops = new Map<string, FetchLoop>();
+  private readonly lanes = new Map<string, SourceLanes>();
   /** Since when the source has denied that it has a topic. Monotonic, ms. */
   private readonly missingSinceMs = new Map<string, number>();
   private mirror: Mirror;
@@ -60,7 +61,10 @@ export class MirrorPuller implements CopyOwner {
     this.broker = broker;
     this.mirror = mirror;
     this.source = new SourceCluster(broker, mirror.name, mirror.sourceClusterId);
-    this.pace = new FetchPace(limits);
+    const onFetched = (bytes: number): void => {
+      this.fetchedBytes += bytes;
+    };
+    this.loopContext = { broker, mirrorName: mirror.name, limits, onFetched };
     this.logger = new LimitedLogger(broker.logger, () => clock.monotonicMs(), LOG_PERIOD_MS);
     broker.replicaManager.leaderListeners.add(this.onLeading);
   }
@@ -156,9 +160,9 @@ export class MirrorPuller implements CopyOwner {
   }
 
   private pruneLoops(): void {
-    for (const [key, loop] of this.loops) {
-      loop.prune();
-      if (loop.isEnded) this.loops.delete(key);
+    for (const [key, lanes] of this.lanes) {
+      lanes.prune();
+      if (lanes.isEmpty) this.lanes.delete(key);
     }
   }
 
@@ -177,17 +181,14 @@ export class MirrorPuller implements CopyOwner {
           this.missingSinceMs.delete(name);
         else if (!this.missingSinceMs.has(name)) this.missingSinceMs.set(name, clock.monotonicMs());
       }
-      const started: FetchLoop[] = [];
       for (const copy of copies.filter(isCurrent)) {
         const { topic: name, partition } = copy.partition.topicPartition;
         const topic = topics.get(name);
         const { link } = copy;
         if (isCrossChecked && link?.leadsTo(topic?.leaders[partition]))
           copy.attempt(link, log => copy.onLeaderConfirmed(link, log, askedMs));
-        if (copy.link !== undefined || copy.retryAtMs <= clock.monotonicMs())
-          this.place(copy, topic, started);
+        if (copy.link !== undefined || copy.retryAtMs <= clock.monotonicMs()) this.place(copy, topic);
       }
-      for (const loop of started) void loop.run();
     } catch (error) {
       this.source.disconnect();
       const reason = reasonOf(error, this.broker.logger);
@@ -203,7 +204,7 @@ export class MirrorPuller implements CopyOwner {
     }
   }
 
-  private place(copy: PartitionCopy, topic: SourceTopic | undefined, started: FetchLoop[]): void {
+  private place(copy: PartitionCopy, topic: SourceTopic | undefined): void {
     const { partition, link } = copy;
     const obstacle = topic && this.reasonNotToFetch(copy, topic);
     const leader = topic?.leaders[partition.topicPartition.partition];
@@ -212,16 +213,10 @@ export class MirrorPuller implements CopyOwner {
     else {
       if (link?.leadsTo(leader) || leader.leaderEpoch < (link?.leader.leaderEpoch ?? -1)) return;
       const key = addressKey(leader.address);
-      let loop = this.loops.get(key);
-      if (loop === undefined || loop.isEnded) {
-        loop = new FetchLoop(this.broker, this.mirror.name, leader.address, this.pace, bytes => {
-          this.fetchedBytes += bytes;
-        });
-        this.loops.set(key, loop);
-        started.push(loop);
-      }
+      const lanes = this.lanes.get(key) ?? new SourceLanes(this.loopContext, leader.address);
+      this.lanes.set(key, lanes);
       copy.link = new Link(leader, topic!.id === ZERO_UUID ? undefined : topic!.id, partition.leaderEpoch);
-      loop.add(copy, copy.link);
+      lanes.add(copy, copy.link);
     }
   }
 

@@ -202,6 +202,11 @@ export class PartitionCopy {
     return max64(end, link.skipTo);
   }
 
+  /** Whether the source has shown records that the link has not fetched. */
+  isBehind(link: Link, log: UnifiedLog): boolean {
+    return this.positionOf(link, log) < this.source.sourceEnd;
+  }
+
   /** Appends the records of an answer. Returns whether the caller must ask for the source's start and end. */
   async take(link: Link, answer: PartitionAnswer, askedMs: number): Promise<boolean> {
     const { errorCode, highWatermark, logStartOffset, bytes } = answer;

@@ -1,11 +1,17 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
 import { mapLimited } from '../../../common/base/slots.ts';
 import { describeClassicGroup, type ListedGroup, listGroupsAt } from '../../../common/client/admin/groups.ts';
 import { failOn } from '../../../common/client/cluster/cluster-client.ts';
-import { type CommittedOffset, committedOffsets } from '../../../common/client/cluster/group-offsets.ts';
+import {
+  type CommittedOffset,
+  type FetchedOffsets,
+  fetchOffsetsAt,
+  type OffsetQuery,
+  offsetsIn,
+} from '../../../common/client/cluster/group-offsets.ts';
 import { byTopic } from '../../../common/client/cluster/topic-partition.ts';
 import { addressKey, type HostAndPort } from '../../../common/client/connection/network-client.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
-import { OFFSET_FETCH } from '../../../common/protocol/messages/09-offset-fetch.ts';
 import { FIND_COORDINATOR } from '../../../common/protocol/messages/10-find-coordinator.ts';
 import {
   type MirrorNote,
@@ -17,8 +23,6 @@ import { note } from '../shared/notes.ts';
 import { literalNames, selectsGroup } from '../shared/selection.ts';
 import type { SourceCluster, SourceTopic } from './source-cluster.ts';
 
-/** This version of OffsetFetch, of Apache Kafka 2.5, is the first that tells of offsets in open transactions. */
-const STABLE_VERSION = 7;
 /** So many requests are pipelined, because a source in another region answers each one late. */
 const GROUPS_AT_ONCE = 100;
 /** The limit on groups times partitions in one search for pending offsets. */
@@ -53,7 +57,6 @@ export async function readGroups(
   selection: MirrorSelection,
   known: Iterable<string>,
 ): Promise<GroupReading> {
-  const { client } = source;
   const { listed, failed, gap } = await listGroups(source, selection);
   const literals = literalNames(selection.groups);
   const groups: SourceGroup[] = [];
@@ -62,25 +65,36 @@ export async function readGroups(
   const selected = [...new Set([...known, ...literals, ...listed.keys()])].filter(id =>
     selectsGroup(selection, id),
   );
+  const noteFailure = (id: string, error: unknown): void => {
+    if (!(error instanceof KafkaError)) throw error;
+    if (error.code === Errors.GROUP_AUTHORIZATION_FAILED) {
+      const text = "the mirror's user needs Describe on this group. Its offsets are not copied";
+      notes.push(note('problem', text, { group: id }));
+    } else if (error.code !== Errors.GROUP_ID_NOT_FOUND) {
+      away.push(id);
+      const text = `its coordinator at the source does not return its offsets (${errorName(error.code)})`;
+      notes.push(note('warning', text, { group: id }));
+    }
+  };
+  const queries: Query[] = [];
   await mapLimited(selected, GROUPS_AT_ONCE, async id => {
-    const { type, state = '', from: lister } = listed.get(id) ?? {};
+    const { type, from: lister } = listed.get(id) ?? {};
     if (type?.toLowerCase() === 'share') return void shareGroups.push(id);
     try {
       const from = lister ?? (await coordinatorOf(source, id));
       if (failed.has(addressKey(from))) throw new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE);
-      const offsets = [...(await committedOffsets(client, id, { from })).values()];
-      coordinators.set(id, from);
-      if (offsets.length > 0) groups.push({ id, state, offsets });
+      queries.push({ groupId: id, topics: null, from });
     } catch (error) {
-      if (!(error instanceof KafkaError)) throw error;
-      if (error.code === Errors.GROUP_AUTHORIZATION_FAILED) {
-        const text = "the mirror's user needs Describe on this group. Its offsets are not copied";
-        notes.push(note('problem', text, { group: id }));
-      } else if (error.code !== Errors.GROUP_ID_NOT_FOUND) {
-        away.push(id);
-        const text = `its coordinator at the source does not return its offsets (${errorName(error.code)})`;
-        notes.push(note('warning', text, { group: id }));
-      }
+      noteFailure(id, error);
+    }
+  });
+  await askCoordinators(source, queries, false, ({ groupId: id, from }, answer) => {
+    try {
+      const offsets = [...offsetsIn(id, answer).values()];
+      coordinators.set(id, from);
+      if (offsets.length > 0) groups.push({ id, state: listed.get(id)?.state ?? '', offsets });
+    } catch (error) {
+      noteFailure(id, error);
     }
   });
   if (gap !== undefined && literals.length < selection.groups.length) {
@@ -90,6 +104,21 @@ export async function readGroups(
     );
   }
   return { groups, coordinators, away, notes, shareGroups };
+}
+
+type Query = OffsetQuery & { readonly from: HostAndPort };
+
+/** Asks all coordinators at once, and passes on the answer for each group. */
+async function askCoordinators(
+  { client }: SourceCluster,
+  queries: readonly Query[],
+  requireStable: boolean,
+  take: (query: Query, answer: FetchedOffsets | KafkaError) => void,
+): Promise<void> {
+  const asking = Array.from(groupBy(queries, ({ from }) => addressKey(from)).values(), own =>
+    fetchOffsetsAt(client, own[0]!.from, own, requireStable, take),
+  );
+  await Promise.all(asking);
 }
 
 /** `failed` has the brokers that have not listed their groups, by `addressKey`. `gap` says why groups may be missing. */
@@ -130,7 +159,7 @@ async function coordinatorOf({ client }: SourceCluster, key: string): Promise<Ho
  * about the partitions in which it has offsets. Rejects with `KafkaError`.
  */
 export async function groupsWithPendingOffsets(
-  { client }: SourceCluster,
+  source: SourceCluster,
   { groups, coordinators }: GroupReading,
   topics: readonly SourceTopic[],
 ): Promise<string[]> {
@@ -145,16 +174,15 @@ export async function groupsWithPendingOffsets(
       partitionIndexes: own.map(({ partition }) => partition),
     }));
   const pending: string[] = [];
-  await mapLimited([...coordinators], GROUPS_AT_ONCE, async ([groupId, from]) => {
-    const asked = asksAll ? all : ownOf(groupId);
-    if (asked.length === 0) return;
-    const what = `read the offsets of group ${groupId}`;
-    const body = (version: number) => ({ groupId, topics: asked, requireStable: version >= STABLE_VERSION });
-    const answer = await client.send(what, from, OFFSET_FETCH, body, {
-      minVersion: 2,
-      maxVersion: STABLE_VERSION,
-    });
-    if (answer.errorCode !== Errors.GROUP_ID_NOT_FOUND) failOn(what, answer);
+  const queries = Array.from(coordinators, ([groupId, from]) => ({
+    groupId,
+    from,
+    topics: asksAll ? all : ownOf(groupId),
+  })).filter(query => query.topics.length > 0);
+  await askCoordinators(source, queries, true, ({ groupId }, answer) => {
+    if (answer instanceof KafkaError) throw answer;
+    if (answer.errorCode !== Errors.GROUP_ID_NOT_FOUND)
+      failOn(`read the offsets of group ${groupId}`, answer);
     const partitions = answer.topics.flatMap(each => each.partitions);
     if (partitions.some(({ errorCode }) => errorCode === Errors.UNSTABLE_OFFSET_COMMIT))
       pending.push(groupId);

@@ -12,6 +12,7 @@ import type { MirrorBroker } from '../shared/mirror-broker.ts';
 import { note, reasonOf } from '../shared/notes.ts';
 import { literalNames, OMISSION_TEXTS, omissionOf, versioned } from '../shared/selection.ts';
 import { SourceCluster, type SourceTopic, type SourceView } from './source-cluster.ts';
+import { surveyDistance } from './source-distance.ts';
 import { readGroups } from './source-groups.ts';
 import { surveyRights } from './source-rights.ts';
 import {
@@ -60,6 +61,7 @@ export async function surveySource(
     );
     if (selection === undefined) return { sourceClusterId: view.clusterId, notes };
     const topics = await surveyTopics(broker, source, view, name, selection, notes);
+    notes.push(...(await surveyDistance(source.client)));
     const groups = await readGroups(source, selection, []);
     notes.push(...groups.notes);
     for (const group of groups.shareGroups)

@@ -3,12 +3,18 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { OWN_APIS_FROM } from '../../../../src/common/protocol/api-keys.ts';
-import { FIRST_OWN_TAG, type Fields, type Message, parseVersions } from '../../../../src/common/protocol/schema.ts';
+import {
+  FIRST_OWN_TAG,
+  type Fields,
+  type Message,
+  parseVersions,
+} from '../../../../src/common/protocol/schema.ts';
 import { projectRoot } from '../../../support/project.ts';
 import { ALL_MESSAGES, innerFields } from '../../../support/protocol/all-messages.ts';
 import { OWN_APIS, OWN_TAGS, RETIRED_TAGS } from './own-numbers.ts';
 
-const LIST = 'test/unit/common/protocol/own-numbers.ts must list each number of our own. Our tags begin at 10,000';
+const LIST =
+  'test/unit/common/protocol/own-numbers.ts must list each number of our own. Our tags begin at 10,000';
 
 /** The sources that define a message. They are searched for, so that a new file needs no entry here. */
 const files = readdirSync(join(projectRoot, 'src'), { recursive: true, encoding: 'utf8' })
@@ -70,7 +76,10 @@ test('no field has a retired tag', () => {
   const structs = new Set(places.map(({ struct }) => struct));
   expect(Object.keys(RETIRED_TAGS).filter(struct => !structs.has(struct))).toEqual([]);
   const reused = places.filter(({ struct, tag = -1 }) => RETIRED_TAGS[struct]?.includes(tag));
-  expect(reused.map(({ path }) => path), 'earlier releases use this tag. Choose another').toEqual([]);
+  expect(
+    reused.map(({ path }) => path),
+    'earlier releases use this tag. Choose another',
+  ).toEqual([]);
 });
 
 test('a field with a tag is tagged in all its versions, and these are flexible', () => {
@@ -80,8 +89,12 @@ test('a field with a tag is tagged in all its versions, and these are flexible',
       return tag >= FIRST_OWN_TAG && (versions.min < flexible.min || !isDeepStrictEqual(versions, tagged));
     }),
   );
-  const rule = "give the field `tagged` with the same versions as its own, from the message's first flexible one or later";
-  expect(wrong.map(({ path }) => path), rule).toEqual([]);
+  const rule =
+    "give the field `tagged` with the same versions as its own, from the message's first flexible one or later";
+  expect(
+    wrong.map(({ path }) => path),
+    rule,
+  ).toEqual([]);
 });
 
 test('a definition that extends a message of Apache Kafka adds only fields with a tag of our own', () => {
