@@ -17,8 +17,13 @@ export async function freshClone(folder: string): Promise<void> {
   await git(folder, '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '-q', '-m', 'all');
 }
 
-/** The environment of a user's shell. The variables of the npm and the vitest that run a test are about this project. */
+/**
+ * The environment of a user's shell. The variables of the npm and the vitest that run a test are about this project.
+ * The certificates that npm needs for its registry belong to the machine.
+ */
 export function userEnvironment(): NodeJS.ProcessEnv {
-  const inherited = Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|VITEST)/i.test(name));
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => !/^(npm_|NODE_(?!EXTRA_CA_CERTS)|VITEST)/i.test(name),
+  );
   return { ...Object.fromEntries(inherited), NO_COLOR: '1', CI: '1' };
 }
