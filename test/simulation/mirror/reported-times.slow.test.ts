@@ -1,8 +1,10 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { FetchLoop } from '../../../src/broker/mirror/copy/fetch-loop.ts';
 import { ElectionType, electLeaders } from '../../../src/common/client/admin/elections.ts';
 import { reassign } from '../../../src/common/client/admin/reassignments.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { summarizeMirror } from '../../../src/programs/diagnosis/mirror-summary.ts';
+import { patch } from '../../support/patch.ts';
 import { mutants } from '../mutants/index.ts';
 import { LinkFaults } from './link-faults.ts';
 import { TOPIC, TrialSite } from './mirror-trial.ts';
@@ -24,6 +26,8 @@ async function failOver(east: TrialSite, west: TrialSite) {
 describe('a small topic behind a backlog that fills the link', () => {
   /** The source is lost before the record and the commit of `writtenMs` have had their turn. */
   async function loseSource() {
+    // Both topics stay in one fetch loop, as two that catch up may.
+    onTestFinished(patch(FetchLoop, 'judge', () => () => []));
     const source = { properties: { 'fetch.max.bytes': String(BATCH_BYTES) } };
     const { east, west } = await TrialSite.startBoth({ source });
     await east.finish(east.operator.createTopic({ name: BIG, partitions: BIG_PARTITIONS, configs: {} }));
