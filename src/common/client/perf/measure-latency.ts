@@ -2,7 +2,8 @@ import { Errors, KafkaError } from '../../protocol/errors.ts';
 import type { RecordInput } from '../../record/record.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { LATEST, positionsAt } from '../cluster/list-offsets.ts';
-import { type ProducerOptions, RecordProducer } from '../producer/record-producer.ts';
+import type { ProducerOptions } from '../producer/partition-sender.ts';
+import { RecordProducer } from '../producer/record-producer.ts';
 import { RecordReader } from '../consumer/record-reader.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
 

@@ -1,6 +1,7 @@
 import type { RecordInput } from '../../record/record.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
-import { type ProducerOptions, RecordProducer } from '../producer/record-producer.ts';
+import type { ProducerOptions } from '../producer/partition-sender.ts';
+import { RecordProducer } from '../producer/record-producer.ts';
 
 export interface ProducerLoad {
   readonly topic: string;

@@ -1,71 +1,23 @@
 import { groupBy } from '../../base/collections/lists.ts';
-import type { Offset } from '../../base/int64.ts';
-import type { CompressionType } from '../../compression/compression-type.ts';
-import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
-import { PRODUCE } from '../../protocol/messages/00-produce.ts';
+import { isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { INIT_PRODUCER_ID } from '../../protocol/messages/22-init-producer-id.ts';
-import {
-  incrementSequence,
-  NO_PRODUCER_EPOCH,
-  NO_PRODUCER_ID,
-  NO_SEQUENCE,
-  type RecordInput,
-} from '../../record/record.ts';
-import { RecordBatchBuilder } from '../../record/record-batch-builder.ts';
-import { type ClusterClient, failOn, RefusedError, topLevel } from '../cluster/cluster-client.ts';
-import { partitionForKey } from './partitioner.ts';
-import type { ProducerIdentity, ProducerTransaction } from './producer-transaction.ts';
+import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID, type RecordInput } from '../../record/record.ts';
+import { type ClusterClient, topLevel } from '../cluster/cluster-client.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
-import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
-import { RetryTimer } from '../cluster/retry-timer.ts';
-
-export interface ProducerOptions {
-  /** -1 (default): a write succeeds when all in-sync replicas have it. 1: when the leader has it. */
-  readonly acks?: -1 | 1;
-  readonly compression?: CompressionType;
-  /** How long a batch is retried. */
-  readonly timeoutMs?: number;
-  /** If set, records are written in its transactions. The caller commits them. */
-  readonly transaction?: ProducerTransaction | undefined;
-  /** If set, it is called for each record that is refused for its size or content. The other records are written. */
-  readonly onRefused?: ((record: RecordInput, error: KafkaError) => void) | undefined;
-  /** If set, it is called for each written batch, and `send` rejects only when all partitions have their result. */
-  readonly onWritten?: ((batch: WrittenBatch) => void) | undefined;
-}
+import {
+  BATCHES_IN_FLIGHT,
+  PartitionSender,
+  type ProducerOptions,
+  RETRY_TIMEOUT_MS,
+  type WrittenBatch,
+} from './partition-sender.ts';
+import { partitionForKey } from './partitioner.ts';
+import type { ProducerIdentity } from './producer-transaction.ts';
 
 /** A record with an optional partition. Without one, the key decides. */
 export interface RoutedRecord extends RecordInput {
   readonly partition?: number | undefined;
 }
-
-/** Records that have been written at consecutive offsets. */
-export interface WrittenBatch extends TopicPartition {
-  readonly records: readonly RecordInput[];
-  /** The offset of the first record; -1 if the broker did not report it. */
-  readonly firstOffset: Offset;
-}
-
-interface Batch extends TopicPartition {
-  readonly records: readonly RecordInput[];
-}
-
-/** The uncompressed size of a batch. A batch that exceeds `max.message.bytes` is split in half and sent again. */
-const BATCH_BYTES = 128 * 1024;
-const RETRY_TIMEOUT_MS = 30_000;
-/** Version 13 identifies topics by id. */
-const LAST_VERSION_WITH_NAMES = 12;
-/** From 12 on the broker adds partitions to a transaction, and expects a new epoch for each (KIP-890). */
-const LAST_VERSION_OF_ADDED = 11;
-/** Just below the default of `socket.request.max.bytes`: a broker answers a larger request by closing the connection. */
-const REQUEST_MAX_BYTES = 100 * 1024 * 1024 - 1024;
-
-const TOO_LARGE: ReadonlySet<number> = new Set([Errors.MESSAGE_TOO_LARGE, Errors.RECORD_LIST_TOO_LARGE]);
-/** Errors that a single record of a batch can cause. */
-const OF_ONE_RECORD: ReadonlySet<number> = new Set([
-  ...TOO_LARGE,
-  Errors.INVALID_RECORD,
-  Errors.INVALID_TIMESTAMP,
-]);
 
 /** Writes records to one topic, in order. It is idempotent if `acks` is -1 and the cluster grants a producer id. */
 export class RecordProducer {
@@ -74,8 +26,7 @@ export class RecordProducer {
   private readonly options: ProducerOptions;
   private readonly leaders: TopicLeaders;
   private identity: ProducerIdentity | undefined;
-  /** The next sequence by partition. */
-  private readonly sequences = new Map<number, number>();
+  private readonly senders = new Map<number, PartitionSender>();
   /** Chooses the partition for records without a key. It advances with each call of {@link send}. */
   private turn: number;
 
@@ -103,7 +54,7 @@ export class RecordProducer {
     );
     this.turn++;
     await this.options.transaction?.include([...partitions.keys()]);
-    const sending = Array.from(partitions, ([partition, own]) => this.sendTo(partition, own));
+    const sending = Array.from(partitions, ([partition, own]) => this.senderOf(partition).send(own));
     for (const result of this.options.onWritten === undefined ? [] : await Promise.allSettled(sending)) {
       // This kind of error comes first, because it leaves open whether records are written.
       if (
@@ -114,6 +65,38 @@ export class RecordProducer {
         throw result.reason;
     }
     return (await Promise.all(sending)).flat();
+  }
+
+  /**
+   * Writes groups of records as they come, without waiting for each. It rejects as soon as a write fails; a few later
+   * groups may then be written to other partitions. If `groups` throws, the earlier groups are written first.
+   */
+  async sendAll(groups: AsyncGenerator<readonly RoutedRecord[], void, undefined>): Promise<void> {
+    const pending: Promise<unknown>[] = [];
+    let hasFailed = false;
+    let interrupt = (): void => {};
+    try {
+      while (!hasFailed) {
+        const records = await new Promise<readonly RoutedRecord[] | undefined>((resolve, reject) => {
+          interrupt = () => resolve(undefined);
+          groups.next().then(({ done, value }) => resolve(done ? undefined : value), reject);
+        });
+        if (records === undefined) break;
+        if (this.identity === undefined) await this.start();
+        const sending = this.send(records);
+        sending.catch(() => {
+          hasFailed = true;
+          interrupt();
+        });
+        // As many groups wait as are under way, so that the next round trip is full too.
+        if (pending.push(sending) >= 2 * BATCHES_IN_FLIGHT) await pending.shift();
+      }
+    } finally {
+      // A read may be pending, and this waits for it.
+      groups.return().catch(() => {});
+      await Promise.allSettled(pending);
+      await Promise.all(pending);
+    }
   }
 
   private async start(): Promise<void> {
@@ -136,106 +119,10 @@ export class RecordProducer {
     }
   }
 
-  private async sendTo(partition: number, records: readonly RecordInput[]): Promise<WrittenBatch[]> {
-    const written: WrittenBatch[] = [];
-    let first = 0;
-    let bytes = 0;
-    for (const [index, { key, value }] of records.entries()) {
-      const size = (key?.length ?? 0) + (value?.length ?? 0);
-      if (index > first && bytes + size > BATCH_BYTES) {
-        const full = { topic: this.topic, partition, records: records.slice(first, index) };
-        written.push(...(await this.sendBatch(full)));
-        first = index;
-        bytes = 0;
-      }
-      bytes += size;
-    }
-    const rest = { topic: this.topic, partition, records: records.slice(first) };
-    return [...written, ...(await this.sendBatch(rest))];
-  }
-
-  private async sendBatch(batch: Batch): Promise<WrittenBatch[]> {
-    const { records, partition } = batch;
-    const bytes = this.encode(batch);
-    const retry = new RetryTimer(this.client.runtime, this.options.timeoutMs ?? RETRY_TIMEOUT_MS);
-    for (;;) {
-      const error = await this.attempt(batch, bytes);
-      if (!(error instanceof KafkaError) || error.code === Errors.DUPLICATE_SEQUENCE_NUMBER) {
-        this.sequences.set(partition, incrementSequence(this.sequences.get(partition) ?? 0, records.length));
-        const written = { ...batch, firstOffset: error instanceof KafkaError ? -1 : error };
-        this.options.onWritten?.(written);
-        return [written];
-      }
-      const { onRefused } = this.options;
-      const isSkippable = onRefused !== undefined && OF_ONE_RECORD.has(error.code);
-      if (isSkippable && records.length === 1) {
-        onRefused(records[0]!, error);
-        return [];
-      }
-      if ((isSkippable || TOO_LARGE.has(error.code)) && records.length > 1) {
-        const middle = records.length >> 1;
-        const before = await this.sendBatch({ ...batch, records: records.slice(0, middle) });
-        return [...before, ...(await this.sendBatch({ ...batch, records: records.slice(middle) }))];
-      }
-      const isLast = retry.isExpired || error.code === Errors.UNKNOWN_TOPIC_OR_PARTITION;
-      if (!isRetriable(error.code) || isLast) throw error;
-      await retry.pause();
-      await this.leaders.refresh();
-    }
-  }
-
-  /** Encodes a batch once for all attempts, so that the broker can detect a duplicate by its sequence. */
-  private encode({ records, partition }: Batch): Buffer {
-    const { id, epoch } = this.identity!;
-    const isIdempotent = id !== NO_PRODUCER_ID;
-    const builder = new RecordBatchBuilder({
-      compression: this.options.compression ?? 0,
-      producerId: id,
-      producerEpoch: epoch,
-      isTransactional: this.options.transaction !== undefined,
-      baseSequence: isIdempotent ? (this.sequences.get(partition) ?? 0) : NO_SEQUENCE,
-    });
-    for (const record of records) builder.append(record);
-    return builder.build();
-  }
-
-  /** Sends a batch once. Resolves to the offset of the first record, or to the error. */
-  private async attempt(batch: Batch, bytes: Buffer): Promise<KafkaError | Offset> {
-    const leader = this.leaders.leaderOf(batch);
-    if (leader === undefined) return this.leaders.noLeaderError(batch);
-    const what = `write to ${partitionKey(batch.topic, batch.partition)}`;
-    if (bytes.length > REQUEST_MAX_BYTES) {
-      return new RefusedError(
-        Errors.MESSAGE_TOO_LARGE,
-        what,
-        `${bytes.length} bytes do not fit into a request`,
-      );
-    }
-    const { acks = -1, transaction } = this.options;
-    try {
-      const { responses } = await this.client.send(
-        what,
-        leader,
-        PRODUCE,
-        {
-          transactionalId: transaction?.transactionalId ?? null,
-          acks,
-          timeoutMs: 10_000,
-          topicData: [{ name: batch.topic, partitionData: [{ index: batch.partition, records: bytes }] }],
-        },
-        {
-          minVersion: 3,
-          maxVersion: transaction === undefined ? LAST_VERSION_WITH_NAMES : LAST_VERSION_OF_ADDED,
-        },
-      );
-      const answer = responses[0]?.partitionResponses[0];
-      if (answer === undefined)
-        throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, `cannot ${what}: no answer`);
-      failOn(what, answer);
-      return answer.baseOffset;
-    } catch (error) {
-      if (error instanceof KafkaError) return error;
-      throw error;
-    }
+  private senderOf(partition: number): PartitionSender {
+    const { client, leaders, topic, identity, options, senders } = this;
+    if (!senders.has(partition))
+      senders.set(partition, new PartitionSender(client, leaders, { topic, partition }, identity!, options));
+    return senders.get(partition)!;
   }
 }

@@ -1,11 +1,8 @@
+import type { WrittenBatch } from '../../../common/client/producer/partition-sender.ts';
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { add64, diff64, max64, min64, parseInt64 } from '../../../common/base/int64.ts';
 import type { ReadRecord } from '../../../common/client/consumer/fetched-records.ts';
-import {
-  RecordProducer,
-  type RoutedRecord,
-  type WrittenBatch,
-} from '../../../common/client/producer/record-producer.ts';
+import { RecordProducer, type RoutedRecord } from '../../../common/client/producer/record-producer.ts';
 import { Errors, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordInput } from '../../../common/record/record.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';

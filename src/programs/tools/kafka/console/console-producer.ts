@@ -83,17 +83,20 @@ export const consoleProducerTool = kafkaTool({
         });
         const { input } = streamsOf(context);
         const records: RecordInput[] = [];
-        for await (const lines of linesOf(input)) {
-          try {
-            for (const line of lines) {
-              records.push(reader.read(line, context.runtime.clock.wallMs()));
-              if (options.has('sync')) await producer.send(records.splice(0));
+        async function* groups() {
+          for await (const lines of linesOf(input)) {
+            try {
+              for (const line of lines) {
+                records.push(reader.read(line, context.runtime.clock.wallMs()));
+                if (options.has('sync')) await producer.send(records.splice(0));
+              }
+            } finally {
+              // Send the lines that precede the wrong one.
+              if (records.length > 0) yield records.splice(0);
             }
-          } finally {
-            // Send the lines that precede the wrong one.
-            if (records.length > 0) await producer.send(records.splice(0));
           }
         }
+        await producer.sendAll(groups());
       });
       return 0;
     } catch (error) {

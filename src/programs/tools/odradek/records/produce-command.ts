@@ -107,18 +107,21 @@ export const produceCommand = command({
       const route = router(context, args.topic, args.partition);
       const input = inputOf(context, args.values ?? [], args.json);
       const checksOrder = args.json && !args.anyOrder;
-      for await (const lines of checksOrder ? inRisingOrder(context.runtime.timers, input) : input) {
-        const records: RoutedRecord[] = [];
-        try {
-          for (const line of lines) records.push(...recordsOf(line));
-        } finally {
-          // Send the lines that precede the wrong one.
-          if (records.length > 0) {
-            const count = await producer.partitionCount();
-            await producer.send(records.map(record => ({ ...record, partition: route(record, count) })));
+      async function* groups() {
+        for await (const lines of checksOrder ? inRisingOrder(context.runtime.timers, input) : input) {
+          const records: RoutedRecord[] = [];
+          try {
+            for (const line of lines) records.push(...recordsOf(line));
+          } finally {
+            // Send the lines that precede the wrong one.
+            if (records.length > 0) {
+              const count = await producer.partitionCount();
+              yield records.map(record => ({ ...record, partition: route(record, count) }));
+            }
           }
         }
       }
+      await producer.sendAll(groups());
     });
     return 0;
   },
