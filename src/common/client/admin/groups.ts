@@ -1,5 +1,6 @@
+import { groupBy } from '../../base/collections/lists.ts';
 import { type Int64, type Offset, sub64 } from '../../base/int64.ts';
-import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { DESCRIBE_GROUPS } from '../../protocol/messages/15-describe-groups.ts';
 import { LIST_GROUPS } from '../../protocol/messages/16-list-groups.ts';
 import { DELETE_GROUPS } from '../../protocol/messages/42-delete-groups.ts';
@@ -8,9 +9,9 @@ import {
   CONSUMER_GROUP_DESCRIBE,
   type ConsumerGroupDescribeResponse,
 } from '../../protocol/messages/69-consumer-group-describe.ts';
-import { type ClusterClient, hasCode, topLevel } from '../cluster/cluster-client.ts';
+import { type ClusterClient, failOn, hasCode, topLevel } from '../cluster/cluster-client.ts';
 import { LATEST, listOffsets, REPORT_WAIT_MS } from '../cluster/list-offsets.ts';
-import { askCoordinator } from '../cluster/coordinator.ts';
+import { askCoordinator, findCoordinator } from '../cluster/coordinator.ts';
 import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
 import { committedOffsets } from '../cluster/group-offsets.ts';
 import { assignedPartitions } from '../cluster/consumer-protocol.ts';
@@ -236,6 +237,44 @@ export async function deleteGroup(client: ClusterClient, id: string): Promise<vo
     { groupsNames: [id] },
     response => response.results[0],
   );
+}
+
+/** Deletes groups with one request to each coordinator. Returns the errors of those that are not deleted, by id. */
+export async function deleteGroups(
+  client: ClusterClient,
+  ids: readonly string[],
+): Promise<Map<string, KafkaError>> {
+  const errors = new Map<string, KafkaError>();
+  const attempt = <T>(some: readonly string[], work: () => Promise<T>): Promise<T | undefined> =>
+    work().catch((error: unknown): undefined => {
+      if (!(error instanceof KafkaError)) throw error;
+      for (const id of some) errors.set(id, error);
+    });
+  const found = await Promise.all(
+    ids.map(id => attempt([id], async () => ({ id, coordinator: await findCoordinator(client, id) }))),
+  );
+  const byCoordinator = groupBy(
+    found.filter(each => each !== undefined),
+    each => each.coordinator.id,
+  );
+  const deleting = Array.from(byCoordinator.values(), async own => {
+    const groupsNames = own.map(({ id }) => id);
+    const to = own[0]!.coordinator;
+    const answer = await attempt(groupsNames, () =>
+      client.send('delete groups', to, DELETE_GROUPS, { groupsNames }),
+    );
+    if (answer === undefined) return;
+    const codes = new Map(answer.results.map(({ groupId, errorCode }) => [groupId, errorCode]));
+    for (const id of groupsNames) {
+      const errorCode = codes.get(id) ?? Errors.UNKNOWN_SERVER_ERROR;
+      await attempt([id], async () => failOn(`delete group ${id}`, { errorCode }));
+    }
+  });
+  await Promise.all(deleting);
+  const again = [...errors].filter(([, { code }]) => isRetriable(code)).map(([id]) => id);
+  for (const id of again) errors.delete(id);
+  await Promise.all(again.map(id => attempt([id], () => deleteGroup(client, id))));
+  return errors;
 }
 
 /** Deletes committed offsets of a group. Resolves to each partition's error code, by {@link partitionKey}. */

@@ -4,7 +4,7 @@ import type { ClusterClient } from '../../../../common/client/cluster/cluster-cl
 import { withClient } from '../../frame/with-cluster.ts';
 import { partitionsNamed } from '../../../diagnosis/partition-name.ts';
 import {
-  deleteGroup,
+  deleteGroups,
   deleteOffsets,
   describeGroup,
   isConsumerGroup,
@@ -191,17 +191,11 @@ const RUN: Readonly<
 
   async delete(context, client, options) {
     const ids = await groupIds(client, options);
-    const failures = await allAtOnce(context, ids, async id => {
-      try {
-        await deleteGroup(client, id);
-        return undefined;
-      } catch (error) {
-        if (!(error instanceof KafkaError)) throw error;
-        return `* Group '${id}' could not be deleted due to: ${exceptionText(error)}`;
-      }
-    });
-    const deleted = ids.filter((_, index) => failures[index] === undefined);
-    const failed = failures.filter(line => line !== undefined);
+    const errors = await deleteGroups(client, ids);
+    const deleted = ids.filter(id => !errors.has(id));
+    const failed = ids
+      .filter(id => errors.has(id))
+      .map(id => `* Group '${id}' could not be deleted due to: ${exceptionText(errors.get(id)!)}`);
     const names = `'${deleted.join(', ')}'`;
     if (failed.length === 0) {
       context.print(`Deletion of requested consumer groups (${names}) was successful.`);

@@ -4,7 +4,7 @@ import type { ClusterClient } from '../../../../common/client/cluster/cluster-cl
 import { withClient } from '../../frame/with-cluster.ts';
 import { findCoordinator } from '../../../../common/client/cluster/coordinator.ts';
 import { partitionsNamed } from '../../../diagnosis/partition-name.ts';
-import { deleteGroup, listGroups } from '../../../../common/client/admin/groups.ts';
+import { deleteGroups, listGroups } from '../../../../common/client/admin/groups.ts';
 import { planReset, type ResetTarget, withinLogs } from '../../../../common/client/admin/reset-offsets.ts';
 import {
   deleteShareOffsets,
@@ -192,18 +192,23 @@ const RUN: Readonly<
   async delete(context, client, options) {
     const known = new Map((await listGroups(client)).map(group => [group.id, group]));
     const ids = await groupIds(client, options);
-    const refusals = await allAtOnce(context, ids, async id => {
+    const obstacleOf = (id: string): string | undefined => {
       const group = known.get(id);
-      if (group !== undefined && !isShareGroup(group))
+      if (group === undefined) return undefined;
+      if (!isShareGroup(group))
         return `java.lang.IllegalArgumentException: Group '${id}' is not a share group.`;
-      if (group !== undefined && group.state !== 'Empty')
-        return `${exceptionName(Errors.NON_EMPTY_GROUP)}: Share group '${id}' is not EMPTY.`;
-      return await refusalOf(() => deleteGroup(client, id));
-    });
+      if (group.state === 'Empty') return undefined;
+      return `${exceptionName(Errors.NON_EMPTY_GROUP)}: Share group '${id}' is not EMPTY.`;
+    };
+    const errors = await deleteGroups(
+      client,
+      ids.filter(id => obstacleOf(id) === undefined),
+    );
     const deleted: string[] = [];
     const failed: string[] = [];
-    for (const [index, id] of ids.entries()) {
-      const refusal = refusals[index];
+    for (const id of ids) {
+      const error = errors.get(id);
+      const refusal = error === undefined ? obstacleOf(id) : exceptionText(error);
       if (refusal === undefined) deleted.push(`'${id}'`);
       else failed.push(`* Group '${id}' could not be deleted due to: ${refusal}`);
     }
@@ -254,16 +259,6 @@ const RUN: Readonly<
     printRows(context, [15], [['TOPIC', 'STATUS'], ...rows]);
   },
 };
-
-async function refusalOf(operation: () => Promise<void>): Promise<string | undefined> {
-  try {
-    await operation();
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof KafkaError)) throw error;
-    return exceptionText(error);
-  }
-}
 
 function printOffsets(
   context: ToolContext,
