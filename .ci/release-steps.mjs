@@ -80,7 +80,17 @@ export const RELEASE = [
 async function installWithoutCompiler(run) {
   const folder = mkdtempSync(join(tmpdir(), 'odradek-no-compiler-'));
   try {
-    const generated = ['node_modules', 'dist', 'data', '.git', '.tools', '.bench', '.simulation', '.soak'];
+    const generated = [
+      'node_modules',
+      'dist',
+      'data',
+      '.git',
+      '.tools',
+      '.bench',
+      '.sandboxes',
+      '.simulation',
+      '.soak',
+    ];
     generated.push('release', 'src/native/node_modules', 'src/native/build');
     cpSync(root, folder, {
       recursive: true,

@@ -245,6 +245,14 @@ const FULL = [
     ...checks({ paths: ['test/faults/disks-and-networks/names.check.ts'] }),
   },
   {
+    name: 'distance',
+    summary: 'a mirror, a cluster and commands on links with delay, a limited rate and loss',
+    limitMinutes: 10,
+    needsRoot: `${INSTALLS}, and creates namespaces`,
+    concerns: [...PRODUCT, ...tests('faults/distance')],
+    ...checks({ paths: ['test/faults/distance/'] }),
+  },
+  {
     name: 'runbooks',
     summary: 'the runbooks of docs/operators/OPERATIONS.md, repairs, and full load without a fault',
     limitMinutes: 20,

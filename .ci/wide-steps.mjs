@@ -52,8 +52,9 @@ export const WIDE = [
   },
   {
     name: 'mirror',
-    summary: 'a move from an untidy Apache Kafka, and a failover to a second region',
-    paths: inFolder('interop/mirror', 'untidy', 'regions'),
+    summary: 'a move from an untidy Apache Kafka, and failovers to a second region, also over a full link',
+    needsRoot: `${INSTALLS}, and creates namespaces`,
+    paths: [...inFolder('interop/mirror', 'untidy', 'regions'), ...inFolder('faults/distance', 'mirror')],
   },
   {
     name: 'upgrade',

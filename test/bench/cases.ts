@@ -4,7 +4,7 @@ import { capacity } from './capacity-case.ts';
 import { firstFetch, firstFetchOverTls, oldData, rawFetch } from './fetch-cases.ts';
 import { connections, manyPartitions, start } from './footprint-cases.ts';
 import { LATENCY_CASES } from './latency-cases.ts';
-import { mirrorCopy, mirrorMemory } from './mirror-cases.ts';
+import { mirrorCopy, mirrorDistance, mirrorMemory } from './mirror-cases.ts';
 import { oldRequests, oldRestart } from './old-broker-cases.ts';
 import { CODEC_CASES, REQUEST_CASES, rawProduceOverTls, sustainedProduce } from './produce-cases.ts';
 import { everyday, production } from './service-cases.ts';
@@ -21,7 +21,7 @@ export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   requests: [...REQUEST_CASES, sustainedProduce, rawProduceOverTls],
   'valid-records': VALID_RECORDS_CASES,
   'old-broker': [oldRequests, oldRestart],
-  mirror: [mirrorCopy, mirrorMemory],
+  mirror: [mirrorCopy, mirrorMemory, mirrorDistance],
   footprint: [start, connections, manyPartitions],
 };
 

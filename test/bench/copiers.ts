@@ -9,7 +9,6 @@ import { ConnectWorker } from '../support/connect-worker.ts';
 import { SHIPPED_FLAGS } from '../support/apache-kafka.ts';
 import { projectRoot } from '../support/project.ts';
 import type { AtEnd } from './bench-case.ts';
-import type { WarmBrokers } from './warm-brokers.ts';
 
 export const SOURCE_CLUSTER_ID = 'b2RyYWRlay1iZW5jaC1zcg';
 const MIRROR_FOLDER = join(projectRoot, '.bench/mirrors');
@@ -55,12 +54,24 @@ export function ownMirror(sourcePort: number, targetPort: number, atEnd: AtEnd):
   };
 }
 
+interface MirrorMakerTarget {
+  readonly bootstrap: string;
+  /** Gets the files of the worker. */
+  readonly folder: string;
+  deleteTopics(topics: string[]): Promise<unknown>;
+}
+
 /** The connector of MirrorMaker 2 that copies records. Its worker keeps running from copy to copy, and so stays warm. */
-export async function mirrorMaker(sourcePort: number, target: WarmBrokers, atEnd: AtEnd): Promise<Copier> {
-  const bootstrap = `127.0.0.1:${target.port}`;
+export async function mirrorMaker(
+  source: string,
+  target: MirrorMakerTarget,
+  atEnd: AtEnd,
+  tasks = cpus().length,
+): Promise<Copier> {
+  const { bootstrap } = target;
   const converter = 'org.apache.kafka.connect.converters.ByteArrayConverter';
   const worker = await ConnectWorker.create({
-    workDirectory: join(target.folder.path, 'mirror-maker'),
+    workDirectory: join(target.folder, 'mirror-maker'),
     name: 'mirror-maker',
     bootstrap,
     replicationFactor: 1,
@@ -86,10 +97,10 @@ export async function mirrorMaker(sourcePort: number, target: WarmBrokers, atEnd
       const path = `/connectors/copy-${copies++}`;
       await worker.ask('PUT', `${path}/config`, {
         'connector.class': 'org.apache.kafka.connect.mirror.MirrorSourceConnector',
-        'tasks.max': cpus().length,
+        'tasks.max': tasks,
         topics: topic,
         'source.cluster.alias': 'source',
-        'source.cluster.bootstrap.servers': `127.0.0.1:${sourcePort}`,
+        'source.cluster.bootstrap.servers': source,
         'target.cluster.bootstrap.servers': bootstrap,
         'replication.policy.class': 'org.apache.kafka.connect.mirror.IdentityReplicationPolicy',
         'replication.factor': 1,

@@ -8,8 +8,11 @@ import {
 import { NODES_VARIABLE } from '../../src/common/runtime/memory-budget.ts';
 import type { BrokerLaunch } from '../support/broker-process.ts';
 import { ClusterProcess } from '../support/cluster-process.ts';
+import { fetchConnect } from '../support/connect-worker.ts';
+import { installDelayLine } from '../support/distance/far-hosts.ts';
 import { freePort } from '../support/free-ports.ts';
 import { odradek } from '../support/odradek-process.ts';
+import { Sandbox } from '../support/sandbox.ts';
 import { TURN_MAX_MS } from '../support/turn-bound.ts';
 import { writeBack } from '../support/write-back.ts';
 import { LoopProbe } from '../support/loop-probe/loop-probe.ts';
@@ -76,7 +79,15 @@ export const mirrorCopy: WarmCase = {
     const copier =
       target.name === 'odradek'
         ? ownMirror(source.port, target.port, atEnd)
-        : await mirrorMaker(source.port, target, atEnd);
+        : await mirrorMaker(
+            `127.0.0.1:${source.port}`,
+            {
+              bootstrap: `127.0.0.1:${target.port}`,
+              folder: target.folder.path,
+              deleteTopics: topics => target.deleteTopics(topics),
+            },
+            atEnd,
+          );
     const client = clientOf(target.port);
     atEnd(() => client.close());
     const copied = (filling: Filling, count = recordsOf(filling)) =>
@@ -196,6 +207,28 @@ async function copyOverSlowLink(scale: Scale, atEnd: AtEnd): Promise<Figures> {
     'most CPU time of a turn': load.longestTurnMs,
   };
 }
+
+export const mirrorDistance: PartCase = {
+  name: 'mirror-distance',
+  about: 'a first copy of 100 partitions from a source that is 80 ms away',
+  figures: {
+    'rate with 0.05 % loss': { unit: 'MB/s', better: 'more' },
+    'rate of MirrorMaker 2 with eight tasks': { unit: 'MB/s' },
+    'rate beside MirrorMaker 2': { unit: '×', better: 'more', barValue: 1 },
+    'use of a link of 100 Mbit/s': { unit: '%', better: 'more', barValue: 70 },
+    'median lag of a live topic meanwhile': cost('ms'),
+    'lag p99 of a live topic meanwhile': { ...cost('ms'), barValue: 1000 },
+  },
+  async runPart(scale) {
+    await Promise.all([installDelayLine(), fetchConnect()]);
+    const sandbox = await Sandbox.of<Figures>('test/bench/distant-copies.ts');
+    try {
+      return await sandbox.run(scale.name);
+    } finally {
+      sandbox.remove();
+    }
+  },
+};
 
 /** A broker that shares its machine with so many others has the smallest memory total, 64 MiB. */
 function withLeastMemory(launch: BrokerLaunch): BrokerLaunch {

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { FAULTS } from './faults.ts';
 import { PHASES } from './phases.ts';
 import { VICTIMS } from './run-case.ts';
-import { Sandbox } from './sandbox.ts';
+import { type CaseSandbox, sandboxForFaults } from './sandbox.ts';
 import { SECOND_CLIENTS } from './testbed.ts';
 
 /*
@@ -26,10 +26,10 @@ const CASES = FAULTS.flatMap(({ name: fault }, index) =>
 ).filter(([name]) => ONLY.test(name));
 const OPTIONS = { timeout: 450_000, concurrent: true };
 
-let sandbox: Sandbox;
+let sandbox: CaseSandbox;
 
 beforeAll(async () => {
-  sandbox = await Sandbox.prepare();
+  sandbox = await sandboxForFaults();
   return () => sandbox.remove();
 });
 

@@ -1,18 +1,18 @@
 import { beforeAll, expect, test } from 'vitest';
 import { buildProgram } from '../../support/built-program.ts';
 import { NAME_CASES } from './name-cases.ts';
-import { Sandbox } from './sandbox.ts';
+import { type CaseSandbox, sandboxForNames } from './sandbox.ts';
 
 /*
  * The promises of "What the network must provide" in docs/operators/INSTALLING.md, on a site with its own name servers
  * and firewalls.
  */
 
-let sandbox: Sandbox;
+let sandbox: CaseSandbox;
 
 beforeAll(async () => {
   buildProgram();
-  sandbox = await Sandbox.prepareNetwork();
+  sandbox = await sandboxForNames();
   return () => sandbox.remove();
 });
 

@@ -1,3 +1,4 @@
+import { serveSandbox } from '../../support/serve-sandbox.ts';
 import { FAULTS } from './faults.ts';
 import { runNameCase } from './name-cases.ts';
 import { checkRealLosses } from './real-losses.ts';
@@ -17,11 +18,6 @@ export interface Outcome {
   readonly summary: string;
 }
 
-// Process 1 shows that this is a sandbox. Anywhere else the case would change the machine's network and mounts.
-if (process.pid !== 1) throw new Error('this program runs only in the namespaces that sandbox.ts makes');
-// The test holds standard input open. If the test is killed, the sandbox ends too.
-process.stdin.on('end', () => process.exit(1)).resume();
-
 async function run(args: string[]): Promise<Outcome> {
   const [faultName, phaseName, victimName, clientName] = args;
   if (faultName === 'real-losses') return checkRealLosses();
@@ -34,5 +30,4 @@ async function run(args: string[]): Promise<Outcome> {
   return runCase({ fault, phase, victim, client });
 }
 
-const outcome = await run(process.argv.slice(2));
-process.stdout.write(JSON.stringify(outcome), () => process.exit(0));
+await serveSandbox(run);
