@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { installSystemPackages } from '../client-tools.ts';
 import { type ClusterOptions, ClusterProcess } from '../cluster-process.ts';
+import { ODRADEK } from '../dev-process.ts';
 import { odradek } from '../odradek-process.ts';
 import { projectRoot } from '../project.ts';
 import { type CommandOptions, runCommand } from '../run-command.ts';
@@ -151,7 +152,7 @@ export class FarHosts {
     line: string,
     options?: CommandOptions,
   ): Promise<string> {
-    const words = [join(projectRoot, 'bin/odradek.mjs'), ...line.split(' '), '-b', cluster.bootstrap];
+    const words = [ODRADEK, ...line.split(' '), '-b', cluster.bootstrap];
     const { file, args } = onHost(host, { file: process.execPath, args: words });
     return (await runCommand(file, args, options)).stdout;
   }

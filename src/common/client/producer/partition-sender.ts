@@ -138,7 +138,7 @@ export class PartitionSender {
     );
     for (const [index, result] of results.entries()) {
       if (result instanceof KafkaError) {
-        // Without a refused record, the later batches get other sequences. So none of them may be written as it was sent.
+        // Skipping a refused record changes the sequences of later batches, so none of them may be written already.
         const mayBeWritten = (later: KafkaError | Offset) =>
           !(later instanceof KafkaError) || isRetriable(later.code);
         if (!isRetriable(result.code) && results.slice(index + 1).some(mayBeWritten)) throw result;
