@@ -11,10 +11,14 @@ import {
   encodeSnapshot,
   readSnapshotHeader,
 } from '../../../../src/broker/raft/storage/snapshot-file.ts';
+import { ConfigType } from '../../../../src/common/client/admin/configs.ts';
+import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import type { Disk, Runtime } from '../../../../src/common/runtime/runtime.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { TestCluster } from '../../../support/test-cluster.ts';
+import { until, untilPasses } from '../../../support/until.ts';
+import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 const FIRST_SNAPSHOT = '__cluster_metadata-0/00000000000000000000-0000000000.checkpoint';
 
@@ -74,13 +78,17 @@ describe('a controller with corrupt files', () => {
         .sort()
         .at(-1)!;
     // Nothing else is committed before the broker has the metadata, so the new snapshot must replace this one.
-    await expect
-      .poll(
-        () =>
-          server.sharedServer!.loader.image().highestOffset > 1 &&
-          Number.parseInt(newest(), 10) === server.sharedServer!.raft.logEndOffset(),
-      )
-      .toBe(true);
+    const { loader, raft } = server.sharedServer!;
+    await until('the controller is registered', () => loader.image().cluster.controllers.size > 0);
+    let changes = 0;
+    await untilPasses(async () => {
+      // A record that comes while a snapshot is written starts none, so each attempt commits another.
+      const configs = [{ name: 'log.retention.ms', value: `${++changes}000000` }];
+      const resources = [{ resourceType: ConfigType.broker, resourceName: '', configs }];
+      await sendOnce(server.port('CONTROLLER')!, INCREMENTAL_ALTER_CONFIGS, 1, { resources });
+      const isAtEnd = () => Number.parseInt(newest(), 10) === raft.logEndOffset();
+      await until('the newest snapshot has all records', isAtEnd, { timeout: 300 * changes });
+    });
     corrupt(join(folder, newest()));
     const count = (start: string) => logger.entries.filter(({ message }) => message.startsWith(start)).length;
     await cluster.node(2).server.start();
