@@ -66,6 +66,8 @@ const OF_ONE_RECORD: ReadonlySet<number> = new Set([
  * refuses a batch whose predecessor is missing. After an error they are sent again, one at a time.
  */
 export class PartitionSender {
+  /** Set at the moment at which a batch fails, before its caller hears of it. */
+  hasFailed = false;
   private readonly client: ClusterClient;
   private readonly leaders: TopicLeaders;
   private readonly to: TopicPartition;
@@ -117,6 +119,7 @@ export class PartitionSender {
         }
       }
     } catch (error) {
+      this.hasFailed = true;
       for (const { reject } of queue.splice(0)) reject(error);
     }
   }

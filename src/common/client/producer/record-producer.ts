@@ -70,6 +70,7 @@ export class RecordProducer {
   /**
    * Writes groups of records as they come, without waiting for each. It rejects as soon as a write fails; a few later
    * groups may then be written to other partitions. If `groups` throws, the earlier groups are written first.
+   * Call it only on a producer whose writes have all succeeded.
    */
   async sendAll(groups: AsyncGenerator<readonly RoutedRecord[], void, undefined>): Promise<void> {
     const pending: Promise<unknown>[] = [];
@@ -81,7 +82,8 @@ export class RecordProducer {
           interrupt = () => resolve(undefined);
           groups.next().then(({ done, value }) => resolve(done ? undefined : value), reject);
         });
-        if (records === undefined) break;
+        // No record may be written behind one that has failed.
+        if (records === undefined || [...this.senders.values()].some(each => each.hasFailed)) break;
         if (this.identity === undefined) await this.start();
         const sending = this.send(records);
         sending.catch(() => {
