@@ -49,7 +49,8 @@ async function started(launch: BrokerLaunch) {
   });
   onTestFinished(() => cluster.dispose().then(folder.remove));
   await cluster.start();
-  const tool = (line: string) => runTool([...line.split(' '), '--bootstrap-server', cluster.bootstrap]);
+  const tool = (line: string, terminal = false) =>
+    runTool([...line.split(' '), '--bootstrap-server', cluster.bootstrap], { terminal });
   const json = async (line: string) => JSON.parse((await tool(`${line} --json`)).stdout);
   return { cluster, folder, tool, json };
 }
@@ -113,5 +114,7 @@ test.for([
     expect(await acl('deny', 'Describe')).toMatchObject({ exitCode: 0 });
   } else expect(await notes()).toContain(UNKNOWN);
   await untilPasses(async () => expect((await tool('cluster status')).stdout).toContain(UNKNOWN));
-  expect((await tool(generate)).stderr).toContain(UNKNOWN);
+  // Only a person gets the warning: a script may join both outputs.
+  expect((await tool(generate, true)).stderr).toContain(UNKNOWN);
+  expect((await tool(generate)).stderr).toBe('');
 });
