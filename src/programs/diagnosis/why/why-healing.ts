@@ -70,7 +70,7 @@ async function explainOffline(
     ),
     advice: groups.map(
       ([brokers]) =>
-        `Start ${brokers}. If that is not possible, follow "KafkaPartitionsWithoutLeader" in TROUBLESHOOTING.md.`,
+        `Start ${brokers}, or restore its network if it is running. If that is not possible, follow "KafkaPartitionsWithoutLeader" in TROUBLESHOOTING.md.`,
     ),
   };
 }

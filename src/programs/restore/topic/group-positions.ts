@@ -1,5 +1,6 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { min64, type Offset } from '../../../common/base/int64.ts';
+import { mapLimited } from '../../../common/base/slots.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { setShareOffsets } from '../../../common/client/admin/share-groups.ts';
 import { commitOffsets, committedOffsets } from '../../../common/client/cluster/group-offsets.ts';
@@ -26,6 +27,7 @@ type Outcome = Pick<RestoredPosition, 'isCommitted' | 'problem'>;
 
 const HAS_MEMBERS = 'the group has members';
 const HEARTBEAT_WAIT_MS = 20_000;
+const GROUPS_AT_ONCE = 50;
 
 /** A topic under another name is a copy, and changes no group. */
 const NOT_WANTED: Outcome = { isCommitted: false };
@@ -36,8 +38,8 @@ export async function restoreConsumerGroups(
   plan: TopicPlan,
 ): Promise<RestoredPosition[]> {
   const { client, name: topic } = target;
-  const restored: RestoredPosition[] = [];
-  for (const [group, own] of groupBy(plan.positions, each => each.group)) {
+  const groups = [...groupBy(plan.positions, each => each.group)];
+  const restored = await mapLimited(groups, GROUPS_AT_ONCE, async ([group, own]) => {
     const offsets = own.map(each => ({
       ...each,
       topic,
@@ -54,10 +56,15 @@ export async function restoreConsumerGroups(
         await target.whileMarked(mark => commitOffsets(client, group, changes, undefined, mark));
     };
     const outcome = topic === plan.topic ? await outcomeOf(commit()) : NOT_WANTED;
-    for (const { partition, oldOffset, offset } of offsets)
-      restored.push({ group, partition, oldOffset, offset, ...outcome });
-  }
-  return restored;
+    return offsets.map(({ partition, oldOffset, offset }) => ({
+      group,
+      partition,
+      oldOffset,
+      offset,
+      ...outcome,
+    }));
+  });
+  return restored.flat();
 }
 
 /** Gives share groups their start offsets, and the states and delivery counts of the records behind those. */

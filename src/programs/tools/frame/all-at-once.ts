@@ -3,6 +3,8 @@ import type { ToolContext } from './tool-context.ts';
 
 /** So many topics or groups are worked on at once. Their requests are pipelined, and share their round trips. */
 const ITEMS_AT_ONCE = 500;
+/** A broker makes the changes of one connection in turn, and the last of them must not time out. */
+const CHANGES_AT_ONCE = 50;
 
 /**
  * Does `work` for many items at once, and prints as if they had been done one after the other: each gets a context
@@ -13,6 +15,7 @@ export async function allAtOnce<T, R>(
   context: ToolContext,
   items: readonly T[],
   work: (item: T, context: ToolContext) => Promise<R>,
+  limit = ITEMS_AT_ONCE,
 ): Promise<R[]> {
   const results: R[] = [];
   const tasks = items.map(item => ({
@@ -28,7 +31,7 @@ export async function allAtOnce<T, R>(
       results.push(task.outcome.value);
     }
   };
-  await mapLimited(tasks, ITEMS_AT_ONCE, async task => {
+  await mapLimited(tasks, limit, async task => {
     if (hasFailed) return;
     const own = {
       ...context,
@@ -40,4 +43,28 @@ export async function allAtOnce<T, R>(
     printFinished();
   });
   return results;
+}
+
+/**
+ * As {@link allAtOnce}, for `work` that changes the cluster. No item begins after a failure, and those that have begun
+ * still print their outcome. Throws the error of the first item that has failed.
+ */
+export async function changeAll(
+  context: ToolContext,
+  names: readonly string[],
+  work: (name: string, context: ToolContext) => Promise<void>,
+): Promise<void> {
+  const unique = [...new Set(names)];
+  const errors = new Map<string, Error>();
+  const skipped: string[] = [];
+  const attempt = async (name: string, own: ToolContext): Promise<void> => {
+    if (errors.size > 0) skipped.push(name);
+    else await work(name, own).catch((error: Error) => void errors.set(name, error));
+  };
+  await allAtOnce(context, unique, attempt, CHANGES_AT_ONCE);
+  const [first, ...others] = unique.filter(name => errors.has(name));
+  if (first === undefined) return;
+  for (const name of others) context.complain(`${name}: ${errors.get(name)!.message}`);
+  if (skipped.length > 0) context.complain(`Not attempted after the failure: ${skipped.join(', ')}`);
+  throw errors.get(first);
 }

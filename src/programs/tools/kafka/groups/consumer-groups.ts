@@ -1,4 +1,4 @@
-import { allAtOnce } from '../../frame/all-at-once.ts';
+import { allAtOnce, changeAll } from '../../frame/all-at-once.ts';
 import { Errors, errorName, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { withClient } from '../../frame/with-cluster.ts';
@@ -218,8 +218,11 @@ const RUN: Readonly<
       );
       return { group, positions: [] };
     });
+    const planned = new Map(plans.map(({ group, positions }) => [group, positions]));
     if (options.has('execute'))
-      await Promise.all(plans.map(({ group, positions }) => commitOffsets(client, group, positions)));
+      await changeAll(context, [...planned.keys()], group =>
+        commitOffsets(client, group, planned.get(group)!),
+      );
     if (options.has('export')) {
       const isOne = options.values('group').length === 1;
       const lines = plans.flatMap(({ group, positions }) =>

@@ -1,4 +1,4 @@
-import { allAtOnce } from '../../frame/all-at-once.ts';
+import { allAtOnce, changeAll } from '../../frame/all-at-once.ts';
 import { sub64 } from '../../../../common/base/int64.ts';
 import { sentenceOf } from '../../../../common/protocol/error-sentences.ts';
 import { errorName, Errors, KafkaError } from '../../../../common/protocol/errors.ts';
@@ -221,31 +221,30 @@ const RUN: Readonly<Record<(typeof ACTIONS)[number], Run>> = {
 
   async delete(context, client, options) {
     const states = new Map((await streamsGroups(client)).map(({ id, state }) => [id, state]));
-    const deleted: string[] = [];
-    const failed: string[] = [];
     const topics = new Map<string, readonly string[]>();
-    for (const id of await groupIds(client, options)) {
+    const ids = await groupIds(client, options);
+    const problems = await allAtOnce(context, ids, async (id, own) => {
       const state = states.get(id);
-      const problem =
-        state === undefined
-          ? `java.lang.IllegalArgumentException: Group '${id}' does not exist or is not a streams group.`
-          : state === 'Empty'
-            ? undefined
-            : `${exceptionName(Errors.NON_EMPTY_GROUP)}: Streams group '${id}' is not EMPTY.`;
+      if (state === undefined)
+        return `java.lang.IllegalArgumentException: Group '${id}' does not exist or is not a streams group.`;
+      if (state !== 'Empty')
+        return `${exceptionName(Errors.NON_EMPTY_GROUP)}: Streams group '${id}' is not EMPTY.`;
       try {
-        if (problem === undefined) {
-          if (options.has('delete-all-internal-topics'))
-            topics.set(id, internalTopicsOf(context, await describeStreamsGroup(client, id)));
-          await deleteGroup(client, id);
-          deleted.push(id);
-          continue;
-        }
-        failed.push(`* Group '${id}' could not be deleted due to: ${problem}`);
+        if (options.has('delete-all-internal-topics'))
+          topics.set(id, internalTopicsOf(own, await describeStreamsGroup(client, id)));
+        await deleteGroup(client, id);
+        return undefined;
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
-        failed.push(`* Group '${id}' could not be deleted due to: ${exceptionText(error)}`);
+        return exceptionText(error);
       }
-    }
+    });
+    const deleted = ids.filter((_, index) => problems[index] === undefined);
+    const failed = ids.flatMap((id, index) =>
+      problems[index] === undefined
+        ? []
+        : [`* Group '${id}' could not be deleted due to: ${problems[index]}`],
+    );
     const names = deleted.map(id => `'${id}'`).join(', ');
     if (failed.length === 0) {
       context.print(`Deletion of requested streams groups (${names || "''"}) was successful.`);
@@ -255,35 +254,36 @@ const RUN: Readonly<Record<(typeof ACTIONS)[number], Run>> = {
       if (deleted.length > 0)
         printLines(context, ['', `These streams groups were deleted successfully: ${names}.`]);
     }
-    for (const [id, internal] of topics) {
-      if (!deleted.includes(id) || internal.length === 0) continue;
+    await changeAll(context, deleted, async (id, own) => {
+      const internal = topics.get(id) ?? [];
+      if (internal.length === 0) return;
       await deleteTopics(client, internal);
-      context.print(`Deletion of associated internal topics of the streams groups ('${id}') was successful.`);
-    }
+      own.print(`Deletion of associated internal topics of the streams groups ('${id}') was successful.`);
+    });
     return 0;
   },
 
   async 'reset-offsets'(context, client, options) {
-    const plans: { group: string; positions: readonly Position[] }[] = [];
-    for (const id of await groupIds(client, options)) {
+    const plans = await allAtOnce(context, await groupIds(client, options), async (id, own) => {
       const group = await describeStreamsGroup(client, id);
-      if (group.state !== 'Empty') {
-        printError(
-          context,
-          `Assignments can only be reset if the group '${id}' is inactive, but the current state is ${group.state}.`,
-        );
-        plans.push({ group: id, positions: [] });
-        continue;
-      }
-      const positions = await resetPlan(context, client, options, group);
-      plans.push({ group: id, positions });
-      if (!options.has('execute')) continue;
+      if (group.state === 'Empty')
+        return { group: id, positions: await resetPlan(own, client, options, group), inactive: group };
+      printError(
+        own,
+        `Assignments can only be reset if the group '${id}' is inactive, but the current state is ${group.state}.`,
+      );
+      return { group: id, positions: [], inactive: undefined };
+    });
+    const byId = new Map(plans.map(plan => [plan.group, plan]));
+    await changeAll(context, options.has('execute') ? [...byId.keys()] : [], async (id, own) => {
+      const { positions, inactive } = byId.get(id)!;
+      if (inactive === undefined) return;
       await commitOffsets(client, id, positions);
       const internal = options.has('delete-all-internal-topics')
-        ? internalTopicsOf(context, group)
+        ? internalTopicsOf(own, inactive)
         : options.values('delete-internal-topic');
       if (internal.length > 0) await deleteTopics(client, internal);
-    }
+    });
     if (options.has('export')) {
       const isOne = options.values('group').length === 1;
       const lines = plans.flatMap(({ group, positions }) =>

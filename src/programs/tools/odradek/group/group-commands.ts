@@ -1,6 +1,7 @@
 import type { Int64 } from '../../../../common/base/int64.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
+import { changeAll } from '../../frame/all-at-once.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { partitionNamed, partitionsNamed } from '../../../diagnosis/partition-name.ts';
@@ -185,12 +186,12 @@ const remove = command({
   positionals: GROUPS,
   options: ADMIN_OPTIONS,
   async run(context, args) {
-    await withCluster(context, args, async client => {
-      for (const id of args.groups) {
+    await withCluster(context, args, client =>
+      changeAll(context, args.groups, async (id, own) => {
         await deleteGroup(client, id);
-        context.print(`Deleted ${id}`);
-      }
-    });
+        own.print(`Deleted ${id}`);
+      }),
+    );
     return 0;
   },
 });

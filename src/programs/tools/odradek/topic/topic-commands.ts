@@ -17,6 +17,7 @@ import { copyText } from '../../../diagnosis/copies.ts';
 import { emptyTopic, planEmptying } from '../../../diagnosis/emptying.ts';
 import { waitingOffsets } from '../../../diagnosis/waiting-offsets.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
+import { changeAll } from '../../frame/all-at-once.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
@@ -175,18 +176,18 @@ const create = command({
     checkCount('--partitions', partitions);
     checkCount('--replicas', replicationFactor);
     const configs = keyValues('--config', args.config);
-    await withCluster(context, args, async client => {
-      for (const name of args.topics) {
+    await withCluster(context, args, client =>
+      changeAll(context, args.topics, async (name, own) => {
         try {
           await createTopics(client, [{ name, partitions, replicationFactor, configs }]);
-          context.print(`Created ${name}`);
+          own.print(`Created ${name}`);
         } catch (error) {
           const isThere = error instanceof KafkaError && error.code === Errors.TOPIC_ALREADY_EXISTS;
           if (!isThere || !args.ifNotExists) throw error;
-          context.print(`${name} is there already`);
+          own.print(`${name} is there already`);
         }
-      }
-    });
+      }),
+    );
     return 0;
   },
 });
@@ -234,11 +235,11 @@ const alter = command({
       throw new ToolError('nothing to change: give --partitions, --replicas, --config or --delete-config');
     }
     await withCluster(context, args, async client => {
-      for (const name of args.topics) {
+      await changeAll(context, args.topics, async (name, own) => {
         if (changes.size > 0) await alterConfigs(client, ConfigType.topic, name, changes);
         if (partitions !== undefined) await createPartitions(client, [{ name, count: partitions }]);
-        if (changes.size > 0 || partitions !== undefined) context.print(`Changed ${name}`);
-      }
+        if (changes.size > 0 || partitions !== undefined) own.print(`Changed ${name}`);
+      });
       if (replicas === undefined) return;
       const { alterReplicas } = await import('./alter-replicas.ts');
       await alterReplicas(context, client, args.topics, replicas, args);
@@ -278,18 +279,18 @@ const remove = command({
     'if-exists': { type: 'boolean', default: false, describe: 'Ignore topics that do not exist' },
   },
   async run(context, args) {
-    await withCluster(context, args, async client => {
-      for (const name of args.topics) {
+    await withCluster(context, args, client =>
+      changeAll(context, args.topics, async (name, own) => {
         try {
           await deleteTopics(client, [name]);
-          context.print(`Deleted ${name}`);
+          own.print(`Deleted ${name}`);
         } catch (error) {
           const isGone = error instanceof KafkaError && error.code === Errors.UNKNOWN_TOPIC_OR_PARTITION;
           if (!isGone || !args.ifExists) throw error;
-          context.print(`There is no ${name}`);
+          own.print(`There is no ${name}`);
         }
-      }
-    });
+      }),
+    );
     return 0;
   },
 });

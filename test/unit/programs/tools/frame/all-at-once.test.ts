@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { allAtOnce } from '../../../../../src/programs/tools/frame/all-at-once.ts';
+import { allAtOnce, changeAll } from '../../../../../src/programs/tools/frame/all-at-once.ts';
 import { toolContext } from '../../../../support/tool-runner.ts';
 
 /** Later items end first. */
@@ -28,6 +28,28 @@ test('all items begin at once, and their lines and results keep the order', asyn
   expect(begun).toEqual([1, 2, 3, 4]);
   expect(await done).toEqual([10, 20, 30, 40]);
   expect(lines).toEqual([1, 2, 3, 4].flatMap(item => [`begin ${item}`, `! end ${item}`]));
+});
+
+test('after a failed change, each name is reported as changed, failed or not attempted', async () => {
+  const lines: string[] = [];
+  const take = (line: string) => void lines.push(line);
+  const names = Array.from({ length: 52 }, (_, index) => `t${index}`);
+  const done = changeAll(
+    { ...toolContext(), print: take, complain: take },
+    [...names, 't5'],
+    async (name, own) => {
+      await nextTurn();
+      if (name === 't0' || name === 't2') throw new Error(`no ${name}`);
+      own.print(name);
+    },
+  );
+  await expect(done).rejects.toThrow('no t0');
+  expect(lines).toEqual([
+    't1',
+    ...names.slice(3, 50),
+    't2: no t2',
+    'Not attempted after the failure: t50, t51',
+  ]);
 });
 
 test('the output ends with the first item that fails', async () => {
