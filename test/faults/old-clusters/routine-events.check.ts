@@ -31,6 +31,11 @@ import { residentBytesOf } from '../../support/server-process.ts';
  */
 
 const COST_RATIO_MAX = 2;
+/**
+ * On a VM, the same work takes up to half as much CPU time again from one second to the next. An absence really costs
+ * about half as much again, so one sample could exceed the limit. Noise only adds, so the least of several counts.
+ */
+const ABSENCE_SAMPLES = 3;
 const TEST_MS = 600_000;
 /** Frequent questions would add to the CPU time of the brokers. */
 const ASK_EVERY_MS = 300;
@@ -102,6 +107,15 @@ async function costOf(event: RoutineEvent, twin: Twin) {
 async function compare(name: string, event: RoutineEvent, [young, old]: readonly Twin[]): Promise<void> {
   const [inNew, inOld] = [await costOf(event, young!), await costOf(event, old!)];
   const figures = Object.keys(inNew) as (keyof typeof inNew)[];
+  for (let sample = 1; name.includes('absence') && sample < ABSENCE_SAMPLES; sample++) {
+    for (const [least, twin] of [
+      [inNew, young!],
+      [inOld, old!],
+    ] as const) {
+      const cost = await costOf(event, twin);
+      for (const key of figures) least[key] = Math.min(least[key], cost[key]);
+    }
+  }
   const lines = figures.map(key => `${key} ${inNew[key].toFixed(2)} new, ${inOld[key].toFixed(2)} old`);
   console.log(`${name}: ${lines.join('; ')}`);
   expect(
