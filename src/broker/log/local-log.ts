@@ -149,6 +149,14 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.queue.write();
   }
 
+  /**
+   * Resolves when the written records have left the page cache for the volume, which does not make them durable. A copy
+   * that waits for this takes only as much of the volume as the live traffic leaves. Never rejects.
+   */
+  writeBack(): Promise<void> | undefined {
+    return this.segments.active.log.writeBack();
+  }
+
   /** See {@link AppendQueue.pause}. */
   pauseAppends(work: Promise<void>): void {
     this.queue.pause(work);
@@ -725,7 +733,13 @@ export class LocalLog extends LogState implements AppendQueueOwner {
       await this.flushWithIndexes();
       if (this.logEndOffset > 0) await this.persistBesideSegments();
       await this.manifest.write();
-      this.dir.onDisk(() => this.persistEnd());
+      // The last facts replace their files on the event loop, which must not overtake a deferred change.
+      for (let changes = this.changesDone(); changes !== undefined; changes = this.changesDone())
+        await changes;
+      this.dir.onDisk(() => {
+        this.onLoop(() => this.persistEnd());
+        this.producerState.takeSnapshot();
+      });
     }
     this.closeFiles();
   }
@@ -735,13 +749,13 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     for (const segment of this.segments.all) segment.flushSync();
     this.syncNamesNow();
     this.persistEnd();
+    this.producerState.takeSnapshot();
     this.closeFiles();
   }
 
   private persistEnd(): void {
     this.persistIndexes();
     if (this.logEndOffset > 0) this.leaderEpochCache.persist();
-    this.producerState.takeSnapshot();
     this.manifest.writeAtClose();
   }
 

@@ -18,7 +18,7 @@ export type LogDirectoryErrors = Pick<
 >;
 
 /** Lets staged appends reach the disk sooner than at the end of the turn. */
-export type LogWrites = Pick<LocalLog, 'writeStaged' | 'finishAppends' | 'whenNotSyncing'>;
+export type LogWrites = Pick<LocalLog, 'writeStaged' | 'writeBack' | 'finishAppends' | 'whenNotSyncing'>;
 
 /** The limit of consumers' reads, and the listener that wakes waiting readers. */
 export type LogReaders = Pick<LocalLog, 'readLimit' | 'listener' | 'endOfRead'>;

@@ -155,6 +155,24 @@ export interface DiskLock {
 }
 
 /** The file system. Paths are absolute. All methods throw {@link DiskError}. */
+/**
+ * Controls when the bytes of open files move between the page cache and the volume. It changes no content. A file may
+ * be closed while a transfer runs. A transfer does nothing if the process lacks a descriptor for it.
+ */
+export interface Paging {
+  /** From now on the kernel reads no more of this open file than it is asked for. */
+  stopReadAhead(file: DiskFile): void;
+  /** The number of bytes of the range that are in the page cache, up to the first one that is not. */
+  cachedBytes(file: DiskFile, position: number, length: number): number;
+  /** Reads the range into the page cache, and nothing beyond it. Never rejects. */
+  load(file: DiskFile, position: number, length: number): Promise<void>;
+  /**
+   * Resolves when the changed pages of the range have been written to the volume. That does not make them durable.
+   * Rejects if a write to the file was lost, as an fsync does.
+   */
+  writeBack(file: DiskFile, position: number, length: number): Promise<void>;
+}
+
 export interface Disk {
   /** How many asynchronous operations run at the same time. Further operations wait. */
   readonly parallelOperations: number;
@@ -164,6 +182,8 @@ export interface Disk {
   lacksDescriptors?(): boolean;
   /** Uninitialized memory for {@link DiskFile.writeUncached}. */
   alignedBuffer?(size: number): Buffer;
+  /** `undefined` if the system or the file system of this existing directory offers no such control. */
+  pagingAt?(directory: string): Paging | undefined;
   /** Whole content of a small file. */
   readFileSync(path: string): Buffer;
   /**

@@ -91,6 +91,7 @@ export async function appendCopied(
     successor.writes.writeStaged();
     info.onWritten(error => (error === undefined ? resolve() : reject(error)));
   });
+  await successor.writes.writeBack();
   // The successor has no high watermark, and would otherwise keep all its ended transactions in memory.
   successor.producerState.onHighWatermarkUpdated(min64(current.highWatermark, successor.logEndOffset));
   return records.length;

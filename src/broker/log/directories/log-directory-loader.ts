@@ -9,6 +9,7 @@ import { parseLogDirectoryName } from '../format/log-file-names.ts';
 import type { LoadOptions } from '../recovery/load-options.ts';
 import { type LoadedLog, loadLogInTurns } from '../recovery/log-loader.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
+import { LogPreloader } from './log-preloader.ts';
 import { settleReplacements } from './replacement-logs.ts';
 import { type TopicPartition, topicPartitionKey } from '../format/topic-partition.ts';
 import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
@@ -33,7 +34,7 @@ export interface LoadedLogs {
   /** Called for the directory of a deleted partition, which still has to be removed. */
   onDeleted(path: string): void;
   onStray(path: string): void;
-  /** Called before each folder of the directory, and before each segment that is recovered. */
+  /** Called before each folder of the directory, before each segment that is recovered, and after the last folder. */
   onProgress(progress: LoadProgress): void;
 }
 
@@ -57,12 +58,16 @@ export async function loadLogDirectory(
   const isOver = runtime.turns.loads.begin();
   const entries = disk.readDirectorySync(directory.path).filter(entry => entry.isDirectory);
   const reportProgress = progressReporter(environment);
+  const folders = entries.map(({ name }) => `${directory.path}/${name}`);
+  const preloader = new LogPreloader(runtime.disk, directory.state.lane, folders);
   let recoveredBytes = 0;
   for (const [slot, entry] of entries.entries()) {
     const progress = { logDir: directory.path, foldersDone: slot, folders: entries.length };
     found.onProgress({ ...progress, recoveredBytes });
+    const preloading = preloader.before(slot);
+    if (preloading !== undefined) await preloading;
     const parsed = parseLogDirectoryName(entry.name);
-    const path = `${directory.path}/${entry.name}`;
+    const path = folders[slot]!;
     if (parsed === undefined) {
       logger.warn('ignoring a directory that is not a partition', { path });
       continue;
@@ -123,6 +128,12 @@ export async function loadLogDirectory(
     loaded.push(log);
     if (isOver()) await runtime.turns.loads.next();
   }
+  found.onProgress({
+    logDir: directory.path,
+    foldersDone: entries.length,
+    folders: entries.length,
+    recoveredBytes,
+  });
   // fsync before anybody relies on the log end offsets: replicas and clients take them for a guarantee.
   while (unsynced.length > 0) await Promise.all(unsynced.splice(0, FLUSHES_AT_ONCE).map(log => log.flush()));
   // A flush waits for held appends, so on a full disk an earlier hold would keep the broker from starting.

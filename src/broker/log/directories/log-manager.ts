@@ -147,8 +147,8 @@ export class LogManager {
   private readonly scheduler: Scheduler;
   private readonly cleaner: LogCleaner | undefined;
   private started = false;
-  /** How far {@link startup} has come. */
-  loadProgress: LoadProgress | undefined;
+  /** How far {@link startup} has come, by log directory. */
+  readonly loadProgress = new Map<string, LoadProgress>();
   protected cleansUp = false;
   protected stopped = false;
 
@@ -256,36 +256,36 @@ export class LogManager {
   /** Loads all logs, recovers them if necessary, and starts the periodic tasks that delete no records. */
   async startup(): Promise<void> {
     this.lockDirectories();
-    for (const directory of this.directories.online) {
-      this.pendingDeletions.push(new PendingDeletions(this.disk, directory.state));
-      this.keptIn(directory).load();
-      try {
-        await loadLogDirectory(this.environment, directory, topic => this.configOf(topic), {
-          onLog: log => this.register(directory, log),
-          onRefused: (topicPartition, error) => this.refused.set(topicPartitionKey(topicPartition), error),
-          onStray: path => this.keptIn(directory).add(path),
-          onProgress: progress => {
-            this.loadProgress = progress;
-          },
-          onDeleted: path =>
-            void this.removeLater(path, this.options.defaultConfig.fileDeleteDelayMs, directory),
-        });
-        // Recovery may have truncated a log below its recovery point on disk. Write the lower one before new records
-        // are appended, or a later start would take unsynced records for synced ones.
-        const write = () => this.checkpointOf('writeRecoveryPoints', directory.path);
-        const lowered = this.registry
-          .checkpointedIn(directory.path)
-          .filter(({ checkpoints }) => checkpoints.checkpointedRecoveryPoint > checkpoints.recoveryPoint);
-        if (lowered.length > 0 && !(await write()))
-          for (const { checkpoints } of lowered) checkpoints.pauseAppends(checkpoints.untilStored(write));
-      } catch (error) {
-        this.logger.error('a log directory cannot be loaded', { logDir: directory.path, error });
-        directory.state.fail(error as Error);
-      }
-    }
+    await Promise.all(this.directories.online.map(directory => this.loadDirectory(directory)));
     this.started = true;
     if (this.environment.writer.mode !== 'synchronous') this.directories.allowDeferring();
     this.schedulePeriodicWork();
+  }
+
+  private async loadDirectory(directory: LogDirectory): Promise<void> {
+    this.pendingDeletions.push(new PendingDeletions(this.disk, directory.state));
+    this.keptIn(directory).load();
+    try {
+      await loadLogDirectory(this.environment, directory, topic => this.configOf(topic), {
+        onLog: log => this.register(directory, log),
+        onRefused: (topicPartition, error) => this.refused.set(topicPartitionKey(topicPartition), error),
+        onStray: path => this.keptIn(directory).add(path),
+        onProgress: progress => void this.loadProgress.set(directory.path, progress),
+        onDeleted: path =>
+          void this.removeLater(path, this.options.defaultConfig.fileDeleteDelayMs, directory),
+      });
+      // Recovery may have truncated a log below its recovery point on disk. Write the lower one before new records
+      // are appended, or a later start would take unsynced records for synced ones.
+      const write = () => this.checkpointOf('writeRecoveryPoints', directory.path);
+      const lowered = this.registry
+        .checkpointedIn(directory.path)
+        .filter(({ checkpoints }) => checkpoints.checkpointedRecoveryPoint > checkpoints.recoveryPoint);
+      if (lowered.length > 0 && !(await write()))
+        for (const { checkpoints } of lowered) checkpoints.pauseAppends(checkpoints.untilStored(write));
+    } catch (error) {
+      this.logger.error('a log directory cannot be loaded', { logDir: directory.path, error });
+      directory.state.fail(error as Error);
+    }
   }
 
   /**
@@ -348,7 +348,12 @@ export class LogManager {
     for (const duplicate of this.registry.takeDuplicates()) {
       const first = this.registry.get(duplicate.topicPartition, duplicate.isFuture);
       const topicId = topicIdOf(duplicate.topicPartition.topic);
-      const isBetter = first === undefined || isBetterCopy(duplicate, first, topicId);
+      // The directories are loaded at the same time. Of two equal copies, the one that `log.dirs` names first is kept.
+      const isBetter =
+        first === undefined ||
+        (this.placeOf(duplicate) < this.placeOf(first)
+          ? !isBetterCopy(first, duplicate, topicId)
+          : isBetterCopy(duplicate, first, topicId));
       const [kept, other] = isBetter ? [duplicate, first] : [first, duplicate];
       this.registry.set(kept);
       if (other === undefined) continue;
@@ -363,6 +368,10 @@ export class LogManager {
         { used: kept.directory, setAside: path, now: other.directory, ...endsOf(kept, other) },
       );
     }
+  }
+
+  private placeOf({ logDirectory }: UnifiedLog): number {
+    return this.options.logDirs.indexOf(logDirectory);
   }
 
   configOf(topic: string): LogConfig {

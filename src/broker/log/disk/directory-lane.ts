@@ -1,5 +1,6 @@
 import { invariant } from '../../../common/base/assert.ts';
-import type { Clock, DiskFile, Timer, Timers } from '../../../common/runtime/runtime.ts';
+import type { Clock, Disk, DiskFile, Paging, Timer, Timers } from '../../../common/runtime/runtime.ts';
+import { type BulkKind, BulkQueue } from './bulk-queue.ts';
 import { type DeferredChange, DeferredChanges } from './deferred-changes.ts';
 import { BEHIND, DEFERRING, type DiskState, FAST, SLOW } from './disk-state.ts';
 import { DiskStopwatch } from './disk-stopwatch.ts';
@@ -36,6 +37,10 @@ export class DirectoryLane {
   private readonly clock: Clock;
   private readonly timers: Timers;
   private readonly slots: FairSlots;
+  private readonly bulk = new BulkQueue();
+  private readonly logDir: string;
+  /** `null` if the directory has none; `undefined` before the first use of a file. */
+  private paging: Paging | null | undefined;
   private readonly stopwatch: DiskStopwatch;
   /** The numbers of the running operations, in the order in which they started. */
   private readonly running = new Set<number>();
@@ -56,6 +61,7 @@ export class DirectoryLane {
   constructor(clock: Clock, timers: Timers, limit: number, logDir = '') {
     this.changes = new DeferredChanges(logDir, operation => this.runChange(operation));
     this.readAllowance = new ReadAllowance(clock, timers);
+    this.logDir = logDir;
     this.clock = clock;
     this.timers = timers;
     this.slots = new FairSlots(limit);
@@ -162,6 +168,17 @@ export class DirectoryLane {
     });
   }
 
+  /** As {@link run}, for a transfer of `bytes` that first waits for its turn in the {@link BulkQueue}. */
+  runBulk(kind: BulkKind, bytes: number, transfer: () => Promise<void>): Promise<void> {
+    return this.bulk.run(kind, bytes, () => this.run(transfer, 'bulk'));
+  }
+
+  /** Call it only when the directory exists. */
+  pagingOn(disk: Disk): Paging | undefined {
+    if (this.paging === undefined) this.paging = disk.pagingAt?.(this.logDir) ?? null;
+    return this.paging ?? undefined;
+  }
+
   private async start<Value>(operation: () => Promise<Value>, kind: WorkKind): Promise<Value> {
     const number = ++this.started;
     this.running.add(number);
@@ -198,23 +215,25 @@ export class DirectoryLane {
     if (slowForMs >= RECOVERY_MAX_MS) this.onSlowForLong?.();
   }
 
-  /** Writes on the event loop, and measures the time. */
-  writeNow(file: DiskFile, chunks: readonly Uint8Array[], position: number): void {
+  /** Writes on the event loop, and measures the time. Returns the number of bytes. */
+  writeNow(file: DiskFile, chunks: readonly Uint8Array[], position: number): number {
     this.changes.throwIfFailed();
     const start = this.stopwatch.start();
     file.writeSync(chunks, position);
-    for (const chunk of chunks) this.writtenBytes += chunk.length;
+    const bytes = bytesOf(chunks);
+    this.writtenBytes += bytes;
     if (this.stopwatch.hasPassed(start, SLOW_WRITE_MS)) this.noteSlow();
+    return bytes;
   }
 
-  /** Runs `operation`, which writes `chunks` off the event loop, and measures the time. */
-  write(chunks: readonly Uint8Array[], operation: () => Promise<void>): Promise<void> {
+  /** Runs `operation`, which writes `chunks` off the event loop, and measures the time. Resolves with their size. */
+  write(chunks: readonly Uint8Array[], operation: () => Promise<void>): Promise<number> {
     return this.run(async () => {
       this.changes.throwIfFailed();
-      let bytes = 0;
-      for (const chunk of chunks) bytes += chunk.length;
+      const bytes = bytesOf(chunks);
       await this.stillSlowAfter(SLOW_POOLED_WRITE_MS + bytes / FAST_BYTES_PER_MS, operation());
       this.writtenBytes += bytes;
+      return bytes;
     }, 'write');
   }
 
@@ -222,4 +241,10 @@ export class DirectoryLane {
     this.closed = true;
     this.watch?.cancel();
   }
+}
+
+function bytesOf(chunks: readonly Uint8Array[]): number {
+  let bytes = 0;
+  for (const chunk of chunks) bytes += chunk.length;
+  return bytes;
 }

@@ -1,8 +1,8 @@
 /** The kinds of operations off the event loop. `other` is mostly fsyncs, and also removals of whole directories. */
-export type WorkKind = 'write' | 'change' | 'space' | 'read' | 'other';
+export type WorkKind = 'write' | 'change' | 'space' | 'read' | 'bulk' | 'other';
 
 /** These kinds never take the last slot: the system accepts writes during a long fsync. */
-const LEAVES_A_SLOT: ReadonlySet<WorkKind> = new Set(['read', 'other']);
+const LEAVES_A_SLOT: ReadonlySet<WorkKind> = new Set(['read', 'bulk', 'other']);
 
 /**
  * Lets `limit` operations run at a time. Each kind of work waits in a queue of its own, and a free slot goes to the kind
@@ -12,7 +12,7 @@ export class FairSlots {
   private readonly limit: number;
   /** The kind that started an operation last is at the end. */
   private readonly waiting = new Map<WorkKind, (() => void)[]>(
-    (['read', 'change', 'space', 'other', 'write'] as const).map(kind => [kind, []]),
+    (['read', 'change', 'space', 'other', 'write', 'bulk'] as const).map(kind => [kind, []]),
   );
   private running = 0;
   /** The running operations of {@link LEAVES_A_SLOT}. */

@@ -1,12 +1,13 @@
 import { invariant } from '../../../common/base/assert.ts';
 import type { BatchSearch, CheckedRun } from '../../../common/runtime/checked-run.ts';
 import type { Disk, DiskError, DiskFile, OpenMode } from '../../../common/runtime/runtime.ts';
-import { TRANSACTION_INDEX_SUFFIX } from '../format/log-file-names.ts';
+import { LOG_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../format/log-file-names.ts';
 import type { DeferredChange } from './deferred-changes.ts';
 import type { CachedFile, DescriptorCache } from './descriptor-cache.ts';
 import type { DirectoryLane } from './directory-lane.ts';
 import type { DiskState } from './disk-state.ts';
 import type { WorkKind } from './fair-slots.ts';
+import { FilePacer } from './file-pacer.ts';
 import { isNoRoom } from './log-dir-space.ts';
 import type { ReadAllowance } from './read-allowance.ts';
 
@@ -43,6 +44,8 @@ export class FileInLane implements DiskFile, CachedFile {
   private pins = 0;
   /** The error of every further use: the file is closed, could not be opened, or has lost a write. */
   private end: Error | undefined;
+  /** Only a .log has one, from its first descriptor on. */
+  private pacer: FilePacer | undefined;
 
   constructor(cache: DescriptorCache, lane: DirectoryLane, path: string, mode: OpenMode, owner?: FileOwner) {
     this.path = path;
@@ -70,6 +73,10 @@ export class FileInLane implements DiskFile, CachedFile {
 
   get isOpening(): boolean {
     return this.opening !== undefined;
+  }
+
+  get descriptorNow(): DiskFile | undefined {
+    return this.descriptor;
   }
 
   private openNow(): DiskFile {
@@ -100,6 +107,11 @@ export class FileInLane implements DiskFile, CachedFile {
   private adopt(descriptor: DiskFile): DiskFile {
     this.descriptor = descriptor;
     if (this.mode !== 'read') this.mode = 'existing';
+    const paging = this.path.endsWith(LOG_SUFFIX) ? this.lane.pagingOn(this.cache.disk) : undefined;
+    if (paging !== undefined) {
+      paging.stopReadAhead(descriptor);
+      this.pacer ??= new FilePacer(this, this.lane, paging);
+    }
     return descriptor;
   }
 
@@ -192,7 +204,21 @@ export class FileInLane implements DiskFile, CachedFile {
   }
 
   read(target: Buffer, offset: number, length: number, position: number): Promise<number> {
-    return this.inOrder(() => this.use(file => file.read(target, offset, length, position)), 'read');
+    return this.readAside(position, length, file => file.read(target, offset, length, position));
+  }
+
+  /** Bytes that are not in the page cache wait for their turn at the volume, and hold no thread meanwhile. */
+  private readAside<Value>(
+    position: number,
+    length: number,
+    read: (descriptor: DiskFile) => Promise<Value>,
+  ): Promise<Value> {
+    const { lane } = this;
+    const run = () => lane.run(() => this.use(read), 'read');
+    return lane.afterChanges(this.path, async () => {
+      const { descriptor } = this;
+      return (descriptor && this.pacer?.prepareRead(descriptor, position, length))?.then(run) ?? run();
+    });
   }
 
   readUncached(target: Buffer, length: number, position: number): Promise<number> {
@@ -203,7 +229,7 @@ export class FileInLane implements DiskFile, CachedFile {
 
   checkBatches(search: BatchSearch, target: Buffer | undefined): Promise<CheckedRun | undefined> | undefined {
     if (this.descriptor?.checkBatches === undefined) return undefined;
-    return this.inOrder(() => this.use(async file => file.checkBatches?.(search, target)), 'read');
+    return this.readAside(search.position, search.length, async file => file.checkBatches?.(search, target));
   }
 
   canSend(): boolean {
@@ -218,7 +244,8 @@ export class FileInLane implements DiskFile, CachedFile {
   writeSync(chunks: readonly Uint8Array[], position: number): void {
     const { lane, path } = this;
     if (!this.diskState.defers) {
-      lane.writeNow(this.opened, chunks, position);
+      const bytes = lane.writeNow(this.opened, chunks, position);
+      this.pacer?.onWritten(position, bytes);
       return;
     }
     const bytes = Buffer.concat(chunks);
@@ -241,9 +268,15 @@ export class FileInLane implements DiskFile, CachedFile {
 
   write(chunks: readonly Uint8Array[], position: number): Promise<void> {
     const { lane } = this;
-    return lane.afterChanges(this.path, () =>
-      lane.write(chunks, () => this.use(file => file.write(chunks, position))),
-    );
+    return lane.afterChanges(this.path, async () => {
+      const bytes = await lane.write(chunks, () => this.use(file => file.write(chunks, position)));
+      this.pacer?.onWritten(position, bytes);
+    });
+  }
+
+  /** See {@link FilePacer.writeBack}. For a writer that can wait. */
+  writeBack(): Promise<void> | undefined {
+    return this.pacer?.writeBack('backlog');
   }
 
   truncateSync(size: number): void {
@@ -258,11 +291,13 @@ export class FileInLane implements DiskFile, CachedFile {
   syncSync(): void {
     this.lane.checkNoChanges(this.path);
     this.lane.changes.throwIfFailed();
+    this.pacer?.onSync();
     this.opened.syncSync();
   }
 
   sync(): Promise<void> {
     return this.inOrder(async () => {
+      this.pacer?.onSync();
       await this.use(file => file.sync());
       // A write that was lost when the file was parked is not reported again by the fsync.
       this.lane.changes.throwIfFailed();

@@ -4,7 +4,7 @@ import type { Disk, DiskError, DiskFile } from '../../../common/runtime/runtime.
 import { diskStateAt, openFor } from '../disk/directory-lanes.ts';
 import type { DirectoryNames } from '../disk/directory-names.ts';
 import type { DiskState } from '../disk/disk-state.ts';
-import type { FileOwner } from '../disk/file-in-lane.ts';
+import { FileInLane, type FileOwner } from '../disk/file-in-lane.ts';
 import { lostFile } from '../disk/lost-file.ts';
 import { readUpToAsync } from './disk-bytes.ts';
 import type { ReadSteps } from './read-steps.ts';
@@ -116,6 +116,11 @@ export class LogFile implements FileOwner {
     } finally {
       this.unpin();
     }
+  }
+
+  /** See `FilePacer.writeBack`. */
+  writeBack(): Promise<void> | undefined {
+    return this.handle instanceof FileInLane ? this.handle.writeBack() : undefined;
   }
 
   unpin(): void {

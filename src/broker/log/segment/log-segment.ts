@@ -606,4 +606,4 @@ export function maxSegmentMs(config: LogConfig): number {
 }
 
 /** To find the end of a segment up to this size, it is read from its start, without its indexes. */
-const SHORT_SEGMENT_BYTES = 64 * 1024;
+export const SHORT_SEGMENT_BYTES = 64 * 1024;

@@ -168,11 +168,14 @@ export class BrokerServer {
   get waitsFor(): string | undefined {
     if (this.parts !== undefined) return this.parts.lifecycle.waitsFor;
     if (this.logState !== 'loading') return "the cluster's metadata is being read";
-    const { loadProgress } = this.logManager;
-    if (loadProgress === undefined) return 'logs are being loaded';
-    const { logDir, foldersDone, folders, recoveredBytes } = loadProgress;
-    const recovery = recoveredBytes === 0 ? '' : `, recovering ${bytesText(recoveredBytes)} so far`;
-    return `logs are being loaded: ${foldersDone} of ${folders} in ${logDir}${recovery}`;
+    const directories = Array.from(this.logManager.loadProgress.values(), progress => {
+      const { logDir, foldersDone, folders, recoveredBytes } = progress;
+      const recovery = recoveredBytes === 0 ? '' : `, recovering ${bytesText(recoveredBytes)} so far`;
+      return `${foldersDone} of ${folders} in ${logDir}${recovery}`;
+    });
+    return directories.length === 0
+      ? 'logs are being loaded'
+      : `logs are being loaded: ${directories.join('; ')}`;
   }
 
   get logState(): 'closed' | 'loading' | 'loaded' {

@@ -18,7 +18,7 @@ const GATHER_MAX = 1024;
 export class NodeDiskFile implements DiskFile {
   readonly path: string;
   readonly checkBatches: DiskFile['checkBatches'];
-  private readonly fd: number;
+  readonly fd: number;
   private readonly isDurable: boolean;
   /** A second descriptor of this file, with O_DIRECT. `undefined` before its first use; `null` if it is not usable. */
   private direct: NodeDiskFile | null | undefined;

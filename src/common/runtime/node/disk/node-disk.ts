@@ -11,12 +11,14 @@ import type {
   DiskSpace,
   DiskStat,
   OpenMode,
+  Paging,
 } from '../../runtime.ts';
 import { takeLock } from '../platform/directory-lock.ts';
 import { placeOf } from '../platform/directory-place.ts';
 import { removeFileSync, removeTreeSync } from '../platform/remove-files.ts';
 import { lateFrees } from './late-frees.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
+import { pagingAt } from './node-paging.ts';
 import { pageCache } from './page-cache.ts';
 import { spareDescriptors } from './spare-descriptors.ts';
 import { SpaceMeter } from '../platform/disk-space.ts';
@@ -72,6 +74,10 @@ export class NodeDisk implements Disk {
 
   alignedBuffer(size: number): Buffer {
     return pageCache.alignedBuffer(size);
+  }
+
+  pagingAt(directory: string): Paging | undefined {
+    return this.isDurable ? pagingAt(directory) : undefined;
   }
 
   readFileSync(path: string): Buffer {

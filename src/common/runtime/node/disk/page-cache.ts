@@ -1,16 +1,21 @@
 import { closeSync, openSync } from 'node:fs';
+import { constants } from 'node:os';
+import { getSystemErrorName } from 'node:util';
 import { loadKoffi } from '../koffi.ts';
 
 /*
- * Calls of Linux that Node lacks: `sendfile` gives the pages of a file to a socket without a copy, and `mincore` says
- * whether a page is still in memory. They are reached through the optional package `koffi`, which is loaded at the
- * first use. Without it callers read and write the bytes.
+ * Calls of Linux that Node lacks: `sendfile` gives the pages of a file to a socket without a copy, `mincore` says
+ * whether a page is still in memory, and `sync_file_range` writes pages back. They are reached through the optional
+ * package `koffi`, which is loaded at the first use. Without it callers read and write the bytes.
  */
 
 const PROT_READ = 1;
 const MAP_SHARED = 1;
 const MAP_FAILED = -1;
+const POSIX_FADV_RANDOM = 1;
 const POSIX_FADV_DONTNEED = 4;
+/** SYNC_FILE_RANGE_WRITE and SYNC_FILE_RANGE_WAIT_AFTER. */
+const WRITE_AND_WAIT = 2 | 4;
 /** Linux caches and drops files in aligned units of up to this size, if a page has 4 KiB. */
 const FOLIO_BYTES = 2 * 1024 * 1024;
 /** The most bytes of one call. Linux lets the send buffer of a socket grow to this size. */
@@ -28,9 +33,16 @@ interface SystemCalls {
   /** Returns the address of `target`. */
   memset(target: Uint8Array, value: 0, length: 0): Address;
   sendfile(socket: number, file: number, position: BigInt64Array, length: number): number;
+  readonly syncFileRange: ((...range: FileRange) => number) & {
+    async(...values: [...FileRange, onDone: (error: Error | null, result: number) => void]): void;
+  };
+  errno(): number;
 }
 
+type FileRange = [file: number, position: number, length: number, flags: number];
+
 interface Koffi {
+  errno(): number;
   load(library: null): { func<Call>(declaration: string): Call };
 }
 
@@ -38,7 +50,8 @@ function loadSystemCalls(): SystemCalls | null {
   // The declarations below assume positions of 64 bits.
   if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch)) return null;
   try {
-    const library = loadKoffi<Koffi>().load(null);
+    const koffi = loadKoffi<Koffi>();
+    const library = koffi.load(null);
     return {
       pageBytes: library.func<() => number>('int getpagesize()')(),
       mmap: library.func('intptr_t mmap(intptr_t, size_t, int, int, int, int64_t)'),
@@ -47,6 +60,8 @@ function loadSystemCalls(): SystemCalls | null {
       munmap: library.func('int munmap(intptr_t, size_t)'),
       memset: library.func('uintptr_t memset(void *, int, size_t)'),
       sendfile: library.func('intptr_t sendfile(int, int, void *, size_t)'),
+      syncFileRange: library.func('int sync_file_range(int, int64_t, int64_t, unsigned int)'),
+      errno: () => koffi.errno(),
     };
   } catch {
     return null;
@@ -72,6 +87,38 @@ class PageCache {
     );
   }
 
+  /** Whether the three methods below work. A sandbox may lack `sync_file_range`, or forbid it. */
+  get canPace(): boolean {
+    const calls = this.load();
+    return calls?.syncFileRange(-1, 0, 0, WRITE_AND_WAIT) === -1 && calls.errno() === constants.errno.EBADF;
+  }
+
+  /** See `Paging.stopReadAhead`. */
+  stopReadAhead(file: number): void {
+    this.calls!.fadvise(file, 0, 0, POSIX_FADV_RANDOM);
+  }
+
+  /** See `Paging.cachedBytes`. All bytes count as cached if the kernel does not tell. */
+  cachedBytes(file: number, position: number, length: number): number {
+    const { pageBytes } = this.calls!;
+    const before = position % pageBytes;
+    const missing = cachedPages(this.calls!, file, position - before, before + length)?.indexOf(0) ?? -1;
+    return missing < 0 ? length : Math.max(0, missing * pageBytes - before);
+  }
+
+  /** See `Paging.writeBack`. */
+  writeBack(file: number, position: number, length: number): Promise<void> {
+    const calls = this.calls!;
+    return new Promise((resolve, reject) => {
+      calls.syncFileRange.async(file, position, length, WRITE_AND_WAIT, (error, result) => {
+        if (error === null && result === 0) return resolve();
+        const code = getSystemErrorName(-(calls.errno() || constants.errno.EIO));
+        const message = `${code}: records could not be written from the page cache to the disk`;
+        reject(Object.assign(new Error(message), { code, syscall: 'sync_file_range' }));
+      });
+    });
+  }
+
   /** See `Runtime.pageCache`. */
   drop(path: string, position: number): boolean {
     const calls = this.load();
@@ -80,7 +127,7 @@ class PageCache {
       const file = openSync(path, 'r');
       try {
         calls.fadvise(file, position - (position % FOLIO_BYTES), FOLIO_BYTES, POSIX_FADV_DONTNEED);
-        return isDropped(calls, file, position);
+        return cachedPages(calls, file, position - (position % calls.pageBytes), 1)?.[0] === 0;
       } finally {
         closeSync(file);
       }
@@ -104,15 +151,20 @@ class PageCache {
   }
 }
 
-/** Whether the kernel says that the page with the byte at `position` is not in memory. */
-function isDropped(calls: SystemCalls, file: number, position: number): boolean {
+/** One byte for each page from `start` on: 0 if it is not in memory. `undefined` if the kernel does not tell. */
+function cachedPages(
+  calls: SystemCalls,
+  file: number,
+  start: number,
+  length: number,
+): Uint8Array | undefined {
   // The mapping is never read: a disk error or a truncation would end the process with SIGBUS.
-  const address = calls.mmap(0, 1, PROT_READ, MAP_SHARED, file, position - (position % calls.pageBytes));
-  if (address === MAP_FAILED) return false;
-  const page = new Uint8Array(1);
-  const isKnown = calls.mincore(address, 1, page) === 0;
-  calls.munmap(address, 1);
-  return isKnown && (page[0]! & 1) === 0;
+  const address = calls.mmap(0, length, PROT_READ, MAP_SHARED, file, start);
+  if (address === MAP_FAILED) return undefined;
+  const pages = Buffer.allocUnsafe(Math.ceil(length / calls.pageBytes));
+  const isKnown = calls.mincore(address, length, pages) === 0;
+  calls.munmap(address, length);
+  return isKnown ? pages : undefined;
 }
 
 export const pageCache = new PageCache();

@@ -37,8 +37,10 @@ describe('LogManager', () => {
     runtime.disk.removeFileSync('/data/.kafka_cleanshutdown');
     runtime.disk.removeFileSync('/data/recovery-point-offset-checkpoint');
     const { loadProgress } = await openManager(runtime);
-    expect(loadProgress).toMatchObject({ logDir: '/data', foldersDone: 1, folders: 2 });
-    expect(loadProgress!.recoveredBytes).toBe(2 * batchOf({}).length);
+    const recoveredBytes = 2 * batchOf({}).length;
+    expect([...loadProgress.values()]).toEqual([
+      { logDir: '/data', foldersDone: 2, folders: 2, recoveredBytes },
+    ]);
   });
 
   it('leaves the files that Kafka leaves, and finds everything again without reading a segment', async () => {

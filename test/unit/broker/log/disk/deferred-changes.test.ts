@@ -297,3 +297,13 @@ describe('changes that a slow disk has not carried out yet', () => {
     expect(manager.hasOfflineLogDirs).toBe(false);
   });
 });
+
+it('a clean stop on a slow disk succeeds if the manifest changes with it', async () => {
+  const { runtime, manager, disk, create, slowDown, commit } = await openBroker();
+  const log = create();
+  await commit(log, numbered(12));
+  await slowDown();
+  log.compaction.manifest.replacing = [0];
+  await closeManager({ runtime, manager });
+  expect(disk.statSync('/slow/.kafka_cleanshutdown')).toBeDefined();
+});
