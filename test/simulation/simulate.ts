@@ -41,6 +41,8 @@ const WANTED = [
   'a leader of a partition changed',
   'the active controller changed',
   'an ISR shrank to one',
+  'a partition began to catch up apart',
+  'a partition left those that catch up',
   'a follower truncated',
   'a group had classic members',
   'a group had classic and consumer members',

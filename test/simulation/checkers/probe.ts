@@ -20,6 +20,7 @@ import {
   type ReplicaSnapshot,
   type VoteSnapshot,
 } from './cluster-invariants.ts';
+import { FetcherSides } from './fetcher-sides.ts';
 import { type History, type PartitionKey, partitionKey } from './history.ts';
 import { IsrProposals } from './isr-proposals.ts';
 import { LeaderClaims } from './leader-claims.ts';
@@ -51,6 +52,7 @@ export class Probe {
   private readonly invariants: ClusterInvariants;
   private readonly changes: PartitionChanges;
   private readonly claims = new LeaderClaims();
+  private readonly sides = new FetcherSides();
   private readonly proposals = new IsrProposals();
   /** Nothing can be said of log ends: committed records may be gone. */
   private readonly mayLose: boolean;
@@ -249,6 +251,7 @@ export class Probe {
     const snapshot = this.snapshot();
     this.report(this.invariants.observe(snapshot));
     this.countStates(snapshot);
+    this.sides.check(this.world);
   }
 
   private lifeOf(node: number): NodeLife {

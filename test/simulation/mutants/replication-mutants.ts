@@ -258,6 +258,21 @@ export const replicationMutants: readonly Mutant[] = [
       ),
   },
   {
+    name: 'two-fetchers',
+    description: 'A partition that changes sides stays in its former fetcher too.',
+    caughtBy: ['R1'],
+    apply: () =>
+      patch(
+        ReplicaFetcher,
+        'remove',
+        original =>
+          function (this: Inner, state: Inner) {
+            if (this.isMisplaced(state)) state.catchesUp = this.options.catchesUp;
+            else original.call(this, state);
+          },
+      ),
+  },
+  {
     name: 'serves-uncommitted',
     description: 'Consumers may read to the end of the log.',
     caughtBy: ['R5', 'R12', 'R4'],

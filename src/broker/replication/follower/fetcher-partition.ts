@@ -16,7 +16,7 @@ export type FetchedPartition = FetchResponse['responses'][number]['partitions'][
  * |----------|------------------------------------------------------------------------------------------------|
  * | fetching | it is in the fetcher's session, or in its next request                                          |
  * | waiting  | an error, the throttle, a truncation or unwritten appends:   it is left out until that is over  |
- * | removed  | another leader, another epoch, or no replica here any more: responses for it are dropped        |
+ * | removed  | another leader, epoch or fetcher, or no replica here any more: responses for it are dropped     |
  */
 export type FetcherPartitionStatus = 'fetching' | 'waiting' | 'removed';
 
@@ -30,6 +30,8 @@ export class FetcherPartition {
   readonly leaderId: number;
   readonly leaderEpoch: LeaderEpoch;
   status: FetcherPartitionStatus = 'fetching';
+  /** Whether the partition belongs with those that catch up, or with those that producers wait for. */
+  catchesUp: boolean;
   /** A request has listed this partition, so a response may contain it. */
   isRequested = false;
   /** A truncation waits for its turn or for its reads. The partition must not be fetched meanwhile. */
@@ -51,12 +53,35 @@ export class FetcherPartition {
   /** This leader has answered a fetch without a divergence: see {@link confirm}. */
   private isConfirmed = false;
 
-  constructor(partition: Partition, log: UnifiedLog) {
+  /** The lowest {@link lag} since this state began; 0 once the replica was in the ISR. */
+  private leastLag = Number.POSITIVE_INFINITY;
+
+  /** `former` is the state in the fetcher that has handed the partition over. */
+  constructor(partition: Partition, log: UnifiedLog, catchesUp: boolean, former?: FetcherPartition) {
+    this.catchesUp = catchesUp;
     this.partition = partition;
     this.log = log;
     this.isReplacement = log !== partition.log;
     this.leaderId = partition.leaderId;
     this.leaderEpoch = partition.leaderEpoch;
+    if (former === undefined) return;
+    this.lag = former.lag;
+    this.contradictions = former.contradictions;
+    this.hasAppended = former.hasAppended;
+    this.hasStartedFromTier = former.hasStartedFromTier;
+    this.isUnclean = former.isUnclean;
+    this.isConfirmed = former.isConfirmed;
+  }
+
+  /**
+   * Sets {@link catchesUp} after an answer. A replica leaves the backlog with the answer that brings it to the high
+   * watermark, and so before the leader lets producers wait for it. Records arrive while it changes sides, so it
+   * returns only if its lag grows.
+   */
+  chooseSide(isInSync: boolean): void {
+    if (isInSync || this.lag === 0) this.catchesUp = this.isReplacement;
+    else if (this.lag > this.leastLag) this.catchesUp = true;
+    this.leastLag = isInSync ? 0 : Math.min(this.leastLag, this.lag);
   }
 
   get index(): number {

@@ -37,12 +37,16 @@ interface Assignment {
   readonly fetcher: ReplicaFetcher;
 }
 
-/** The fetchers of a broker: `num.replica.fetchers` for each leader that it follows, made and closed as needed. */
+/**
+ * The fetchers of a broker, made and closed as needed. Each leader has `num.replica.fetchers` for the partitions that
+ * producers wait for. The partitions that catch up have as many again, and at least one for each log directory, since
+ * they wait for its volume.
+ */
 export class ReplicaFetcherManager {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: ReplicaFetcherManagerOptions;
-  /** By leader id and fetcher id. */
+  /** By leader id and fetcher id, and by log directory for those that catch up. */
   private readonly fetchers = new Map<string, ReplicaFetcher>();
   private readonly assignments = new Map<Partition, Assignment>();
   private readonly resyncs: ReplicaResyncs;
@@ -85,7 +89,7 @@ export class ReplicaFetcherManager {
     this.assign(partition);
   }
 
-  private assign(partition: Partition, log = partition.log): void {
+  private assign(partition: Partition, log = partition.log, former?: FetcherPartition): void {
     const { leaderId } = partition;
     this.unassign(partition);
     if (
@@ -96,8 +100,9 @@ export class ReplicaFetcherManager {
       log === undefined
     )
       return;
-    const fetcher = this.fetcherFor(leaderId, partition.topicPartition);
-    const state = new FetcherPartition(partition, log);
+    const catchesUp = former?.catchesUp ?? !partition.isInSync(this.options.brokerId);
+    const state = new FetcherPartition(partition, log, catchesUp, former);
+    const fetcher = this.fetcherFor(state);
     this.assignments.set(partition, { state, fetcher });
     fetcher.add(state);
   }
@@ -121,8 +126,8 @@ export class ReplicaFetcherManager {
     const count = this.options.config().int('num.replica.fetchers');
     if (count === this.fetcherCount) return;
     this.fetcherCount = count;
-    for (const [partition, { fetcher }] of [...this.assignments]) {
-      if (this.fetcherFor(partition.leaderId, partition.topicPartition) === fetcher) continue;
+    for (const [partition, { state, fetcher }] of [...this.assignments]) {
+      if (this.fetcherFor(state) === fetcher) continue;
       this.assign(partition);
     }
     this.sweepLater();
@@ -141,15 +146,19 @@ export class ReplicaFetcherManager {
     this.resyncs.shutdown();
   }
 
-  private fetcherFor(leaderId: number, topicPartition: TopicPartition): ReplicaFetcher {
-    const fetcherId = hashOf(topicPartition) % this.fetcherCount;
-    const key = `${leaderId}-${fetcherId}`;
+  private fetcherFor({ partition, log, leaderId, catchesUp }: FetcherPartition): ReplicaFetcher {
+    const directories = catchesUp ? this.options.config().logDirs.length : 1;
+    const fetcherId = hashOf(partition.topicPartition) % Math.ceil(this.fetcherCount / directories);
+    const key = `${leaderId}-${fetcherId}-${catchesUp ? log.logDirectory : ''}`;
     let fetcher = this.fetchers.get(key);
     if (fetcher === undefined) {
       const endPoint = this.options.leaderEndPoint(leaderId, fetcherId);
       fetcher = new ReplicaFetcher(this.runtime, this.logger, endPoint, {
         ...this.options,
         resyncs: this.resyncs,
+        catchesUp,
+        handOver: state => this.assign(state.partition, state.log, state),
+        onSessionEnded: () => this.sweepLater(),
       });
       this.fetchers.set(key, fetcher);
     }

@@ -11,6 +11,7 @@ import type { FetchRequest, FetchResponse } from '../../../common/protocol/messa
 import type { Infer, Input } from '../../../common/protocol/schema.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { FetchedPartition, FetcherPartition } from './fetcher-partition.ts';
+import { FINAL_EPOCH, NO_SESSION } from '../fetch/fetch-session.ts';
 import { FetcherSession } from './fetcher-session.ts';
 import type { LeaderEndPoint } from './leader-end-point.ts';
 import { answerFor, LeaderOffsets } from './leader-offsets.ts';
@@ -30,12 +31,22 @@ export interface ReplicaFetcherOptions {
   readonly throttle: FollowerThrottle;
   /** The traffic counters for all topics together. */
   readonly traffic: TopicTraffic;
+  /** Whether this fetcher is for the partitions that catch up. */
+  readonly catchesUp: boolean;
+  /** Moves a partition to the fetcher of the other side. No fetch or append of it is in progress. */
+  readonly handOver: (state: FetcherPartition) => void;
+  /** Called when the fetcher has ended its session, because it has no partitions left. */
+  readonly onSessionEnded: () => void;
 }
 
 type RequestedPartition = NonNullable<
   NonNullable<Input<typeof FetchRequest>['topics']>[number]['partitions']
 >[number];
 type ForgottenTopics = NonNullable<Input<typeof FetchRequest>['forgottenTopicsData']>;
+type RequestBody = Pick<
+  Input<typeof FetchRequest>,
+  'maxWaitMs' | 'sessionId' | 'sessionEpoch' | 'topics' | 'forgottenTopicsData'
+>;
 
 const { LATEST, EARLIEST } = ListOffsetsTimestamp;
 /** The first version in which the leader tells that logs have diverged. Every broker of a KRaft cluster has it. */
@@ -88,6 +99,9 @@ export class ReplicaFetcher {
   /** The partitions that wait until their log has saved its start, and the time at which the last wait began. */
   private readonly saving = new Set<FetcherPartition>();
   private savingSinceMs = 0;
+  /** The write-backs of the records in the last answer, and in the one before. Only for partitions that catch up. */
+  private readonly writeBacks: Promise<void>[] = [];
+  private earlierWriteBacks: Promise<void>[] = [];
   private backoffTimer: Timer | undefined;
   private failures = 0;
   /** The number of truncations in progress. */
@@ -96,6 +110,7 @@ export class ReplicaFetcher {
   private fetching = 0;
   private needsFullFetch = false;
   private isBusy = false;
+  private isEndingSession = false;
   private isScheduled = false;
   private closed = false;
 
@@ -110,7 +125,7 @@ export class ReplicaFetcher {
   }
 
   get isEmpty(): boolean {
-    return this.partitions.size === 0;
+    return this.partitions.size === 0 && !this.isEndingSession;
   }
 
   /**
@@ -212,8 +227,20 @@ export class ReplicaFetcher {
       void this.space.run(this.partitions.values(), state => this.reportStart(state)).then(() => this.next());
       return;
     }
+    for (const state of this.changed)
+      if (state.status === 'fetching' && this.isMisplaced(state)) this.options.handOver(state);
+    if (this.partitions.size === 0 && this.session.id !== NO_SESSION) {
+      void this.endSession();
+      return;
+    }
+    if (this.earlierWriteBacks.length > 0) {
+      this.isBusy = true;
+      void Promise.all(this.earlierWriteBacks.splice(0)).then(() => this.next());
+      return;
+    }
     this.leaveOutEmptied();
     if (this.fetching === 0) return;
+    this.earlierWriteBacks = this.writeBacks.splice(0);
     const inVersion = this.nextRequest();
     this.fetchCount++;
     this.isBusy = true;
@@ -230,6 +257,25 @@ export class ReplicaFetcher {
         },
         error => this.onFailure(error),
       );
+  }
+
+  /** A leader would keep the session, and watch its partitions, until it needs the slot. */
+  private async endSession(): Promise<void> {
+    this.isBusy = this.isEndingSession = true;
+    const body = { maxWaitMs: 0, sessionId: this.session.id, sessionEpoch: FINAL_EPOCH, topics: [] };
+    this.session.forget();
+    await this.endPoint
+      .fetch(this.requestOf(body), frame => frame.release())
+      .catch(() => {
+        // The leader evicts the session in time.
+      });
+    this.isEndingSession = false;
+    this.options.onSessionEnded();
+    this.next();
+  }
+
+  private isMisplaced(state: FetcherPartition): boolean {
+    return state.catchesUp !== this.options.catchesUp;
   }
 
   /** Pauses emptied logs until their new end is on disk, since the leader relies on the offsets in a fetch. */
@@ -305,7 +351,17 @@ export class ReplicaFetcher {
     this.changed.clear();
     this.forgotten.clear();
     const { id: sessionId, epoch: sessionEpoch } = session;
-    const { maxWaitMs } = this;
+    return this.requestOf({
+      maxWaitMs: this.maxWaitMs,
+      sessionId,
+      sessionEpoch,
+      topics,
+      forgottenTopicsData,
+    });
+  }
+
+  private requestOf(body: RequestBody): (version: number) => Input<typeof FetchRequest> {
+    const config = this.options.config();
     return version => {
       if (version < FIRST_VERSION_OF_DIVERGENCE) {
         throw new KafkaError(Errors.UNSUPPORTED_VERSION, `broker ${this.endPoint.brokerId} is too old`);
@@ -316,13 +372,9 @@ export class ReplicaFetcher {
         replicaId: hasState ? undefined : brokerId,
         replicaState: hasState ? { replicaId: brokerId, replicaEpoch: brokerEpoch() } : undefined,
         incarnationId,
-        maxWaitMs,
         minBytes: config.int('replica.fetch.min.bytes'),
         maxBytes: config.int('replica.fetch.response.max.bytes'),
-        sessionId,
-        sessionEpoch,
-        topics,
-        forgottenTopicsData,
+        ...body,
       };
     };
   }
@@ -509,6 +561,8 @@ export class ReplicaFetcher {
 
   private takeOffsets(state: FetcherPartition, fetched: FetchedPartition): void {
     state.onLeaderOffsets(fetched);
+    state.chooseSide(state.partition.isInSync(this.options.brokerId));
+    if (this.isMisplaced(state)) this.changed.add(state);
     // Retention may have moved the start here first. A truncation may have lowered the saved one.
     const known = min64(state.toldStartOffset, state.savedStartOffset);
     if (known < min64(state.log.logStartOffset, fetched.logStartOffset)) this.reportStart(state);
@@ -517,6 +571,8 @@ export class ReplicaFetcher {
   private onAppended(state: FetcherPartition, fetched: FetchedPartition, bytes: number): void {
     this.changed.add(state);
     state.hasAppended = true;
+    const writeBack = this.options.catchesUp ? state.log.writes.writeBack() : undefined;
+    if (writeBack !== undefined) this.writeBacks.push(writeBack);
     state.partition.traffic.replicationBytesIn += bytes;
     this.options.traffic.replicationBytesIn += bytes;
     try {

@@ -65,9 +65,11 @@ export class PartitionIsr {
 
   /** Adopts the ISR from the metadata, which settles any earlier proposal. */
   adopt({ isr, partitionEpoch, leader }: PartitionRegistration): void {
-    if (leader === this.context.localId && this.current.kind === 'committed') {
+    if (leader === this.context.localId) {
       const removed = this.current.isr.filter(brokerId => !isr.includes(brokerId));
-      if (removed.length > 0) this.noteShrink(removed, isr);
+      for (const replica of this.partition.remoteReplicas)
+        if (removed.includes(replica.brokerId)) replica.removedMs = this.context.clock.monotonicMs();
+      if (removed.length > 0 && this.current.kind === 'committed') this.noteShrink(removed, isr);
     }
     this.current = committedState(isr, partitionEpoch);
   }
@@ -97,8 +99,10 @@ export class PartitionIsr {
   isJoining(replica: Replica, leaderEndOffset: Offset): boolean {
     if (this.isSick(replica.brokerId)) return false;
     const nowMs = this.context.clock.monotonicMs();
-    // A new controller knows no sick broker at first, so a replica that was dropped early must have caught up since.
-    const lagMaxMs = Math.min(this.context.replicaLagTimeMaxMs(), nowMs - replica.droppedEarlyMs);
+    // A replica that has left the ISR must have caught up since. Otherwise producers would wait for the whole backlog
+    // of a restarted broker, or for a sick one that a new controller does not know yet.
+    const outMs = nowMs - Math.max(replica.droppedEarlyMs, replica.removedMs);
+    const lagMaxMs = Math.min(this.context.replicaLagTimeMaxMs(), outMs);
     return replica.isCaughtUp(leaderEndOffset, nowMs, lagMaxMs) && this.isEligible(replica);
   }
 

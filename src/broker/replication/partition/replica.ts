@@ -43,6 +43,8 @@ export class Replica {
   brokerEpoch: BrokerEpoch | undefined;
   /** When the replica was last dropped from the ISR early, because it was unhealthy. Monotonic clock, ms. */
   droppedEarlyMs = Number.NEGATIVE_INFINITY;
+  /** When the controller last took the replica out of the ISR, as at a restart. Monotonic clock, ms. */
+  removedMs = Number.NEGATIVE_INFINITY;
   /** When the replica was last caught up, unless {@link source} has a later time. Monotonic clock, ms. */
   private caughtUpMs = Number.NEGATIVE_INFINITY;
   private lastFetchMs = Number.NEGATIVE_INFINITY;

@@ -127,6 +127,8 @@ describe('a follower that is short of space', () => {
     cluster.partitions = [{ ...partition!, isr: [1, 2], partitionEpoch: partition!.partitionEpoch + 1 }];
     cluster.broker(1).log.maybeIncrementHighWatermark(5);
     await cluster.publish();
+    // The high watermark waits only for a replica that has caught up since it left the ISR.
+    cluster.broker(1).partition().replica(3)!.removedMs = Number.NEGATIVE_INFINITY;
     const appended = cluster.broker(1).append(batch(1));
     await cluster.run(2_000);
     expect([appended.result, cluster.partitions[0]!.isr]).toEqual([undefined, [1, 2]]);
