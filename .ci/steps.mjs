@@ -253,6 +253,15 @@ const FULL = [
     ...checks({ paths: ['test/faults/distance/'] }),
   },
   {
+    name: 'volumes',
+    summary: 'new replicas, replays and cold starts on cloud volumes with ext4 and XFS',
+    limitMinutes: 10,
+    gigabytes: 2,
+    needsRoot: `${INSTALLS}, and ${MOUNTS}`,
+    concerns: [...CORE, ...tests('faults/volumes')],
+    ...checks({ paths: ['test/faults/volumes/'] }),
+  },
+  {
     name: 'runbooks',
     summary: 'the runbooks of docs/operators/OPERATIONS.md, repairs, and full load without a fault',
     limitMinutes: 20,

@@ -6,7 +6,7 @@ import { QUICK_LOADING } from './support/quick-loading.ts';
 
 /** The checks that measure time, memory or failures under load. Each has the machine to itself. */
 const ALONE = [
-  'test/faults/{broken-files,copied-machines,disks-and-networks,distance,killed-brokers,old-clusters,overload}/**/*.check.ts',
+  'test/faults/{broken-files,copied-machines,disks-and-networks,distance,killed-brokers,old-clusters,overload,volumes}/**/*.check.ts',
   'test/interop/{kerberos,migration,mirror,streams-and-connect,take-over}/**/*.check.ts',
   'test/release/{container,platforms}/**/*.check.ts',
   'test/interop/clients/{bank,delayed-topic,keyed-history,many-partitions,quotas}.check.ts',

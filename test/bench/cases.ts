@@ -9,12 +9,14 @@ import { oldRequests, oldRestart } from './old-broker-cases.ts';
 import { CODEC_CASES, REQUEST_CASES, rawProduceOverTls, sustainedProduce } from './produce-cases.ts';
 import { everyday, production } from './service-cases.ts';
 import { VALID_RECORDS_CASES } from './valid-records-cases.ts';
+import { VOLUME_CASES } from './volume-cases.ts';
 
 /** Each group is a table of docs/reference/BENCHMARKS.md. Cases run in this order, so that neighbours can share warm brokers. */
 export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   services: [everyday, production],
   capacity: [capacity],
   latency: LATENCY_CASES,
+  volumes: VOLUME_CASES,
   'broker-counts': BROKER_COUNT_CASES,
   reads: [firstFetch, rawFetch, oldData, firstFetchOverTls],
   codecs: CODEC_CASES,
@@ -29,6 +31,9 @@ export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
 export const HEADLINE_CASES: readonly string[] = [
   'capacity',
   'latency',
+  'volume-replay',
+  'volume-new-replica',
+  'volume-reboot',
   'production',
   'everyday',
   '*-fetch',

@@ -31,6 +31,21 @@ const HEADLINES: readonly (readonly [
   ['capacity', 'capacity at a p99 below 100 ms', { capacity: ['readme'] }],
   ['latency-3', 'single records, three replicas', { median: ['readme'], 'p99.9': ['readme'] }],
   ['latency-1', 'single records, one replica', { median: ['readme'], 'p99.9': [] }],
+  [
+    'volume-replay',
+    'live traffic beside a replay, on a cloud volume',
+    { 'live p99': ['readme'], 'rate of the backlog': [] },
+  ],
+  [
+    'volume-new-replica',
+    'live traffic beside new replicas, on a cloud volume',
+    { 'live p99': ['readme'], 'rate of the backlog': [] },
+  ],
+  [
+    'volume-reboot',
+    'reboot with 1,000 partitions, on a cloud volume',
+    { start: ['readme'], 'start after kill -9': [], stop: [] },
+  ],
   ['production', 'production traffic', { 'broker CPU': ['readme'], 'end-to-end p99.9': ['readme'] }],
   [
     'everyday',
@@ -45,7 +60,7 @@ const HEADLINES: readonly (readonly [
   ],
   ['sustained-produce', 'sustained writes', { throughput: ['readme'], 'broker CPU': ['chart'] }],
   ['lz4-large-franz-go', 'large lz4 batches', { rate: ['readme'], 'broker CPU': ['chart'] }],
-  ['lz4-large-header', 'large lz4 batches, header-only validation (not the default)', { rate: ['readme'] }],
+  ['lz4-large-header', 'large lz4 batches, header-only validation (not the default)', { rate: [] }],
   ['zstd-large-franz-go', 'large zstd batches', { rate: [] }],
   ['zstd-large-header', 'large zstd batches, header-only validation', { rate: [] }],
   ['raw-fetch', 'reads of new records', { throughput: ['readme'], 'broker CPU': [] }],
@@ -54,7 +69,7 @@ const HEADLINES: readonly (readonly [
   ['old-requests', 'CPU with 2.4 TB', { produce: [], 'offset by time': [] }],
   [
     'start',
-    'start',
+    'start of an empty broker',
     { 'first Metadata answer': ['readme', 'chart'], 'resident memory, idle': ['readme', 'chart'] },
   ],
 ];
@@ -75,9 +90,11 @@ function headlines(place: Place): (Measured & { label: string; row: FigureRow })
   );
 }
 
+const FEW_ROUNDS: Readonly<Record<number, string>> = { 1: ' (one round)', 2: ' (two rounds)' };
+
 function headlineTable(place: Place): string {
-  const cells = headlines(place).map(({ label, row }, index, all) => [
-    label === all[index - 1]?.label ? '' : label,
+  const cells = headlines(place).map(({ label, row, result }, index, all) => [
+    label === all[index - 1]?.label ? '' : label + (FEW_ROUNDS[result.rounds] ?? ''),
     row.figure,
     row.unit,
     formatNumber(row.apacheKafka![0]),

@@ -1,9 +1,11 @@
 import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DELETE_TOPICS } from '../../src/common/protocol/messages/20-delete-topics.ts';
 import type { BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
-import { ClusterProcess, type NodeOptions } from '../support/cluster-process.ts';
+import { ClusterProcess, type NodeOptions, singleNode } from '../support/cluster-process.ts';
+import { CloudVolume, type FileSystem, type VolumeLimits } from '../support/volume/cloud-volume.ts';
 import { writeBack } from '../support/write-back.ts';
 import { createServingTopics, waitForLeaders } from '../support/wire/serving-topics.ts';
 import { check, openPingedClient } from '../support/wire/pinged-client.ts';
@@ -18,6 +20,8 @@ export interface Setup {
   readonly nodes: 1 | 3 | 6 | 12;
   /** Each broker has a listener with TLS beside its usual ones. Several nodes also replicate through it. */
   readonly hasTls?: boolean;
+  /** Each node has its data on a cloud volume of its own, with this file system. */
+  readonly fileSystem?: FileSystem;
   /** For one node that must not be taken for the usual cluster. */
   readonly clusterId?: string;
   readonly properties?: Readonly<Record<string, string>>;
@@ -69,7 +73,10 @@ function nodesOnHosts(launch: BrokerLaunch, count: number): NodeOptions[] {
 /** Nodes of one kind that serve many rounds, so that their compilers finish their work only once. */
 export class WarmBrokers implements LoadTarget {
   readonly name: string;
+  readonly cluster: ClusterProcess;
   readonly nodes: readonly BrokerProcess[];
+  /** In the order of the nodes; empty without a `fileSystem`. */
+  readonly volumes: readonly CloudVolume[];
   readonly tls: TlsAccess | undefined;
   readonly folder: ReturnType<typeof temporaryFolder>;
   /** Whether a case has warmed the brokers up. */
@@ -80,12 +87,15 @@ export class WarmBrokers implements LoadTarget {
 
   private constructor(
     launch: BrokerLaunch,
-    nodes: readonly BrokerProcess[],
+    cluster: ClusterProcess,
+    volumes: readonly CloudVolume[],
     folder: WarmBrokers['folder'],
     tls?: TlsAccess,
   ) {
     this.name = launch.name;
-    this.nodes = nodes;
+    this.cluster = cluster;
+    this.nodes = cluster.nodes.map(node => node.process);
+    this.volumes = volumes;
     this.folder = folder;
     this.tls = tls;
   }
@@ -95,27 +105,28 @@ export class WarmBrokers implements LoadTarget {
     const tls = setup.hasTls ? await tlsListener(folder.path, setup.nodes) : undefined;
     const properties = { ...PROPERTIES, ...setup.properties };
     const workDirectory = folder.path;
-    const several = nodesOnHosts(launch, setup.nodes);
-    const nodes =
+    const volumes: CloudVolume[] = [];
+    while (setup.fileSystem && volumes.length < setup.nodes)
+      volumes.push(
+        await CloudVolume.create(join(workDirectory, `volume-${volumes.length}`), setup.fileSystem),
+      );
+    const placeOf = (index: number) =>
+      volumes[index] && { dataDirectory: join(volumes[index].mountPoint, 'data') };
+    const several = nodesOnHosts(launch, setup.nodes).map((node, index) => ({ ...node, ...placeOf(index) }));
+    const cluster = await ClusterProcess.create(
       setup.nodes === 1
-        ? [
-            await ClusterProcess.createSingle(launch, {
-              ...tls?.options,
-              ...(setup.clusterId && { clusterId: setup.clusterId }),
-              workDirectory,
-              properties: { ...tls?.options.properties, ...properties },
-            }),
-          ]
-        : (
-            await ClusterProcess.create({
-              workDirectory,
-              nodes: tls?.secured(several) ?? several,
-              properties,
-            })
-          ).nodes.map(node => node.process);
-    const brokers = new WarmBrokers(launch, nodes, folder, tls?.access);
+        ? singleNode(launch, {
+            ...tls?.options,
+            ...(setup.clusterId && { clusterId: setup.clusterId }),
+            ...placeOf(0),
+            workDirectory,
+            properties: { ...tls?.options.properties, ...properties },
+          })
+        : { workDirectory, nodes: tls?.secured(several) ?? several, properties },
+    );
+    const brokers = new WarmBrokers(launch, cluster, volumes, folder, tls?.access);
     try {
-      await Promise.all(nodes.map(node => node.start()));
+      await cluster.start();
     } catch (error) {
       await brokers.dispose();
       throw error;
@@ -163,10 +174,20 @@ export class WarmBrokers implements LoadTarget {
 
   /** As {@link createTopic}, for several topics. */
   async createTopics(count: number, { partitions, configs }: TopicShape): Promise<string[]> {
-    const names = Array.from({ length: count }, () => `load-${this.topicCount++}`);
-    for (const name of names) this.topics.add(name);
+    const names = Array.from({ length: count }, () => this.newTopicName());
     await createServingTopics(this.port, names, partitions, configs);
     return names;
+  }
+
+  /** A name for a topic that the caller creates. The topic lives until the end of the case. */
+  newTopicName(): string {
+    const name = `load-${this.topicCount++}`;
+    this.topics.add(name);
+    return name;
+  }
+
+  async limitVolumes(limits: VolumeLimits | undefined): Promise<void> {
+    for (const volume of this.volumes) await volume.limit(limits);
   }
 
   /** Waits until the `count` partitions of a topic are served. Returns the port of each leader with its partitions. */
@@ -217,6 +238,7 @@ export class WarmBrokers implements LoadTarget {
 
   async dispose(): Promise<void> {
     await Promise.all(this.nodes.map(node => node.kill()));
+    for (const volume of this.volumes) await volume.remove();
     this.folder.remove();
   }
 }
