@@ -648,8 +648,9 @@ export class ReplicaManager {
         partition.makeLeader(registration, log);
         for (const listener of this.leaderListeners) listener(partition);
       } else {
+        const { isLeader: wasLeader } = partition;
         partition.makeFollower(registration, log);
-        this.fetchers.follow(partition);
+        this.fetchers.follow(partition, wasLeader);
       }
       if (!isOpen) this.moves.resume(partition);
     } catch (error) {

@@ -52,9 +52,8 @@ export class FetcherPartition {
   private isUnclean = false;
   /** This leader has answered a fetch without a divergence: see {@link confirm}. */
   private isConfirmed = false;
-
-  /** The lowest {@link lag} since this state began; 0 once the replica was in the ISR. */
-  private leastLag = Number.POSITIVE_INFINITY;
+  /** The lowest {@link lag} since this state began; 0 if the replica was in step then, or in the ISR since. */
+  private leastLag: number;
 
   /** `former` is the state in the fetcher that has handed the partition over. */
   constructor(partition: Partition, log: UnifiedLog, catchesUp: boolean, former?: FetcherPartition) {
@@ -64,6 +63,7 @@ export class FetcherPartition {
     this.isReplacement = log !== partition.log;
     this.leaderId = partition.leaderId;
     this.leaderEpoch = partition.leaderEpoch;
+    this.leastLag = former === undefined && !catchesUp ? 0 : Number.POSITIVE_INFINITY;
     if (former === undefined) return;
     this.lag = former.lag;
     this.contradictions = former.contradictions;

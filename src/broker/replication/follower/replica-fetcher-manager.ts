@@ -81,15 +81,21 @@ export class ReplicaFetcherManager {
   }
 
   /** Fetches `partition` from its leader from now on; from nobody if it has none. */
-  follow(partition: Partition): void {
+  follow(partition: Partition, wasLeader = false): void {
     const { leaderId, leaderEpoch } = partition;
     const present = this.assignments.get(partition)?.state;
     const isSame = present?.leaderId === leaderId && present.leaderEpoch === leaderEpoch;
     if (isSame && present.status !== 'removed') return;
-    this.assign(partition);
+    // A change of leader alone makes no backlog, even if it takes this replica out of the ISR.
+    this.assign(partition, partition.log, wasLeader || present?.catchesUp === false);
   }
 
-  private assign(partition: Partition, log = partition.log, former?: FetcherPartition): void {
+  private assign(
+    partition: Partition,
+    log = partition.log,
+    isInStep = false,
+    former?: FetcherPartition,
+  ): void {
     const { leaderId } = partition;
     this.unassign(partition);
     if (
@@ -100,7 +106,7 @@ export class ReplicaFetcherManager {
       log === undefined
     )
       return;
-    const catchesUp = former?.catchesUp ?? !partition.isInSync(this.options.brokerId);
+    const catchesUp = former?.catchesUp ?? !(isInStep || partition.isInSync(this.options.brokerId));
     const state = new FetcherPartition(partition, log, catchesUp, former);
     const fetcher = this.fetcherFor(state);
     this.assignments.set(partition, { state, fetcher });
@@ -157,7 +163,7 @@ export class ReplicaFetcherManager {
         ...this.options,
         resyncs: this.resyncs,
         catchesUp,
-        handOver: state => this.assign(state.partition, state.log, state),
+        handOver: state => this.assign(state.partition, state.log, false, state),
         onSessionEnded: () => this.sweepLater(),
       });
       this.fetchers.set(key, fetcher);
