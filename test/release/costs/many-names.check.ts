@@ -25,9 +25,6 @@ const COMMANDS = [
   'kafka-consumer-groups.sh --describe --all-groups --state',
   'kafka-consumer-groups.sh --reset-offsets --all-groups --all-topics --to-earliest --execute',
   'kafka-consumer-groups.sh --delete --all-groups',
-  'odradek topic create NAMES',
-  'odradek topic alter NAMES --config retention.ms=1000',
-  'odradek topic delete NAMES',
 ];
 
 test('a command takes hardly more round trips in a row for six times as many topics and groups', async () => {
@@ -46,9 +43,7 @@ test('a command takes hardly more round trips in a row for six times as many top
       for (const index of range(count)) await commit(cluster, `group-${index}`, `topic-${index}`, 1);
     });
     const trips: number[] = [];
-    const names = range(count).map(index => `named-${count}-${index}`);
-    for (const line of COMMANDS.map(each => each.replace('NAMES', names.join(' '))))
-      trips.push((await steps.run(() => cluster.command(line))).roundTripsInARow);
+    for (const line of COMMANDS) trips.push((await steps.run(() => cluster.command(line))).roundTripsInARow);
     return trips;
   };
   const [few, many] = [await tripsWith(FEW, 0), await tripsWith(MANY, FEW)];

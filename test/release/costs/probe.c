@@ -1,9 +1,10 @@
 /*
  * Loaded into nodes and commands by LD_PRELOAD; `probe.ts` is its other half. It stands between a process and the C
- * library, so it also sees the calls of the addon and of koffi. It has three jobs:
+ * library, so it also sees the calls of the addon and of koffi. It has four jobs:
  *
  * - It counts the operations on files below COSTS_DATA.
  * - It replaces the clocks by one that only the test advances.
+ * - It reports every page as cached, because a node reads ahead where the kernel has happened to drop one.
  * - It holds each fsync of those files until the test ends it. Nothing is really synced.
  *
  * The test sends SIGURG after it has changed the shared page.
@@ -140,6 +141,13 @@ long syscall(long number, ...) {
 TRANSFERS(read, bytes_read, void)
 TRANSFERS(write, bytes_written, const void)
 TRANSFER(sendfile, bytes_read, (int socket, int file, off_t *at, size_t size), socket, file, at, size)
+
+int mincore(void *address, size_t size, unsigned char *pages) {
+  (void)address;
+  size_t page_bytes = (size_t)getpagesize();
+  memset(pages, 1, (size + page_bytes - 1) / page_bytes);
+  return 0;
+}
 
 /* Fsyncs. */
 
