@@ -151,8 +151,6 @@ const EVENTS: Record<string, RoutineEvent> = {
     };
     return [await cluster.add({ id: 4, roles: ['broker'], launch }), move];
   },
-  'a long absence of a broker': twin => absence(twin, 4),
-  'a long absence of a voter': twin => absence(twin, 3),
   'a new voter': async ({ old: { cluster }, launch }) => {
     const node = await cluster.add({ id: 5, roles: ['controller'], launch });
     return [node, () => addVoter(cluster, node)];
@@ -170,6 +168,9 @@ const EVENTS: Record<string, RoutineEvent> = {
     await activeController(cluster);
     return [node];
   },
+  // These come last, because each of their samples makes the cluster older.
+  'a long absence of a broker': twin => absence(twin, 4),
+  'a long absence of a voter': twin => absence(twin, 3),
 };
 
 async function absence({ old, shape }: Twin, id: number): ReturnType<RoutineEvent> {
