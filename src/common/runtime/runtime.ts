@@ -154,7 +154,6 @@ export interface DiskLock {
   release(): void;
 }
 
-/** The file system. Paths are absolute. All methods throw {@link DiskError}. */
 /**
  * Controls when the bytes of open files move between the page cache and the volume. It changes no content. A file may
  * be closed while a transfer runs. A transfer does nothing if the process lacks a descriptor for it.
@@ -173,6 +172,7 @@ export interface Paging {
   writeBack(file: DiskFile, position: number, length: number): Promise<void>;
 }
 
+/** The file system. Paths are absolute. All methods throw {@link DiskError}. */
 export interface Disk {
   /** How many asynchronous operations run at the same time. Further operations wait. */
   readonly parallelOperations: number;

@@ -104,10 +104,15 @@ async function costOf(event: RoutineEvent, twin: Twin) {
   };
 }
 
-async function compare(name: string, event: RoutineEvent, [young, old]: readonly Twin[]): Promise<void> {
+async function compare(
+  name: string,
+  event: RoutineEvent,
+  [young, old]: readonly Twin[],
+  samples = 1,
+): Promise<void> {
   const [inNew, inOld] = [await costOf(event, young!), await costOf(event, old!)];
   const figures = Object.keys(inNew) as (keyof typeof inNew)[];
-  for (let sample = 1; name.includes('absence') && sample < ABSENCE_SAMPLES; sample++) {
+  for (let sample = 1; sample < samples; sample++) {
     for (const [least, twin] of [
       [inNew, young!],
       [inOld, old!],
@@ -168,7 +173,10 @@ const EVENTS: Record<string, RoutineEvent> = {
     await activeController(cluster);
     return [node];
   },
-  // These come last, because each of their samples makes the cluster older.
+};
+
+/** These come last, because each of their samples makes the cluster older. */
+const ABSENCES: Record<string, RoutineEvent> = {
   'a long absence of a broker': twin => absence(twin, 4),
   'a long absence of a voter': twin => absence(twin, 3),
 };
@@ -185,6 +193,11 @@ describe('in an old cluster, at most twice the cost of', () => {
   const both = twins(async () => (release === undefined ? odradek() : releasedOdradek(release)));
 
   test.each(Object.entries(EVENTS))('%s', (name, event) => compare(name, event, both), TEST_MS);
+  test.each(Object.entries(ABSENCES))(
+    '%s',
+    (name, event) => compare(name, event, both, ABSENCE_SAMPLES),
+    TEST_MS,
+  );
 
   test('and all records are there afterwards', async () => {
     for (const { old, shape } of both) await expectWhole(old, shape(OLD).firstOffset);
