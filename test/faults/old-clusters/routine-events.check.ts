@@ -22,6 +22,7 @@ import { odradek } from '../../support/odradek-process.ts';
 import { type History, OLD, withoutAge } from '../../support/old-cluster/history.ts';
 import { ALL_TOPICS, OLD_PARTITIONS, OLD_TOPIC, OldCluster } from '../../support/old-cluster/old-cluster.ts';
 import { RELEASES, releasedOdradek } from '../../support/released-odradek.ts';
+import { runCommand } from '../../support/run-command.ts';
 import { residentBytesOf } from '../../support/server-process.ts';
 
 /*
@@ -31,11 +32,6 @@ import { residentBytesOf } from '../../support/server-process.ts';
  */
 
 const COST_RATIO_MAX = 2;
-/**
- * On a VM, the same work takes up to half as much CPU time again from one second to the next. An absence really costs
- * about half as much again, so one sample could exceed the limit. Noise only adds, so the least of several counts.
- */
-const ABSENCE_SAMPLES = 3;
 const TEST_MS = 600_000;
 /** Frequent questions would add to the CPU time of the brokers. */
 const ASK_EVERY_MS = 300;
@@ -81,10 +77,7 @@ function twins(firstLaunch: () => Promise<BrokerLaunch>): Twin[] {
   return started;
 }
 
-async function costOf(event: RoutineEvent, twin: Twin) {
-  const { cluster } = twin.old;
-  const [node, afterStart] = await event(twin);
-  await twin.old.untilQuiet();
+async function costOf({ cluster }: OldCluster, [node, afterStart]: Awaited<ReturnType<RoutineEvent>>) {
   const others = cluster.nodes.filter(each => each !== node);
   const cpuOfOthers = () => others.reduce((sum, { process }) => sum + process.cpuSeconds(), 0);
   const before = cpuOfOthers();
@@ -104,23 +97,29 @@ async function costOf(event: RoutineEvent, twin: Twin) {
   };
 }
 
-async function compare(
-  name: string,
-  event: RoutineEvent,
-  [young, old]: readonly Twin[],
-  samples = 1,
-): Promise<void> {
-  const [inNew, inOld] = [await costOf(event, young!), await costOf(event, old!)];
+/**
+ * On a VM, the speed of a core changes by half from one second to the next. Processes that take turns on one core meet
+ * the same speed, so their CPU times can be compared. Nodes that `work` starts inherit the core.
+ */
+async function onOneCore<Result>(both: readonly Twin[], work: () => Promise<Result>): Promise<Result> {
+  const allCores = /^Cpus_allowed_list:\s*(\S+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1]!;
+  const allow = async (cores: string) => {
+    const nodes = both.flatMap(({ old }) => old.cluster.nodes).filter(node => node.process.running);
+    for (const pid of [process.pid, ...nodes.map(node => node.process.pid)])
+      await runCommand('taskset', ['--all-tasks', '--cpu-list', '--pid', cores, `${pid}`]);
+  };
+  await allow(`${Number.parseInt(allCores, 10)}`);
+  return work().finally(() => allow(allCores));
+}
+
+async function compare(name: string, event: RoutineEvent, both: readonly Twin[]): Promise<void> {
+  const prepared = await Promise.all(both.map(twin => event(twin)));
+  await Promise.all(both.map(({ old }) => old.untilQuiet()));
+  const costs = await onOneCore(both, () =>
+    Promise.all(both.map(({ old }, at) => costOf(old, prepared[at]!))),
+  );
+  const [inNew, inOld] = [costs[0]!, costs[1]!];
   const figures = Object.keys(inNew) as (keyof typeof inNew)[];
-  for (let sample = 1; sample < samples; sample++) {
-    for (const [least, twin] of [
-      [inNew, young!],
-      [inOld, old!],
-    ] as const) {
-      const cost = await costOf(event, twin);
-      for (const key of figures) least[key] = Math.min(least[key], cost[key]);
-    }
-  }
   const lines = figures.map(key => `${key} ${inNew[key].toFixed(2)} new, ${inOld[key].toFixed(2)} old`);
   console.log(`${name}: ${lines.join('; ')}`);
   expect(
@@ -173,10 +172,7 @@ const EVENTS: Record<string, RoutineEvent> = {
     await activeController(cluster);
     return [node];
   },
-};
-
-/** These come last, because each of their samples makes the cluster older. */
-const ABSENCES: Record<string, RoutineEvent> = {
+  // These come last, because they make the cluster older.
   'a long absence of a broker': twin => absence(twin, 4),
   'a long absence of a voter': twin => absence(twin, 3),
 };
@@ -193,11 +189,6 @@ describe('in an old cluster, at most twice the cost of', () => {
   const both = twins(async () => (release === undefined ? odradek() : releasedOdradek(release)));
 
   test.each(Object.entries(EVENTS))('%s', (name, event) => compare(name, event, both), TEST_MS);
-  test.each(Object.entries(ABSENCES))(
-    '%s',
-    (name, event) => compare(name, event, both, ABSENCE_SAMPLES),
-    TEST_MS,
-  );
 
   test('and all records are there afterwards', async () => {
     for (const { old, shape } of both) await expectWhole(old, shape(OLD).firstOffset);
