@@ -696,7 +696,7 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     await cluster.brokers[2]!.stop();
     await until('the partition is offline', async () => (await why()).startsWith('Blocked'));
     expect(await why()).toMatch(
-      /^Blocked: orders-0 cannot get a leader until broker 2 or 3 is back\.\n.*Start broker 2 or 3\./s,
+      /^Blocked: orders-0 cannot get a leader until broker 2 or 3 is back\.\n.*Start broker 2 or 3, or restore its network/s,
     );
     expect(await why('other')).toMatch(/^Nothing is being healed/);
     await cluster.brokers[2]!.restart();
