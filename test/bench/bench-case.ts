@@ -50,8 +50,6 @@ export interface FigureInfo {
   readonly barValue?: number;
   /** The target, as a ratio to the floor. */
   readonly barFloor?: number;
-  /** The target, as a ratio to the case's `baseline`. */
-  readonly barBaseline?: number;
   /** One of the figure's targets is enough. */
   readonly needsOneBar?: boolean;
 }
@@ -75,8 +73,6 @@ export interface BenchContext {
 interface CaseInfo {
   readonly name: string;
   readonly about: string;
-  /** The commit of an earlier release, which runs beside the other brokers. */
-  readonly baseline?: string;
   /** A part of Apache Kafka that takes the place of its broker in the comparison. It works with a broker of Odradek. */
   readonly rival?: string;
   /** The case compares Odradek with itself, so Apache Kafka runs only if an option names it. */

@@ -25,7 +25,7 @@ const USAGE = `npm run bench -- [OPTION]...
   --quick            one short round without a warm-up: shows that a case runs, not how fast
   --broker NAME      only odradek or only apache-kafka
   --against NAME     apache-kafka, floor, release (the last one) or the hash of a commit; may be repeated. The default
-                     is Apache Kafka, the floor, and the release that a target of the case names
+                     is Apache Kafka and the floor
   --profile          if a load misses a target, sample one more round of it with perf
   --stalls           run one more round of Odradek, and list the stalls of its event loops; not with --store
   --json             print the results as JSON
@@ -98,8 +98,8 @@ async function launchesFor(cases: readonly AnyBenchCase[]): Promise<Map<AnyBench
   say(`preparing ${INSTALLATIONS[installation]}`);
   const ours = await installed(installation);
   const launches = new Map<AnyBenchCase, BrokerLaunch[]>();
+  const [commit] = commits;
   for (const bench of cases) {
-    const commit = values.against || values.broker ? commits[0] : bench.baseline;
     const release =
       commit === undefined || 'odradekProperties' in bench
         ? []

@@ -55,12 +55,11 @@ export function trialsIn({ figures }: Pick<CaseResult, 'figures'>): (side: Side)
 export const capacity: WarmCase = {
   name: 'capacity',
   about: `the highest rate at which three brokers with TLS keep the p99 below ${P99_MS_MAX} ms`,
-  baseline: '834a8d88',
   setup: BUSY_CLUSTER,
   isSustained: true,
   warmUpSeconds: 120,
   figures: {
-    capacity: { unit: 'records/s', better: 'more', barRatio: 2, barBaseline: 1.3 },
+    capacity: { unit: 'records/s', better: 'more', barRatio: 2 },
     'next rate, which failed': { unit: 'records/s' },
     'p99 at capacity': { unit: 'ms' },
     'broker CPU at capacity': { unit: '% of a core' },

@@ -60,12 +60,11 @@ async function resultOf(kafka: number, release: number, ours: number) {
   return { figures: summaryOf(capacity, sides) };
 }
 
-test('the capacity must meet both of its targets', async () => {
-  const misses = async (kafka: number, release: number) =>
-    rowsOf(capacity, await resultOf(kafka, release, 40_000)).some(missesTarget);
-  expect(await misses(20_000, 20_000)).toBe(false);
-  expect(await misses(30_000, 20_000)).toBe(true);
-  expect(await misses(20_000, 40_000)).toBe(true);
+test("the capacity must be twice Apache Kafka's", async () => {
+  const misses = async (kafka: number) =>
+    rowsOf(capacity, await resultOf(kafka, 20_000, 40_000)).some(missesTarget);
+  expect(await misses(20_000)).toBe(false);
+  expect(await misses(30_000)).toBe(true);
 });
 
 test('the chart has every trial of a side from left to right, and those that held lie below the limit', async () => {

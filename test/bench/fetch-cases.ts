@@ -145,7 +145,6 @@ export const firstFetchOverTls: WarmCase = {
   ...firstFetch,
   name: 'tls-first-fetch',
   about: 'the load of first-fetch over TLS',
-  baseline: '834a8d88',
   setup: { nodes: 1, hasTls: true },
   // A JVM encrypts slowly until it has compiled its cipher.
   warmUpSeconds: 20,

@@ -16,7 +16,6 @@ function latencyCase(nodes: 1 | 3, about: string): WarmCase {
   return {
     name: `latency-${nodes}`,
     about: `${RATE} single records a second with TLS, ${about}`,
-    baseline: '834a8d88',
     setup: { nodes, hasTls: true },
     warmsUntilCpuSettles: true,
     figures: {

@@ -34,7 +34,7 @@ function example(): Measured {
     figures: {
       rate: { unit: '1/s', better: 'more' },
       CPU: { unit: 'µs', better: 'less', barRatio: 0.6, barFloor: 1.5 },
-      memory: { unit: 'MB', better: 'less', barBaseline: 0.75, barFloor: 1.5, needsOneBar: true },
+      memory: { unit: 'MB', better: 'less', barRatio: 3, barFloor: 1.5, needsOneBar: true },
     },
     runPart: () => ({}),
   };
@@ -64,7 +64,7 @@ test('a table names the commit and the machine of each result', () => {
 test('a figure needs all of its targets, unless it says that one is enough', () => {
   const { bench, result } = example();
   expect(rowsOf(bench, result).map(missesTarget)).toEqual([false, true, false]);
-  expect(terminalTable(example())).toContain('≤ 0.75 × the release, met; or ≤ 1.5 × the floor, missed');
+  expect(terminalTable(example())).toContain('≤ 3 × Apache Kafka, met; or ≤ 1.5 × the floor, missed');
 });
 
 test('the terminal judges each target of a figure by itself', () => {

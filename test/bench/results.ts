@@ -113,7 +113,6 @@ export function rowsOf(bench: AnyBenchCase, { figures }: Pick<CaseResult, 'figur
     };
     const targets = [
       ...target(info.barRatio, `× ${bench.rival ?? 'Apache Kafka'}`, result.ratio),
-      ...target(info.barBaseline, '× the release', releaseRatio),
       ...target(info.barFloor, '× the floor', floorRatio),
       ...target(info.barValue, info.unit, result.odradek?.[0]),
     ];

@@ -51,16 +51,12 @@ function everydaySchedule(scale: Scale, isWarmUp = false): Schedule {
 export const everyday: WarmCase = {
   name: 'everyday',
   about: 'three brokers with TLS, 240 partitions, 20 producers and 10 groups; 100 and 500 records a second',
-  baseline: 'f678fee8',
   // The delay lets both members of a group join in one rebalance.
   setup: { nodes: 3, hasTls: true, properties: { 'group.initial.rebalance.delay.ms': '500' } },
   warmsUntilCpuSettles: true,
   figures: Object.fromEntries([
     ...RATES.flatMap((rate): [string, FigureInfo][] => [
-      [
-        `CPU at ${rate} records/s`,
-        { ...cost('% of a core'), barBaseline: 0.75, barFloor: 1.5, needsOneBar: true },
-      ],
+      [`CPU at ${rate} records/s`, { ...cost('% of a core'), barFloor: 1.5 }],
       [`median at ${rate} records/s`, cost('ms')],
       [`p99 at ${rate} records/s`, cost('ms')],
     ]),
