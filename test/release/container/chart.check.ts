@@ -192,6 +192,9 @@ describe('a release', () => {
 
   test('loses one broker to a wrong setting, and gets it back by a rollback', async () => {
     await run(`${UPGRADE} --set brokers.config.num.partitions=many`);
+    await expect.poll(() => kubelet.stops, PATIENCE).toHaveLength(1);
+    const ready = await run('kubectl get deployment kafka-rollout -o jsonpath={.status.readyReplicas}');
+    expect(ready.stdout, 'a rollback would not wait').toBe('');
     await logged('kafka-broker-2', /num\.partitions/);
     await logged('kafka-rollout', /waits for kafka-broker-2: the pod is not ready/);
     await run(snippetWith('^# Roll the release back'));

@@ -59,8 +59,14 @@ export class KubernetesApi {
     return this.ask('GET', 'apis/apps', `statefulsets/${name}`);
   }
 
-  async podsOf({ spec }: StatefulSet): Promise<readonly Pod[]> {
-    const labels = Object.entries(spec.selector.matchLabels).map(pair => pair.join('='));
+  /** The pods that have the labels of the set's pods, but for the values in `otherLabels`. */
+  async podsOf(
+    { spec }: StatefulSet,
+    otherLabels: Readonly<Record<string, string>> = {},
+  ): Promise<readonly Pod[]> {
+    const labels = Object.entries({ ...spec.selector.matchLabels, ...otherLabels }).map(pair =>
+      pair.join('='),
+    );
     const query = new URLSearchParams({ labelSelector: labels.join() });
     return (await this.ask<{ items: Pod[] }>('GET', 'api', `pods?${query}`)).items;
   }

@@ -19,6 +19,7 @@ const BROKER_PORT = 9092;
 const CHECKSUM_ANNOTATION = 'checksum/nodes';
 /** The name of the container of a node. A service mesh may add others. */
 const NODE_CONTAINER = 'node';
+const ROLLOUT_LABELS = { 'app.kubernetes.io/component': 'rollout' };
 const BUSY_PERIOD_MS = 2_000;
 const IDLE_PERIOD_MS = 10_000;
 const PROBE_TIMEOUT_MS = 5_000;
@@ -93,6 +94,11 @@ export class Rollout {
       this.lacking = [];
       return this.report('info', 'all pods are up to date and ready');
     }
+    // The pod of the previous revision stays until this one is ready, and a rollback returns to it. While Kubernetes
+    // still lists it as ready, `helm rollback --wait` would end at once, with a node down.
+    const stale = (await this.api.podsOf(sets[0]!, ROLLOUT_LABELS)).filter(isReady);
+    if (stale.length > 0)
+      return this.waitFor(stale.map(pod => `${pod.metadata.name}: the pod has not seen the change yet`));
     const resource = step.pod.resource!;
     this.chosen = resource.metadata.uid;
     // A node that has just returned from a pause has old metadata, so two looks in a row must agree.
@@ -155,6 +161,13 @@ export class Rollout {
   }
 }
 
+function isReady({ metadata, status }: Pod): boolean {
+  const condition = status?.conditions?.find(each => each.type === 'Ready');
+  return (
+    metadata.deletionTimestamp === undefined && status?.podIP !== undefined && condition?.status === 'True'
+  );
+}
+
 function isController(podName: string): boolean {
   return /-controller-\d+$/.test(podName);
 }
@@ -178,15 +191,13 @@ function seenPods(set: StatefulSet, existing: readonly Pod[]): SeenPod[] {
     const { metadata, status = {} } = resource;
     if (metadata.deletionTimestamp !== undefined || !wanted.includes(name))
       return { ...gone, problem: 'the pod is ending' };
-    const isReady =
-      status.podIP !== undefined && status.conditions?.find(each => each.type === 'Ready')?.status === 'True';
     const node = status.containerStatuses?.find(each => each.name === NODE_CONTAINER);
     return {
       name,
       resource,
       isOutdated: metadata.labels['controller-revision-hash'] !== set.status?.updateRevision,
-      isRunning: isReady || node?.state?.running !== undefined,
-      problem: isReady ? undefined : 'the pod is not ready',
+      isRunning: isReady(resource) || node?.state?.running !== undefined,
+      problem: isReady(resource) ? undefined : 'the pod is not ready',
     };
   });
 }
