@@ -267,8 +267,9 @@ export const replicationMutants: readonly Mutant[] = [
         'remove',
         original =>
           function (this: Inner, state: Inner) {
-            if (this.isMisplaced(state)) state.catchesUp = this.options.catchesUp;
-            else original.call(this, state);
+            if (!this.isMisplaced(state)) return original.call(this, state);
+            // Not at once, since the caller still chooses the new fetcher by this field.
+            this.runtime.timers.soon(() => (state.catchesUp = this.options.catchesUp));
           },
       ),
   },
