@@ -64,7 +64,15 @@ async function lintC(run) {
   // The download fails if the lists of packages are missing or old.
   await download().catch(() => run('apt-get', ['update', '-qq']).then(download));
   for (const file of readdirSync(cwd)) await run('dpkg-deb', ['-x', file, '.'], { cwd });
-  const flags = ['-Wall', '-Wextra', '-Werror', '-fsyntax-only', '-isystem', join(cwd, 'usr/include')];
+  const flags = [
+    '-std=gnu23',
+    '-Wall',
+    '-Wextra',
+    '-Werror',
+    '-fsyntax-only',
+    '-isystem',
+    join(cwd, 'usr/include'),
+  ];
   const nodeHeaders = [
     '-isystem',
     join(nodeFolder(NODE_OF_PACKAGES.version, process.arch), '../include/node'),

@@ -25,12 +25,11 @@ const CODECS = 'src/native/build/licenses.txt';
 
 /** The key of a package for one platform lacks the platform. A part without `noticeFile` has a section in notices.txt. */
 const EMBEDDED = {
-  '@bokuweb/zstd-wasm@0.0.27': ['zstd', 'emscripten', 'musl'].map(name => library(name)),
-  '@koromix/koffi@3.3.6': [
+  '@koromix/koffi@3.5.1': [
     library('node-addon-api', { license: 'MIT', noticeFile: `${KOFFI}/node-addon-api/LICENSE.md` }),
     library('node-api-headers', { license: 'MIT', noticeFile: `${KOFFI}/node-api-headers/LICENSE` }),
   ],
-  '@napi-rs/snappy@7.4.3': [
+  '@napi-rs/snappy@7.4.4': [
     ...RUST_ADDON,
     ...crates('snap itoa serde serde_core serde_json tokio tokio-stream zmij'),
   ],

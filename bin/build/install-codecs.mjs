@@ -40,6 +40,8 @@ const HOST = `${process.platform}-${process.arch}`;
 const LZ4 = 'lz4/deps/lz4/lib';
 const ZSTD = 'zstd-napi/deps/zstd/lib';
 const FLAGS = [
+  // C23, by the name that the GCC of Debian 12 knows too.
+  '-std=gnu2x',
   ...['-O2', '-g0', '-fPIC', '-ffunction-sections', '-DNDEBUG', '-DZSTD_DISABLE_ASM', '-DZSTD_TRACE=0'],
   // Node has a zstd of its own, whose functions must not replace these.
   '-fvisibility=hidden',

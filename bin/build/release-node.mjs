@@ -4,17 +4,11 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { fetchNode, ReleaseError, run, sha256 } from './release-parts.mjs';
 
-/* The digests are the SHA-256 of bin/node. Raise both versions when Node publishes security fixes. */
-
-/** The long-term release that the image runs too. It needs glibc 2.28, as RHEL 8 has, and no libatomic. */
+/**
+ * The long-term release that the image runs too. It needs glibc 2.28, as RHEL 8 has, and libatomic. The digests are the
+ * SHA-256 of bin/node. Raise the version when Node publishes security fixes.
+ */
 export const NODE_OF_PACKAGES = {
-  version: '24.24.0',
-  x64: '33a44002e9325102d5c6b62ded489d780fa5de598991538bc3c83187718ce48f',
-  arm64: 'b8f5804352b9aa4f85b08680b5f0f9d98b3fa1f8962ba6666b81bc9d4e1bc04d',
-};
-
-/** `--build-sea` needs 25.5 or later. */
-export const NODE_OF_EXECUTABLE = {
   version: '26.15.1',
   x64: '6ed25b3b5f44fc7cc4802bd4e71535b0a55a0b693f4d60c7f134b0ee06042a33',
   arm64: '62ef2e996f2243b00e542354359321a1fad6325906847ae49f6df1db3c2b5f5b',

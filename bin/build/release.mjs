@@ -17,7 +17,7 @@ import { gzipSync } from 'node:zlib';
 import { ensureBuilt } from './ensure-built.mjs';
 import { installedFiles } from './installed-files.mjs';
 import { buildLinuxPackages } from './linux-packages.mjs';
-import { NODE_OF_EXECUTABLE, NODE_OF_PACKAGES, releaseNode } from './release-node.mjs';
+import { NODE_OF_PACKAGES, releaseNode } from './release-node.mjs';
 import { ReleaseError, read, root, run, sha256 } from './release-parts.mjs';
 
 /** As in kafka-server-start.sh. The executable takes no flags for Node. */
@@ -90,7 +90,7 @@ if (
 const { version = JSON.parse(read('package.json')).version } = values;
 const processors = values.host ? [process.arch] : ['x64', 'arm64'];
 const nodeOfExecutable =
-  kinds.includes('executable') && releaseNode(NODE_OF_EXECUTABLE, process.arch, values.node);
+  kinds.includes('executable') && releaseNode(NODE_OF_PACKAGES, process.arch, values.node);
 const targets = (formats.length > 0 ? processors : []).map(arch => ({
   arch,
   node: releaseNode(NODE_OF_PACKAGES, arch, values.node),

@@ -12,7 +12,7 @@
 #
 # The commands are in it too: docker exec odradek odradek topic list
 
-FROM node:24-slim AS codecs
+FROM node:26-slim AS codecs
 WORKDIR /build
 COPY bin/build/install-codecs.mjs bin/build/
 COPY src/native src/native
@@ -22,7 +22,7 @@ RUN node bin/build/install-codecs.mjs 2>/dev/null \
  || (apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev && node bin/build/install-codecs.mjs) \
  || echo 'WARNING: this image has no native codecs, and needs more CPU time for compressed batches'
 
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
@@ -36,7 +36,7 @@ RUN node bin/build/ensure-built.mjs --no-install \
  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
  && rm -r src package-lock.json tsconfig.json
 
-FROM node:24-slim
+FROM node:26-slim
 # Many health checks of compose files call `nc -z`. Kerberos needs libgssapi-krb5-2.
 RUN apt-get update && apt-get install -y --no-install-recommends libgssapi-krb5-2 netcat-openbsd \
  && rm -r /var/lib/apt/lists/*

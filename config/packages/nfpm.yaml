@@ -26,7 +26,7 @@ contents:
 # test/release/linux-hosts/packages.check.ts compares the libraries and their versions with the ELF files.
 overrides:
   deb:
-    depends: [libc6 (>= 2.28), libstdc++6 (>= 7), libgcc-s1 | libgcc1, passwd]
+    depends: [libc6 (>= 2.28), libstdc++6 (>= 7), libgcc-s1 | libgcc1, libatomic1, passwd]
     suggests: [libgssapi-krb5-2]
     scripts:
       postinstall: scripts/after_install
@@ -37,6 +37,7 @@ overrides:
       - libc.so.6(GLIBC_2.28)(64bit)
       - libstdc++.so.6(CXXABI_1.3.11)(64bit)
       - libgcc_s.so.1()(64bit)
+      - libatomic.so.1()(64bit)
       - /bin/sh
       - /usr/sbin/useradd
       - coreutils

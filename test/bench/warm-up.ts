@@ -71,7 +71,7 @@ async function untilSteady(
   const seen: number[] = [];
   let best = 0;
   let steadyRounds = 0;
-  for (let seconds = 0; seconds < mostSeconds; ) {
+  for (let seconds = 0; seconds < mostSeconds;) {
     const value = (await round(mostSeconds - seconds))[figure]!;
     const score = better === 'more' ? value : 1 / value;
     seconds = (performance.now() - startedAt) / 1000;

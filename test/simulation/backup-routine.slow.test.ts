@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { prepareCodecs } from '../../src/common/compression/codecs.ts';
 import { ClusterLife } from './backup/cluster-life.ts';
 import { BackupStage } from './backup/backup-stage.ts';
 import type { World } from './world.ts';
@@ -20,7 +19,6 @@ test.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
   'restarts, kills and the faults of seed %i pin no loss, and leave the backup young',
   { timeout: 300_000 },
   async index => {
-    await prepareCodecs();
     const { stage, world } = drawStage(index);
     const life = new ClusterLife(stage, 'A', world);
     const brokers = world.nodes.filter(node => node.isBroker);

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { prepareCodecs } from '../../src/common/compression/codecs.ts';
 import { loadKafkaConfig } from '../../src/common/config/loader/config-loader.ts';
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import { localLogOf } from '../support/local-log-of.ts';
@@ -56,7 +55,6 @@ class StoppedPair {
   }
 
   static async begin(setup: Setup = {}): Promise<StoppedPair> {
-    await prepareCodecs();
     const pair = new StoppedPair(setup);
     const { world } = pair;
     for (const node of world.nodes) world.start(node);

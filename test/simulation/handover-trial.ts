@@ -1,5 +1,4 @@
 import type { PartitionRegistration } from '../../src/broker/metadata/image/partition-registration.ts';
-import { prepareCodecs } from '../../src/common/compression/codecs.ts';
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import type { ClusterNode } from './sim-node.ts';
 import { testNode, testWorld } from './test-world.ts';
@@ -56,7 +55,6 @@ export class HandoverTrial {
     properties: Readonly<Record<string, string>> = {},
     layout = THREE_NODES,
   ): Promise<HandoverTrial> {
-    await prepareCodecs();
     const trial = new HandoverTrial(seed, properties, layout);
     const { world } = trial;
     for (const node of world.nodes) world.start(node);

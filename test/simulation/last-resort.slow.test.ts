@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { prepareCodecs } from '../../src/common/compression/codecs.ts';
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import { History } from './checkers/history.ts';
 import { Probe } from './checkers/probe.ts';
@@ -28,7 +27,6 @@ class Outage {
     properties: Readonly<Record<string, string>> = {},
     stopsCleanly = false,
   ): Promise<Outage> {
-    await prepareCodecs();
     const outage = new Outage(properties);
     const { world } = outage;
     for (const node of world.nodes) world.start(node);

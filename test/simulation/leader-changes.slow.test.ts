@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
-import { prepareCodecs } from '../../src/common/compression/codecs.ts';
 import type { NodeOptions } from './world-options.ts';
 import type { ClusterNode } from './sim-node.ts';
 import { brokersAndController, testNode, testWorld } from './test-world.ts';
@@ -35,7 +34,6 @@ class Trial {
     brokerIds: number[],
     { minIsr = 2, idleMs = 500, ledByController = false } = {},
   ): Promise<Trial> {
-    await prepareCodecs();
     const trial = new Trial(nodes, minIsr, idleMs);
     const { world } = trial;
     for (const node of world.nodes) world.start(node);

@@ -1,5 +1,4 @@
 import { memoryPool } from '../../src/common/base/bytes/counted-memory.ts';
-import { prepareCodecs } from '../../src/common/compression/codecs.ts';
 import { ValidBatchProbe } from './checkers/valid-batch-probe.ts';
 import { createWorkload } from './clients/workload.ts';
 import { FalseAlarms } from './false-alarms.ts';
@@ -61,7 +60,6 @@ const TIMELINE_LINES = 50;
 /** Runs one seed: safety phase, liveness phase, checkers. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<SeedResult> {
   // Loaded once in a process, by a real import: no seed may wait for it.
-  await prepareCodecs();
   const tiered =
     options.tiered === true ? drawTieredOptions(new SimRandom(seed, 'tiered options')) : undefined;
   if (tiered !== undefined) await import('../../src/broker/server/wiring/features/running-tier.ts');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Disk } from '../../src/common/runtime/runtime.ts';
 import { descriptorLimit } from '../../src/broker/server/network/descriptor-limit.ts';
@@ -58,8 +58,8 @@ function withDirectory(seed: number): Fixture {
 }
 
 describe('a loss of power', () => {
-  test('takes exactly what was not synced, if the disk wrote nothing by itself', () => {
-    fc.assert(
+  test('takes exactly what was not synced, if the disk wrote nothing by itself', async () => {
+    await fc.assert(
       fc.property(
         fc.integer(),
         fc.array(fc.nat(2_000), { minLength: 1, maxLength: 12 }),

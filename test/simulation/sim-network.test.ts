@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { FileRange, Runtime, Socket } from '../../src/common/runtime/runtime.ts';
 import { SimNetwork } from './sim-network.ts';
@@ -100,7 +100,7 @@ const bytesOf = (random: SimRandom, size: number): Buffer => random.bytes(size);
 describe('a connection', () => {
   test('gives all bytes in the order in which they were written, however it cuts them', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.integer(), fc.array(fc.nat(3_000), { maxLength: 30 }), async (seed, sizes) => {
+      fc.property(fc.integer(), fc.array(fc.nat(3_000), { maxLength: 30 }), async (seed, sizes) => {
         const fixture = new Fixture(seed);
         await fixture.listen();
         const socket = await fixture.open();

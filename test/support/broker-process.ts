@@ -103,7 +103,7 @@ export function answersMetadata(port: number, timeoutMs: number): Promise<boolea
     socket.on('error', () => finish(false));
     socket.on('close', () => finish(false));
     socket.on('connect', () => socket.write(METADATA_REQUEST));
-    socket.on('data', chunk => {
+    socket.on('data', (chunk: Buffer) => {
       received = Buffer.concat([received, chunk]);
       if (received.length < 12 || received.length < 4 + received.readInt32BE(0)) return;
       finish(received.readInt32BE(8) > 0);

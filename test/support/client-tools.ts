@@ -24,7 +24,7 @@ export type JavaClientVersion = (typeof JAVA_CLIENT_VERSIONS)[number];
 export const NEWEST_JAVA_CLIENT = JAVA_CLIENT_VERSIONS.at(-1)!;
 
 /** The version of confluent-kafka that the suites drive where they ask for no other. */
-const CONFLUENT_KAFKA_VERSION = '2.6.1';
+const CONFLUENT_KAFKA_VERSION = '2.16.2';
 
 /** Whether one dotted version is at least another: `atLeast('0.11.0.3', '0.10.1')`. */
 export function atLeast(version: string, minimum: string): boolean {
@@ -90,7 +90,7 @@ export async function compileAgainst(
   return `${jar}:${libraries}/*`;
 }
 
-const SPRING_KAFKA = { newest: '4.2.0', older: '3.2.4' } as const;
+const SPRING_KAFKA = { newest: '4.2.1', older: '3.2.4' } as const;
 
 /** Compiles `test/interop/clients/java/spring` against one version of spring-kafka. Returns the class path that runs it. */
 export async function compileSpring(age: keyof typeof SPRING_KAFKA): Promise<string> {
@@ -196,10 +196,10 @@ export function unpackedPackage(name: string, ...others: string[]): Promise<stri
   });
 }
 
-/** A Python environment with one version of confluent-kafka. Returns its interpreter. */
-export async function fetchPython(version = CONFLUENT_KAFKA_VERSION): Promise<string> {
-  const folder = join(toolsDirectory, version === CONFLUENT_KAFKA_VERSION ? 'python' : `python-${version}`);
-  return pythonEnvironment(folder, [`confluent-kafka==${version}`], `-${version}`);
+/** A Python environment with the newest confluent-kafka. Returns its interpreter. */
+export function fetchPython(): Promise<string> {
+  const packages = [`confluent-kafka==${CONFLUENT_KAFKA_VERSION}`];
+  return pythonEnvironment(join(toolsDirectory, 'python'), packages, `-${CONFLUENT_KAFKA_VERSION}`);
 }
 
 /**
@@ -210,27 +210,37 @@ export async function fetchPythonClients(age: 'newest' | 'older'): Promise<strin
   const requirements = join(projectRoot, 'test/interop/clients/surface/python', `${age}.txt`);
   const digest = createHash('sha256').update(readFileSync(requirements)).digest('hex').slice(0, 16);
   const folder = join(toolsDirectory, `python-${age}`);
-  return pythonEnvironment(folder, ['--no-compile', '--no-deps', '-r', requirements], `-${digest}`);
+  const install = ['--no-compile', '--no-deps', '-r', requirements];
+  if (age === 'newest') return pythonEnvironment(folder, install, `-${digest}`);
+  // The older clients have no builds for today's Python, but for that of Debian 12.
+  await installSystemPackages('python3-venv');
+  return pythonEnvironment(folder, install, `-${digest}`, '/usr/bin/python3');
 }
 
 /** A Python environment with pytest and confluent-kafka. Returns its interpreter. */
 export function fetchPytest(): Promise<string> {
-  const packages = ['pytest==8.3.4', `confluent-kafka==${CONFLUENT_KAFKA_VERSION}`];
+  const packages = ['pytest==9.2.0', `confluent-kafka==${CONFLUENT_KAFKA_VERSION}`];
   return pythonEnvironment(join(toolsDirectory, 'pytest'), packages, `-${packages.join('-')}`);
 }
 
 /** A Python environment with Google's protobuf, `protoc` and the common `.proto` files. Returns its interpreter. */
 export function fetchProtoc(): Promise<string> {
-  const packages = ['grpcio-tools==1.86.0', 'protobuf==7.37.1', 'googleapis-common-protos==1.76.0'];
+  const packages = ['grpcio-tools==1.86.1', 'protobuf==7.37.1', 'googleapis-common-protos==1.76.1'];
   const install = ['--no-compile', '--no-deps', ...packages];
   return pythonEnvironment(join(toolsDirectory, 'protoc'), install, `-${packages.join('-')}`);
 }
 
 /** A Python environment with what pip is asked to install. Returns its interpreter. */
-export async function pythonEnvironment(folder: string, install: string[], edition: string): Promise<string> {
+export async function pythonEnvironment(
+  folder: string,
+  install: string[],
+  edition: string,
+  python = 'python3',
+): Promise<string> {
   const interpreter = join(folder, 'bin/python');
   const fill = async () => {
-    await runCommand('python3', ['-m', 'venv', folder], { timeoutMs: 400_000 });
+    // `.python-version` applies only inside the project.
+    await runCommand(python, ['-m', 'venv', folder], { cwd: projectRoot, timeoutMs: 400_000 });
     await runCommand(interpreter, ['-m', 'pip', 'install', '-q', ...install], { timeoutMs: 300_000 });
   };
   await preparedFolder(folder, fill, edition);
@@ -291,7 +301,7 @@ export async function goProgram(output: string, args: string[], cwd: string): Pr
   return output;
 }
 
-const NESTJS = { newest: '12.6.3', older: '10.3.0' } as const;
+const NESTJS = { newest: '12.9.0', older: '10.3.0' } as const;
 
 /** Fetches one version of NestJS with its Kafka transport. Returns the folder of its packages. */
 export async function fetchNestjs(age: keyof typeof NESTJS): Promise<string> {
@@ -303,7 +313,7 @@ export async function fetchNestjs(age: keyof typeof NESTJS): Promise<string> {
 
 /** Fetches Platformatic's client. Returns the folder of its packages. */
 export function fetchPlatformaticKafka(): Promise<string> {
-  const version = '2.15.0';
+  const version = '2.20.0';
   return npmPackages(join(toolsDirectory, 'platformatic-kafka', version), [`@platformatic/kafka@${version}`]);
 }
 
@@ -335,7 +345,7 @@ export async function fetchConfluentJavaScript(): Promise<string> {
 export function fetchRegistryClients(): Promise<string> {
   const packages = [
     '@confluentinc/schemaregistry@1.10.1',
-    '@kafkajs/confluent-schema-registry@3.9.0',
+    '@kafkajs/confluent-schema-registry@4.1.0',
     'kafkajs@2.2.4',
   ];
   const edition = createHash('sha256').update(packages.join()).digest('hex').slice(0, 16);

@@ -6,7 +6,7 @@ import { freePort } from './free-ports.ts';
 import { projectRoot, toolsDirectory } from './project.ts';
 import { type ServerCommand, ServerProcess } from './server-process.ts';
 
-const VERSION = '4.3.0';
+const VERSION = '4.4.0';
 const HEALTH_MS = 1_000;
 const REQUEST_MS = 15_000;
 export const CONNECT_FLAGS = [

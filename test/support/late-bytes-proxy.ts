@@ -63,8 +63,8 @@ class Pair {
     this.broker = connect(brokerPort, HOST);
     client.setNoDelay(true);
     this.broker.setNoDelay(true);
-    client.on('data', chunk => this.takeRequests(chunk, wanted));
-    this.broker.on('data', chunk => this.takeAnswers(chunk));
+    client.on('data', (chunk: Buffer) => this.takeRequests(chunk, wanted));
+    this.broker.on('data', (chunk: Buffer) => this.takeAnswers(chunk));
     client.on('error', () => {});
     this.broker.on('error', () => {});
     client.on('close', () => {

@@ -1,4 +1,8 @@
 import type { Int64 } from '../../src/common/base/int64.ts';
+import type {
+  PartitionIn,
+  ShareStateRequest,
+} from '../../src/broker/coordinator/share-state/share-state-apis.ts';
 import type { ShareStatePersister } from '../../src/broker/coordinator/share-state/share-state-persister.ts';
 import { Errors } from '../../src/common/protocol/errors.ts';
 
@@ -6,11 +10,6 @@ interface State {
   readonly stateEpoch: number;
   readonly startOffset: Int64;
   readonly deliveryCompleteCount: number;
-}
-
-interface Asked<P> {
-  readonly groupId: string;
-  readonly topics: readonly { readonly topicId: string; readonly partitions: readonly P[] }[];
 }
 
 /** Keeps the start offsets of share groups in memory, and fails when it is told to. */
@@ -58,10 +57,10 @@ export class MemorySharePersister implements ShareStatePersister {
   }
 
   /** `operation` gets an empty key where it must not do anything. */
-  private async forEach<P extends { readonly partition: number }, R extends object>(
+  private async forEach<Request extends ShareStateRequest, R extends object>(
     name: string,
-    { groupId, topics }: Asked<P>,
-    operation: (key: string, partition: P) => R,
+    { groupId, topics }: Request,
+    operation: (key: string, partition: PartitionIn<Request>) => R,
   ) {
     this.calls.push(name);
     const { errorCode } = this;

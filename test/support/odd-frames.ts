@@ -7,13 +7,12 @@ import { portableLz4Blocks } from '../../src/common/compression/lz4-block.ts';
 import { nativeLz4, portableLz4 } from '../../src/common/compression/lz4-frame.ts';
 import { loadNativeSnappy, portableSnappy } from '../../src/common/compression/snappy.ts';
 import { xxhash32 } from '../../src/common/compression/xxhash32.ts';
-import { nativeZstd, portableZstd, preparePortableZstd } from '../../src/common/compression/zstd.ts';
+import { nativeZstd, portableZstd } from '../../src/common/compression/zstd.ts';
 import { RECORD_BATCH_OVERHEAD } from '../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder, writeBatchHeader } from '../../src/common/record/record-batch-builder.ts';
 
 /* Compressed bytes in forms that no usual client writes, built by hand. */
 
-await preparePortableZstd();
 const present = (...codecs: (CheckingCodec | undefined)[]): CheckingCodec[] =>
   codecs.filter(codec => codec !== undefined);
 
@@ -121,7 +120,7 @@ export class OddFrames {
     const bytes = Buffer.alloc(size);
     const alphabet = this.pick(4, 26, 256);
     const runMax = this.pick(12, 40, 3000);
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const end = Math.min(size, at + 1 + this.below(runMax));
       const distance = this.chance(2) ? 0 : this.below(at + 1);
       for (; at < end; at++) bytes[at] = distance === 0 ? 97 + this.below(alphabet) : bytes[at - distance]!;

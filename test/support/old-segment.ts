@@ -83,7 +83,7 @@ export class OldSegment {
 
   private writeBatches(file: number, from: number, to: number): void {
     const chunk = Buffer.allocUnsafe(WRITE_BYTES + this.shape.batch.length);
-    for (let at = from; at < to; ) {
+    for (let at = from; at < to;) {
       const position = this.positions[at]!;
       let length = 0;
       while (at < to && length < WRITE_BYTES) length += this.batchAt(at++).copy(chunk, length);

@@ -60,7 +60,7 @@ export const QUIRKS: readonly Quirk[] = [
   {
     name: 'a key of 1024 bits',
     isAccepted: false,
-    key: weak.publicKey.export({ format: 'jwk' }),
+    key: { ...weak.publicKey.export({ format: 'jwk' }) },
     signer: { alg: 'RS256', key: weak.privateKey },
   },
   {
@@ -80,7 +80,7 @@ export const QUIRKS: readonly Quirk[] = [
     name: 'a published private key',
     isAccepted: false,
     isStricter: true,
-    key: rsa.privateKey.export({ format: 'jwk' }),
+    key: { ...rsa.privateKey.export({ format: 'jwk' }) },
   },
 ];
 

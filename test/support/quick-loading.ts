@@ -1,7 +1,7 @@
 /** Options of vitest that save a run up to half a minute of compiling. */
 export const QUICK_LOADING = {
   // Runs with the same configuration share the compiled sources.
-  experimental: { fsModuleCache: true },
+  fsModuleCache: true,
   // Node loads built files itself.
   server: { deps: { external: [/\/dist\/.*\.js$/] } },
 };

@@ -23,6 +23,7 @@ import {
 import { type ShareRecord, shareRecordSerde } from './share-state/share-records.ts';
 import {
   failedPartition,
+  type PartitionIn,
   type SharePartitionResult,
   sharePartitionKey,
   type ShareStateAnswer,
@@ -142,10 +143,10 @@ export class ShareCoordinator
   }
 
   /** The operations for the first {@link ORDERED_PARTITIONS_MAX} partitions are submitted before this returns. */
-  private async each<Api extends ShareStateApi, P extends { readonly partition: number }>(
+  private async each<Api extends ShareStateApi, Request extends ShareStateRequest>(
     api: Api,
-    { groupId, topics }: ShareStateRequest<P>,
-    operation: Operation<P>,
+    { groupId, topics }: Request,
+    operation: Operation<PartitionIn<Request>>,
   ): Promise<ShareStateAnswer<Api>> {
     const answers = new Map<Uuid, Map<number, Promise<SharePartitionResult>>>();
     const isServed = groupId !== '' && topics.every(({ partitions }) => partitions.length > 0);

@@ -118,7 +118,7 @@ export class LogAppender {
 
   private validateProducers(records: Buffer, origin: AppendOrigin, options: AppendOptions): void {
     const { local } = this;
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < records.length;) {
       const batch = new RecordBatch(records, at);
       if (batch.isTransactional && origin !== 'raftLeader' && local.environment.verifiesTransactions()) {
         local.producerState.checkVerified(batch, options.verificationGuard);
@@ -149,7 +149,7 @@ export class LogAppender {
     const position = segment.stage(records, local.config.indexIntervalBytes);
     segment.lastStagedMs = nowMs;
     this.local.readLimit?.onAppend(records, freshFrom);
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < records.length;) {
       updateProducerState(producerState, storedBatch(records, at), segment);
       at += readInt32BE(records, at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
     }

@@ -1,5 +1,5 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { prepareCodecs, withDecompressed } from '../../common/compression/codecs.ts';
+import { withDecompressed } from '../../common/compression/codecs.ts';
 import { legacyRecords, messagesOf } from '../../common/record/message-set.ts';
 import { MAGIC_POSITION, MAGIC_V2, RecordBatch } from '../../common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../common/record/record-batch-builder.ts';
@@ -31,7 +31,6 @@ const thread = { schemas: new CompiledSchemas(), slow: new Set<string>(), runWit
 
 /** Returns `undefined` if the time is over. */
 export async function inspect(input: InspectionInput): Promise<Finding | undefined> {
-  await prepareCodecs();
   const { records, maxDecompressedBytes, answers, limitMs } = input;
   const used = [...(answers.key?.values() ?? []), ...(answers.value?.values() ?? [])].flatMap(
     each => each.texts ?? [],

@@ -124,7 +124,7 @@ export function deadLetterBatch(
 function copiesIn(part: RecordBatch | undefined): Map<Offset, RecordCopy> {
   const copies = new Map<Offset, RecordCopy>();
   if (part === undefined) return copies;
-  for (const cursor = part.cursor(); !cursor.done; ) {
+  for (const cursor = part.cursor(); !cursor.done;) {
     cursor.next();
     const copy = { key: cursor.key(), value: cursor.value(), copiedHeaders: cursor.copyHeaders(OWN_KEYS) };
     copies.set(add64(part.baseOffset, cursor.offsetDelta), copy);

@@ -5,8 +5,7 @@ import type { FetchIsolation } from '../log/state/read-limit.ts';
 
 /** Where a share group starts in a new partition: `share.auto.offset.reset`. */
 export type OffsetReset =
-  | { readonly type: 'earliest' | 'latest' }
-  | { readonly type: 'by_duration'; readonly durationMs: number };
+  { readonly type: 'earliest' | 'latest' } | { readonly type: 'by_duration'; readonly durationMs: number };
 
 /** The effective configuration with which partition leaders deliver records to one share group. */
 export interface ShareDeliveryConfig {

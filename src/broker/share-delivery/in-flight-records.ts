@@ -503,7 +503,7 @@ export class InFlightRecords {
       throw new KafkaError(Errors.INVALID_REQUEST, 'an acknowledged offset was never handed out');
     }
     const parts: { first: number; last: number; type: number }[] = [];
-    for (let at = Math.max(first, this.start); at <= last; ) {
+    for (let at = Math.max(first, this.start); at <= last;) {
       const type = types.length === 1 ? types[0]! : types[at - first]!;
       let to = types.length === 1 ? last : at;
       while (to < last && types[to + 1 - first] === type) to++;

@@ -48,7 +48,7 @@ export async function readBatches(
   let partBytes = first.sizeInBytes;
   let bytesLeft = maxBytes;
   let recordsLeft = records;
-  for (let next = offset; ; ) {
+  for (let next = offset; ;) {
     const slices: Buffer[] = [];
     for (const slice of data.slices)
       slices.push(slice.isLoaded ? (slice.load() as Buffer) : await slice.load());

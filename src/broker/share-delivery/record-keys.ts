@@ -1,6 +1,5 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { diff64, type Offset } from '../../common/base/int64.ts';
-import { prepareCodecs } from '../../common/compression/codecs.ts';
 import { isCompressionType } from '../../common/compression/compression-type.ts';
 import { outputBound } from '../../common/compression/output-bound.ts';
 import { type HashSecret, KeyHash } from '../log/cleaner/key-hash.ts';
@@ -10,11 +9,11 @@ import { type UnreadableBatch, UnreadableBatchError } from '../../common/record/
 import type { KeyedRecord } from './in-flight-records.ts';
 import type { ShareLog } from './share-log.ts';
 
-/** The name under which {@link readKeysInWorker} is registered with `Executor.run`. */
+/** The name under which {@link readKeysOfBatch} is registered with `Executor.run`. */
 export const READ_KEYS_TASK = 'read-keys';
 
 /** The location from which a worker imports the task. */
-export const READ_KEYS_TASK_LOCATION = { module: import.meta.url, export: 'readKeysInWorker' } as const;
+export const READ_KEYS_TASK_LOCATION = { module: import.meta.url, export: 'readKeysOfBatch' } as const;
 
 /** The keys of a batch with more data than this are read in a worker, so that they do not hold up the event loop. */
 const LARGE_BYTES = 1024 * 1024;
@@ -71,12 +70,6 @@ export function readKeys(
   // Copied, because a view would send its whole underlying buffer to the worker.
   const input: ReadKeysInput = { batch: new Uint8Array(batch.bytes), from: start, secret, maxBytes };
   return executor.run(READ_KEYS_TASK, input).then(result => finish(result as ReadKeysResult));
-}
-
-/** The task that a worker runs: loads the codecs, then calls {@link readKeysOfBatch}. */
-export async function readKeysInWorker(input: ReadKeysInput): Promise<ReadKeysResult> {
-  await prepareCodecs();
-  return readKeysOfBatch(input);
 }
 
 /** Reads hashes of the keys of one batch. The codecs must be loaded. */

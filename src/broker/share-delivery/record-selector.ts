@@ -1,5 +1,4 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { prepareCodecs } from '../../common/compression/codecs.ts';
 import {
   ATTRIBUTES_POSITION,
   BATCH_LENGTH_POSITION,
@@ -15,13 +14,13 @@ import { type UnreadableBatch, UnreadableBatchError } from '../../common/record/
 import { plainBytes } from './record-keys.ts';
 import type { ShareLog } from './share-log.ts';
 
-/** The name under which {@link selectRecordsInWorker} is registered with `Executor.run`. */
+/** The name under which {@link selectRecords} is registered with `Executor.run`. */
 export const SELECT_RECORDS_TASK = 'select-records';
 
 /** The location from which a worker imports the task. */
 export const SELECT_RECORDS_TASK_LOCATION = {
   module: import.meta.url,
-  export: 'selectRecordsInWorker',
+  export: 'selectRecords',
 } as const;
 
 /** One selector decompresses at most this much on the event loop, bytes. Further batches go to a worker. */
@@ -82,12 +81,6 @@ export class RecordSelector {
   }
 }
 
-/** The task that a worker runs: loads the codecs, then calls {@link selectRecords}. */
-export async function selectRecordsInWorker(selection: Selection): Promise<Selected> {
-  await prepareCodecs();
-  return selectRecords(selection);
-}
-
 /** See {@link RecordSelector.select}. The codecs must be loaded. */
 export function selectRecords({ batch: bytes, ranges, maxBytes, maxBatchBytes }: Selection): Selected {
   const batch = batchIn(bytes);
@@ -98,7 +91,7 @@ export function selectRecords({ batch: bytes, ranges, maxBytes, maxBatchBytes }:
   let { lastOffsetDelta } = batch;
   try {
     const cursor = batch.cursor(maxBatchBytes);
-    for (let at = 0; !cursor.done && at < ranges.length; ) {
+    for (let at = 0; !cursor.done && at < ranges.length;) {
       cursor.next();
       while (at < ranges.length && ranges[at]!.last < cursor.offsetDelta) at++;
       if (at === ranges.length || cursor.offsetDelta < ranges[at]!.first) continue;

@@ -145,11 +145,11 @@ function readState(source: ShareStateSource, leaderEpoch: () => number) {
 }
 
 /** Returns the coordinator's result for the partition. Asks again while the coordinator is not available. */
-async function ask<Result extends SharePartitionResult>(
+async function ask<Response extends ShareStateResponse>(
   source: ShareStateSource,
   leaderEpoch: () => number,
-  send: (request: ReadShareGroupStateRequest) => Promise<ShareStateResponse<Result>>,
-): Promise<Result | undefined> {
+  send: (request: ReadShareGroupStateRequest) => Promise<Response>,
+): Promise<Response['results'][number]['partitions'][number] | undefined> {
   const { runtime, groupId, isWanted } = source;
   const { topicId, partition } = source.partition;
   for (;;) {

@@ -6,7 +6,7 @@ import { DEFAULT_LEVEL as LZ4_DEFAULT_LEVEL } from './lz4-block.ts';
 import { nativeLz4, portableLz4 } from './lz4-frame.ts';
 import { withScratch } from './scratch.ts';
 import { loadNativeSnappy, portableSnappy } from './snappy.ts';
-import { nativeZstd, portableZstd, preparePortableZstd } from './zstd.ts';
+import { nativeZstd, portableZstd } from './zstd.ts';
 
 /** Messages of the format v0 compute the LZ4 frame header checksum differently. */
 const MAGIC_V0 = 0;
@@ -21,11 +21,6 @@ const NO_COMPRESSION: CheckingCodec = {
 const snappy = lazy(() => loadNativeSnappy() ?? portableSnappy);
 const lz4 = nativeLz4 ?? portableLz4;
 const zstd = nativeZstd ?? portableZstd;
-
-/** Loads the portable zstd compressor if it is needed. Await it once at startup. */
-export async function prepareCodecs(): Promise<void> {
-  if (zstd === portableZstd) await preparePortableZstd();
-}
 
 /** The names of the codecs that run without native code in this process. */
 export function portableCodecs(): string[] {

@@ -105,7 +105,7 @@ function readHeader(input: Buffer, checksum: HeaderChecksum | undefined): FrameH
 function outputBound(input: Buffer, start: number, flags: number, blockBytesMax: number): number {
   const checksumBytes = (flags & BLOCK_CHECKSUM) === 0 ? 0 : 4;
   let bound = 0;
-  for (let position = start; position + 4 <= input.length; ) {
+  for (let position = start; position + 4 <= input.length;) {
     const word = input.readUInt32LE(position);
     if (word === 0) break;
     const size = word & (UNCOMPRESSED_BIT - 1);

@@ -174,7 +174,7 @@ function isXerial(input: Buffer): boolean {
  */
 function isCommonXerial(input: Buffer): boolean {
   if (input.readInt32BE(XERIAL_MAGIC.length) < 1) return false;
-  for (let position = XERIAL_HEADER.length; position < input.length; ) {
+  for (let position = XERIAL_HEADER.length; position < input.length;) {
     const length = input.readInt32BE(position);
     position += 4;
     if (length < 0 || readPreamble(input, position).size === 0) return false;

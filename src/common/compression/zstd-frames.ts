@@ -111,7 +111,7 @@ function readFrame(input: Buffer, start: number): ZstdFrame {
   let compressedBlocks = 0;
   let hasCommonHeaders = windowBytes <= 2 ** WINDOW_LOG_MAX;
   let outputBytesMax = 0;
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     const { type, size, end, isLast } = blockAt(input, position);
     last = isLast;
     if (type === 'compressed') compressedBlocks++;

@@ -130,7 +130,7 @@ function areNear(
   let match = matches[bitsAt(input, start, bit, tables[2]!.log)]!;
   // Only a frame whose window is its whole content has a window below 1 KiB.
   const nearCodes = Math.max(10, 31 - Math.clz32(windowBytes));
-  for (let left = count; ; ) {
+  for (let left = count; ;) {
     const code = offset & 0xff;
     bit -= code;
     if (code >= nearCodes) {

@@ -37,7 +37,7 @@ export function readDistribution(input: Buffer, start: number, limits: TableLimi
   demand(log <= limits.log, 'a table has too many states');
   const counts: number[] = [];
   let bit = 4;
-  for (let left = 1 << log; left > 0; ) {
+  for (let left = 1 << log; left > 0;) {
     demand(counts.length < limits.codes, 'a table has too many codes');
     // The value is from 0 to left + 1. The smallest values take one bit less.
     const bits = 32 - Math.clz32(left + 1);

@@ -1,7 +1,6 @@
 import * as zlib from 'node:zlib';
 import { type Addon, addon } from '../base/addon.ts';
 import { MalformedError } from '../base/bytes/byte-reader.ts';
-import { requiredModule } from '../base/optional-module.ts';
 import { type CheckingCodec, corrupt, lazy, OutputBuffer, tooLarge } from './codec.ts';
 import { ZstdDecoder } from './zstd-decoder.ts';
 import { type ZstdFrame, zstdFrames } from './zstd-frames.ts';
@@ -92,30 +91,7 @@ function nativeFrames(native: Addon): FrameCodec {
 /** `undefined` without the addon. */
 export const nativeZstd: CheckingCodec | undefined = addon && zstdWith(nativeFrames(addon));
 
-/** The zstd compressor of node:zlib since Node 22.15. */
-interface ZlibWithZstd {
-  zstdCompressSync?(input: Buffer, options: { params: Record<number, number> }): Buffer;
-  readonly constants: { readonly ZSTD_c_compressionLevel: number };
-}
-
-interface ZstdWasm {
-  init(): Promise<void>;
-  /** A second `init` breaks the package. Several copies of this module may share it, so the mark is on the package. */
-  initializedByOdradek?: Promise<void>;
-  compress(input: Uint8Array, level: number): Uint8Array;
-}
-
-const { zstdCompressSync, constants } = zlib as unknown as ZlibWithZstd;
-const portable: { compressor?: ZstdWasm; decoder?: ZstdDecoder | undefined } = {};
-
-/** Loads a compressor if Node has none. That cannot be done synchronously. */
-export async function preparePortableZstd(): Promise<void> {
-  if (zstdCompressSync !== undefined || portable.compressor !== undefined) return;
-  const wasm = requiredModule<ZstdWasm>('@bokuweb/zstd-wasm');
-  wasm.initializedByOdradek ??= wasm.init();
-  await wasm.initializedByOdradek;
-  portable.compressor = wasm;
-}
+const portable: { decoder?: ZstdDecoder | undefined } = {};
 
 /** A decoder that has grown larger is left to the garbage collector. */
 const KEPT_DECODER_BYTES = 16 * 1024 * 1024;
@@ -130,14 +106,8 @@ const decodePortable: ZstdDecoder['decode'] = (input, frame, output) => {
 };
 
 export const portableZstd: CheckingCodec = zstdWith({
-  compress(input, level) {
-    if (zstdCompressSync !== undefined)
-      return zstdCompressSync(input, { params: { [constants.ZSTD_c_compressionLevel]: level } });
-    if (portable.compressor === undefined)
-      throw new Error('zstd is not loaded: prepareCodecs() was not awaited');
-    const { buffer, byteOffset, byteLength } = portable.compressor.compress(input, level);
-    return Buffer.from(buffer, byteOffset, byteLength);
-  },
+  compress: (input, level) =>
+    zlib.zstdCompressSync(input, { params: { [zlib.constants.ZSTD_c_compressionLevel]: level } }),
   decode: (input, frame, output) => decodePortable(input, frame, output).size,
   decodeCommon(input, frame, output) {
     const { size, keepsLimits } = decodePortable(input, frame, output);

@@ -27,8 +27,7 @@ export interface QuorumVoter extends HostAndPort {
 }
 
 export type Parsed<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly problem: string };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly problem: string };
 
 /** Whether a host is this machine, whatever a name server says. */
 export function isLoopback(host: string): boolean {

@@ -67,13 +67,7 @@ export interface Field<T extends TypeRef = TypeRef, O extends FieldOptions = Fie
 }
 
 export type MessageKind =
-  | 'request'
-  | 'response'
-  | 'header'
-  | 'data'
-  | 'metadata'
-  | 'coordinator-key'
-  | 'coordinator-value';
+  'request' | 'response' | 'header' | 'data' | 'metadata' | 'coordinator-key' | 'coordinator-value';
 
 export interface MessageOptions {
   readonly kind: MessageKind;

@@ -24,9 +24,7 @@ export interface AvroUnion {
 }
 
 export type NamedType =
-  | AvroRecord
-  | AvroEnum
-  | (Named & Logical & { readonly kind: 'fixed'; readonly size: number });
+  AvroRecord | AvroEnum | (Named & Logical & { readonly kind: 'fixed'; readonly size: number });
 
 export interface AvroName {
   /** The full name, as `shop.Order`. */

@@ -23,7 +23,7 @@ export type WireValue = number | bigint | Buffer;
 /** The fields of a message. Throws `MalformedError`. */
 export function wireFields(bytes: Buffer, limit: OutputLimit): WireField[] {
   const fields: WireField[] = [];
-  for (const reader = new WireReader(bytes); reader.remaining > 0; )
+  for (const reader = new WireReader(bytes); reader.remaining > 0;)
     fields.push(reader.field(reader.uvarint(), limit, 0));
   return fields;
 }

@@ -55,7 +55,7 @@ export async function readList<Item>(
   countMax = Number.POSITIVE_INFINITY,
 ): Promise<Item[]> {
   const items = new Map<string, Item>();
-  for (let offset = 0, known = -1; known < items.size && items.size < countMax; ) {
+  for (let offset = 0, known = -1; known < items.size && items.size < countMax;) {
     if (offset > LIST_ITEMS_MAX)
       throw new ToolError(`the list ${path} has more than ${LIST_ITEMS_MAX} items`);
     const page = await ask(

@@ -74,7 +74,7 @@ function avroTypes(sources: readonly SchemaSource[]): Omit<FileSchemas, 'protobu
   let named = new Map<string, NamedType>();
   const files = new Map<AvroType, string>();
   const twice = new Map<string, string>();
-  for (let open = sources; open.length > 0; ) {
+  for (let open = sources; open.length > 0;) {
     const waiting: SchemaSource[] = [];
     for (const source of open) {
       const extended = new Map(named);

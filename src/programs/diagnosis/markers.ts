@@ -235,7 +235,7 @@ async function fetchOnce(
 
 /** Ends at a batch that is cut off, or of a format from before transactions. */
 function* batchesOf(bytes: Buffer): Generator<RecordBatch> {
-  for (let position = 0; bytes.length - position >= HEADER_SIZE_UP_TO_MAGIC; ) {
+  for (let position = 0; bytes.length - position >= HEADER_SIZE_UP_TO_MAGIC;) {
     const batch =
       bytes.readInt8(position + MAGIC_POSITION) === MAGIC_V2 ? RecordBatch.at(bytes, position) : undefined;
     if (batch === undefined) return;

@@ -92,9 +92,9 @@ async function loadModule(runtime: Runtime, path: string, method: Method): Promi
     const what = stat === undefined ? 'there is no such file' : 'this is a directory, not a file';
     throw new UnusableModuleError(`${what}; a relative path is relative to where the server is started`);
   }
-  if (TYPESCRIPT.has(extname(path)) && !readsTypeScript()) {
+  if (TYPESCRIPT.has(extname(path)) && !process.features.typescript) {
     throw new UnusableModuleError(
-      `Node ${process.version} cannot read TypeScript: compile it to JavaScript, or use Node 22.18 or later`,
+      'this Node is built or started without support for TypeScript: compile the module to JavaScript',
     );
   }
   const { default: module } = await importWithin(runtime, path);
@@ -133,10 +133,4 @@ function reasonOf(error: unknown, path: string): string {
   const hint =
     '; Node takes a .js file for CommonJS unless a package.json beside it has "type": "module": name it .mjs';
   return isCommonJs ? `${text}${hint}` : text;
-}
-
-/** Whether this version of Node can import TypeScript files. */
-function readsTypeScript(): boolean {
-  const { typescript } = process.features as { readonly typescript?: unknown };
-  return typescript === 'strip' || typescript === 'transform';
 }

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { sizeOfPieces } from '../../broker/backup/format/backup-format.ts';
 import type { Offset } from '../../common/base/int64.ts';
-import { prepareCodecs } from '../../common/compression/codecs.ts';
 import { CheckpointFile } from '../../broker/log/disk/checkpoint-file.ts';
 import {
   HIGH_WATERMARK_CHECKPOINT,
@@ -132,7 +131,6 @@ export async function planRestore(
   options: Pick<RestoreOptions, 'skipsDamaged' | 'onProgress'>,
   isWanted: (topic: string) => boolean = () => true,
 ) {
-  await prepareCodecs();
   const all = await planPartitions(source, options, isWanted);
   const isOfCatalog = ({ partition }: PartitionPlan) => partition.topic === InternalTopic.REMOTE_LOG_METADATA;
   const newest = all.filter(plan => !isOfCatalog(plan));

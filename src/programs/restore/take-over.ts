@@ -45,7 +45,7 @@ export async function isStillWritten(
     ),
   );
   if (waitMs > 0) onWait(waitMs);
-  for (const endMs = clock.monotonicMs() + waitMs; clock.monotonicMs() < endMs; ) {
+  for (const endMs = clock.monotonicMs() + waitMs; clock.monotonicMs() < endMs;) {
     await sleep(timers, Math.min(LOOK_MS, waitMs / 4));
     if ((await folder.listManifests()).some(({ key }) => !known.has(key))) return true;
   }

@@ -106,7 +106,7 @@ export class FetchScan {
     const { bytes, abortedTransactions } = this.fetched;
     const { turns } = this.context;
     const filter = new BatchFilter(abortedTransactions);
-    for (let position = 0; !this.isOver && bytes.length - position >= HEADER_SIZE_UP_TO_MAGIC; ) {
+    for (let position = 0; !this.isOver && bytes.length - position >= HEADER_SIZE_UP_TO_MAGIC;) {
       const entry = this.entryAt(position);
       if (entry === undefined) return;
       position = entry.end;

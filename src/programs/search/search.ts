@@ -1,7 +1,6 @@
 import type { Offset } from '../../common/base/int64.ts';
 import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
 import type { TopicPartition } from '../../common/client/cluster/topic-partition.ts';
-import { prepareCodecs } from '../../common/compression/codecs.ts';
 import type { FormatChoice } from '../decoding/decoded.ts';
 import type { Decoders } from '../decoding/decoders.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
@@ -29,7 +28,6 @@ export async function* search(
   const decoder = decoders.forTopic(query.topic, query);
   const matcher = await RecordMatcher.of(query, decoder);
   const plan = await planSearch(client, query, decoder);
-  await prepareCodecs();
   yield plan.start;
   yield* new SearchRun(
     client,

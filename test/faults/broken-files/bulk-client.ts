@@ -178,7 +178,7 @@ async function untilDone(
   ask: (left: readonly DrawnPartition[], done: Set<string>) => Promise<void>,
 ): Promise<void> {
   const done = new Set<string>();
-  for (let progressMs = performance.now(); done.size < partitions.length; ) {
+  for (let progressMs = performance.now(); done.size < partitions.length;) {
     const before = done.size;
     await ask(
       partitions.filter(({ name }) => !done.has(name)),

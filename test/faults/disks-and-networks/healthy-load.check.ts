@@ -49,7 +49,7 @@ test('full load on busy cores moves no leader', { timeout: DURATION_MS + 200_000
     onTestFinished(() => void child.kill('SIGKILL'));
   }
   let written = 0;
-  for (const endMs = performance.now() + DURATION_MS; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + DURATION_MS; performance.now() < endMs;) {
     await sleep(LOOK_EVERY_MS);
     const end = await endOffset(cluster, TOPIC, 0, 'read_uncommitted');
     expect(end).toBeGreaterThan(written);

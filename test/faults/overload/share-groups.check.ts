@@ -315,7 +315,7 @@ test('one member fetches and acknowledges 5,000 partitions, and their offsets ar
     return partitions.filter(({ acquiredRecords }) => acquiredRecords.length > 0).length;
   };
   const fetchAll = async () => {
-    for (let acquired = 0; acquired < indexes.length; ) acquired += await fetch();
+    for (let acquired = 0; acquired < indexes.length;) acquired += await fetch();
   };
   await produceToAll();
   await expectShortTurns({

@@ -102,7 +102,7 @@ describe('far above the usual size', () => {
       const figures = await node.measure(`${count} ids`, async () => {
         deaf.writeBytes(frame, frame, frame, frame, frame);
         // Wait until the broker has done all that it will do for them.
-        for (let before = -1; node.watch.broker.cpuSeconds() - before > 0.08; ) {
+        for (let before = -1; node.watch.broker.cpuSeconds() - before > 0.08;) {
           before = node.watch.broker.cpuSeconds();
           await sleep(500);
         }

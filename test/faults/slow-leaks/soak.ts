@@ -407,7 +407,7 @@ async function run(soak: Soak, connections: ChurnConnections, minutes: number): 
   await sleep(minutes * 60_000);
   if (!soak.hasSeenEnough)
     say(`the soak goes on until it has seen ${CONNECTIONS_MIN} connections after the warm-up`);
-  for (const end = performance.now() + LONGER_BY_MS_MAX; !soak.hasSeenEnough && performance.now() < end; )
+  for (const end = performance.now() + LONGER_BY_MS_MAX; !soak.hasSeenEnough && performance.now() < end;)
     await sleep(1_000);
   await Promise.all([soak.stop(), churn.stop()]);
   for (const [name, { done, failed, lastError }] of churn.tallies)

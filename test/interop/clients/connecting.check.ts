@@ -1,7 +1,6 @@
 import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { fetchNode } from '../../../bin/build/release-parts.mjs';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import {
@@ -21,16 +20,13 @@ import { TestBroker } from '../../support/test-broker.ts';
 
 /* The examples of docs/applications/CONNECTING.md. */
 
-/** The oldest Node that Platformatic's client supports. */
-const PLATFORMATIC_NODE = '22.22.0';
-
 /** A row has the file, its text, the command that runs it, and the folder of its npm packages. */
 test.for<[string, string, () => Promise<string[]>, (() => Promise<string>)?]>([
   ['confluent.mjs', snippetWith('hello-confluent'), async () => [process.execPath], fetchConfluentJavaScript],
   [
     'platformatic.mjs',
     snippetWith('hello-platformatic'),
-    async () => [fetchNode(PLATFORMATIC_NODE, process.arch).binary],
+    async () => [process.execPath],
     fetchPlatformaticKafka,
   ],
   ['hello.mjs', snippetWith('hello-node'), async () => [process.execPath]],

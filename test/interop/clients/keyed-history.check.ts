@@ -2,8 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { beforeAll, describe, expect, test } from 'vitest';
-import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
+import { describe, expect, test } from 'vitest';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { readReplica } from '../../support/replicas.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
@@ -99,8 +98,6 @@ function recordsOnDisk(node: ClusterNode, partition: number) {
   }
   return records;
 }
-
-beforeAll(prepareCodecs);
 
 describe.each([
   { brokers: 'one broker', ids: [1], replicas: 1, inSync: 1 },

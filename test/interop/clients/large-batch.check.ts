@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
@@ -7,7 +6,6 @@ import { Session } from '../../support/wire/session.ts';
 import { startTarget } from '../../support/broker-target.ts';
 
 test('a batch of 18 MiB in few bytes is accepted, as by Apache Kafka', async () => {
-  await prepareCodecs();
   const target = await startTarget('large-batch');
   const session = new Session(target.broker.port, 'large', 9);
   try {

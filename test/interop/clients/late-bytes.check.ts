@@ -319,7 +319,7 @@ describe.each([1, 3])(`late bytes on ${targetName()}, brokers: %i`, size => {
       expect.soft(await run.contents(), run.name).toEqual(run.expected(first, second, 4));
     }
 
-    describe.sequential.each(apis)('a late %s', api => {
+    describe.each(apis)('a late %s', { concurrent: false }, api => {
       const moments = MOMENTS.filter(moment => !touches(protocol, api, moment));
       const cases = moments.flatMap(moment =>
         ENDS.flatMap(first => {

@@ -1,15 +1,15 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { startTarget } from '../../support/broker-target.ts';
-import { fetchPython } from '../../support/client-tools.ts';
+import { fetchPythonClients } from '../../support/client-tools.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand } from '../../support/run-command.ts';
 
 // librdkafka 2.1.1 and later end the Metadata request for all topics with surplus bytes.
-test.each(['2.3.0', '2.16.2'])(
-  'confluent-kafka %s lists all topics and subscribes to a pattern of them',
-  async version => {
-    const python = await fetchPython(version);
+test.each(['older', 'newest'] as const)(
+  'the %s confluent-kafka lists all topics and subscribes to a pattern of them',
+  async age => {
+    const python = await fetchPythonClients(age);
     const target = await startTarget('topic-lists');
     try {
       const program = join(projectRoot, 'test/interop/clients/python/topic_lists.py');

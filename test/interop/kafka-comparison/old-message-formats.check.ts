@@ -1,7 +1,6 @@
 import { readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { storedBatchAt } from '../../../src/common/record/stored-batch.ts';
@@ -31,7 +30,6 @@ let cluster: ClusterProcess;
 let old: ReturnType<typeof oldFormatLog>;
 
 beforeAll(async () => {
-  await prepareCodecs();
   old = oldFormatLog(Date.now());
   const launch = await launchOf(targetName());
   cluster = await ClusterProcess.create({
@@ -146,7 +144,7 @@ async function compactedBatches(id: number): Promise<string[]> {
     .poll(async () => recordsIn(await readFrom(id, topic, 0)), PATIENCE)
     .toEqual(compacted(old.records, 39));
   const batches: string[] = [];
-  for (let offset = 0; offset < END_OFFSET; ) {
+  for (let offset = 0; offset < END_OFFSET;) {
     const { magic, compressionType, timestampType, nextOffset } = await batchAt(id, topic, offset);
     batches.push(`v${magic} codec ${compressionType} time ${timestampType}`);
     offset = Number(nextOffset);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KerberosRules } from '../../../src/common/config/login/kerberos-rules.ts';
 import '../../support/seed-properties.ts';
@@ -85,7 +85,9 @@ function ours(name: string, texts: string[]): string {
 }
 
 test('the rules give the user that Apache Kafka gives, except for the empty name', async () => {
-  const cases = fc.sample(fc.tuple(principal, fc.array(rule, { minLength: 1, maxLength: 3 })), CASES);
+  const cases = await fc.sample(fc.tuple(principal, fc.array(rule, { minLength: 1, maxLength: 3 })), {
+    numRuns: CASES,
+  });
   const input = cases.map(([name, rules]) => `${[name, ...rules].join('\t')}\n`).join('');
   const stdout = await runProgram(['UserNames', DEFAULT_REALM], input);
   const answers = stdout.split('\n').map(line => (line === 'user ' ? 'no user' : line));

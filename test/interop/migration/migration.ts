@@ -86,7 +86,9 @@ export class Migration {
     const isKill = this.scenario.signal === 'KILL';
     await this.deployment.run('stop', isKill ? ['--signal', 'KILL'] : [], node);
     // Java ends with 143 after SIGTERM.
-    await expect.poll(() => node.process.unexpectedExit, SOON).toBeOneOf(isKill ? ['SIGKILL'] : [0, 143]);
+    await expect
+      .poll(() => node.process.unexpectedExit, SOON)
+      .toBeOneOf<unknown>(isKill ? ['SIGKILL'] : [0, 143]);
   }
 
   private async verifyStep(): Promise<void> {

@@ -107,7 +107,7 @@ export class Shop {
       }),
     };
     const args = [join(HERE, 'billing.py'), JSON.stringify(settings)];
-    return this.start(await fetchPython('2.16.2'), args, line => this.billed.push(line));
+    return this.start(await fetchPython(), args, line => this.billed.push(line));
   }
 
   async shipping({ bootstrap, login }: Address): Promise<Application> {

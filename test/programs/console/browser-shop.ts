@@ -235,7 +235,7 @@ export class Shop {
   private async formShareGroup(): Promise<void> {
     await this.configure('groups', 'packing', 'share.auto.offset.reset=earliest');
     const consumer = new ShareConsumer(this.client, 'packing', 'orders');
-    for (let accepted = 0; accepted < 3; ) {
+    for (let accepted = 0; accepted < 3;) {
       const firsts = (await consumer.poll(100)).filter(({ offset }) => offset === 0);
       await consumer.acknowledge(firsts, AcknowledgeType.ACCEPT);
       accepted += firsts.length;

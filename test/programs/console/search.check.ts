@@ -6,7 +6,6 @@ import { commitOffsets } from '../../../src/common/client/cluster/group-offsets.
 import type { ReadRecord } from '../../../src/common/client/consumer/fetched-records.ts';
 import { RecordProducer } from '../../../src/common/client/producer/record-producer.ts';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
-import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { Decoders } from '../../../src/programs/decoding/decoders.ts';
 import { search } from '../../../src/programs/search/search.ts';
@@ -26,7 +25,6 @@ async function fill(
   replicationFactor: number,
   configs = new Map<string, string>(),
 ): Promise<void> {
-  await prepareCodecs();
   await createTopics(client, [{ name: topic, partitions: 6, replicationFactor, configs }]);
   await awaitPropagation(client);
   const producers = Object.values(CompressionType).map(

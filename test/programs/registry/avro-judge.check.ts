@@ -9,7 +9,7 @@ import { projectRoot, toolsDirectory } from '../../support/project.ts';
 import { randomAvroPair } from '../../support/random-avro.ts';
 import { runCommand } from '../../support/run-command.ts';
 
-const AVRO_VERSION = '1.12.1';
+const AVRO_VERSION = '1.12.2';
 const PAIRS = 10_000;
 const SEED = Number(process.env['SEED'] ?? 7);
 
@@ -122,7 +122,7 @@ const generated: Case[] = [];
 
 beforeAll(async () => {
   // Java's Avro gives no verdict on a few pairs.
-  for (let count = 0; count < PAIRS * 1.1; ) {
+  for (let count = 0; count < PAIRS * 1.1;) {
     const next = judged(randomAvroPair(SEED * 1_000_000 + generated.length));
     generated.push(next);
     if (counts(next.own)) count++;

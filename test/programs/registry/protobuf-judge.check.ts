@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type DeclaredMessage, parseProtobufSchemas } from '../../../src/common/schemas/protobuf-schema.ts';
 import { WireType } from '../../../src/common/schemas/protobuf-wire.ts';
@@ -166,7 +166,9 @@ function layoutOf({ message, nested }: DeclaredMessage): Layout {
 }
 
 test('generated files have the indexes and encodings of protoc, and their stored texts keep each message in reach', async () => {
-  const draws = fc.sample(fc.noBias(fc.array(fc.nat(), { minLength: 200, maxLength: 200 })), 200);
+  const draws = await fc.sample(fc.noBias(fc.array(fc.nat(), { minLength: 200, maxLength: 200 })), {
+    numRuns: 200,
+  });
   const files = Object.fromEntries(draws.map((each, at) => [`p${at}.proto`, generatedFile(`p${at}`, each)]));
   const layouts = await judge<Record<string, Layout[]>>('layout', files);
   for (const [name, text] of Object.entries(files)) {

@@ -19,11 +19,11 @@ function shellWith(version: string): (line: string) => Promise<CommandResult> {
     runCommand('sh', ['-c', line], { cwd: projectRoot, env: { PATH, LOG_DIR: logs }, allowedExitCodes: [1] });
 }
 
-test.each(['12.22.12', '18.20.4', '20.18.3', '21.7.3', '22.11.0'])(
+test.each(['12.22.12', '18.20.4', '22.12.0', '24.24.0'])(
   'Node %s gets one line that names the supported versions',
   async version => {
     const shell = shellWith(version);
-    const line = `odradek: Node ${version} is not supported. Use Node 22.12 or later, or Node 20 from 20.19 on.\n`;
+    const line = `odradek: Node ${version} is not supported. Use Node 26 or later.\n`;
     for (const command of [
       'bin/odradek.mjs --version',
       'bin/kafka-topics.sh --help',
@@ -40,8 +40,8 @@ test.each(['12.22.12', '18.20.4', '20.18.3', '21.7.3', '22.11.0'])(
   },
 );
 
-test.each(['20.19.0', '22.12.0'])('Node %s runs the command and createCluster', async version => {
-  const shell = shellWith(version);
+test('Node 26.0.0 runs the command and createCluster', async () => {
+  const shell = shellWith('26.0.0');
   // This leaves a code cache, which the other version must not use.
   await runCommand(process.execPath, ['bin/odradek.mjs', 'topic', '--help'], { cwd: projectRoot });
   for (const command of ['bin/odradek.mjs dev --brokers 1 -- true', 'bin/odradek.mjs topic --help', REQUIRE])

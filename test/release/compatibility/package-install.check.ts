@@ -38,7 +38,7 @@ const PROGRAMS = [
   'sed',
 ];
 /** TypeScript 5 has `moduleResolution: node10`; the project's own is newer. */
-const TOOLS = ['typescript@5.9.3', 'jest@30.5.2', 'vitest@4.1.12', '@types/node@20.19.43', 'kafkajs@2.2.4'];
+const TOOLS = ['typescript@5.9.3', 'jest@30.5.2', 'vitest@5.1.2', '@types/node@26.6.13', 'kafkajs@2.2.4'];
 
 let root: string;
 let clone: string;

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Fills the current folder with a stand-in for node:24-slim, for machines that cannot pull images:
-#   root/   Debian's essential packages, Node 24 from npm, and this machine's npm
+# Fills the current folder with a stand-in for node:26-slim, for machines that cannot pull images:
+#   root/   Debian's essential packages, Node 26 from npm, and this machine's npm
 #   debs/   the packages that the arguments name, which apt in root/ installs without a network
 set -euo pipefail
 status=$PWD/root/var/lib/dpkg/status
@@ -13,7 +13,7 @@ download() {
 }
 
 # Unpacking takes a fraction of the time of an installation.
-download essential "?essential?architecture($(dpkg --print-architecture))" apt mawk passwd usr-is-merged
+download essential "?essential?architecture($(dpkg --print-architecture))" apt libatomic1 mawk passwd usr-is-merged
 for file in essential/*.deb; do
   dpkg-deb --extract "$file" root
   printf '%s\nStatus: install ok installed\n\n' "$(dpkg-deb --field "$file")" >>"$status"
@@ -31,7 +31,7 @@ for file in debs/*.deb; do
 done >debs/Packages
 echo 'deb [trusted=yes] file:/offline/debs ./' >root/etc/apt/sources.list
 
-archive=$(npm pack --silent --prefer-offline "node-linux-$(node -p process.arch)@24")
+archive=$(npm pack --silent --prefer-offline "node-linux-$(node -p process.arch)@26")
 tar -xf "$archive" -C root/usr/local --strip-components 1 package/bin
 cp -a "$(realpath "$(command -v npm)" | sed 's|/bin/[^/]*$||')" root/usr/local/lib/node_modules/npm
 ln -s ../lib/node_modules/npm/bin/npm-cli.js root/usr/local/bin/npm

@@ -68,7 +68,7 @@ async function logged(podPrefix: string, pattern: RegExp): Promise<void> {
 async function untilReady(): Promise<void> {
   for (const name of [...CONTROLLERS, ...BROKERS])
     await expect.poll(() => kubelet.get(name, '/readyz'), PATIENCE).toBe(200);
-  await expect.poll(bootstrap, PATIENCE).toHaveLength(3);
+  await expect.poll(() => bootstrap(), PATIENCE).toHaveLength(3);
 }
 
 /** The addresses of the ready endpoints of `kafka:port`, as Kubernetes has computed them. */
@@ -177,7 +177,7 @@ describe('a release', () => {
 
   test('stops no node for an upgrade while a broker is away, and then one at a time', async () => {
     kubelet.powerless.add('kafka-broker-0');
-    await expect.poll(bootstrap, PATIENCE).toHaveLength(2);
+    await expect.poll(() => bootstrap(), PATIENCE).toHaveLength(2);
     const upgrade = run(snippetWith('^# Upgrade the release'));
     await logged('kafka-rollout', /waits for kafka-broker-0: the pod is ending/);
     await produce('orders');
@@ -235,9 +235,9 @@ describe('a release', () => {
 
   test('keeps its bootstrap address after a power loss from which one broker does not return', async () => {
     for (const name of [...CONTROLLERS, ...BROKERS]) kubelet.powerless.add(name);
-    await expect.poll(bootstrap, PATIENCE).toEqual([]);
+    await expect.poll(() => bootstrap(), PATIENCE).toEqual([]);
     for (const name of [...CONTROLLERS, 'kafka-broker-0', 'kafka-broker-1']) kubelet.powerless.delete(name);
-    await expect.poll(bootstrap, PATIENCE).toHaveLength(2);
+    await expect.poll(() => bootstrap(), PATIENCE).toHaveLength(2);
     await expect.poll(() => kcat(['-L']), PATIENCE).toMatch(/leader -1/);
     expect(await kubelet.get('kafka-broker-0', '/readyz')).toBe(503);
     expect(await kubelet.get('kafka-broker-0', '/readyz/clients')).toBe(200);
@@ -261,7 +261,7 @@ describe('a release', () => {
 
   test('is removed, and finds its volumes when the earlier chart installs it again', async () => {
     await run(`helm uninstall kafka ${WAIT}`);
-    await expect.poll(podsOf, PATIENCE).toEqual([]);
+    await expect.poll(() => podsOf(), PATIENCE).toEqual([]);
     const image = `--set image.repository=${REPOSITORY},image.tag=earlier`;
     await run(`helm install kafka ${earlier}/config/helm ${image} ${WAIT}`);
     await untilReady();

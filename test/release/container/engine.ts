@@ -135,11 +135,11 @@ export class Engine {
 
   private async addHelperImages(): Promise<void> {
     const path = 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-    const load = `podman image exists node:24-slim || tar -cC root . | podman import -c '${path}' - node:24-slim`;
+    const load = `podman image exists node:26-slim || tar -cC root . | podman import -c '${path}' - node:26-slim`;
     await this.spawn(['sh', '-c', load], { ...LONG, cwd: this.base }).result;
     await this.buildFromText(
       CLIENT_IMAGE,
-      'FROM node:24-slim\nRUN apt-get update && apt-get install -y kcat netcat-openbsd\n',
+      'FROM node:26-slim\nRUN apt-get update && apt-get install -y kcat netcat-openbsd\n',
     );
   }
 

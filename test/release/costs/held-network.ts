@@ -99,7 +99,7 @@ export class HeldNetwork {
   private carry(from: Socket, to: Socket, note: (frame: Buffer) => boolean): void {
     const decoder = new FrameDecoder(FRAME_BYTES_MAX);
     this.sockets.add(from);
-    from.on('data', chunk => {
+    from.on('data', (chunk: Buffer) => {
       this.events++;
       decoder.push(chunk);
       for (let frame = decoder.next(); frame !== undefined; frame = decoder.next()) {

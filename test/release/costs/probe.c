@@ -19,7 +19,6 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,7 +43,7 @@ static const char *data;
 static int slot;
 
 /* The function of the C library that has this name. */
-#define REAL(name) ({ static long (*real)(); real = real ?: dlsym(RTLD_NEXT, #name); real; })
+#define REAL(name) ({ static typeof(name) *real; real = real ?: dlsym(RTLD_NEXT, #name); real; })
 
 /* Libraries call the functions below before the constructor has run, so each of them attaches first. */
 __attribute__((constructor)) static void attach(void) {
@@ -79,7 +78,7 @@ static bool is_data_file(int file) {
 #define OPERATION(type, name, parameters, is_counted, ...) \
   type name parameters { \
     if (is_counted) page->file_operations++; \
-    return (type)REAL(name)(__VA_ARGS__); \
+    return REAL(name)(__VA_ARGS__); \
   }
 
 OPERATION(int, access, (const char *path, int mode), is_data(path), path, mode)

@@ -64,7 +64,7 @@ export async function produce(
 
 /** Reads partition 0 from an offset to its end. Returns the number of bytes. */
 export async function consume(cluster: CountedCluster, topic: string, from: number): Promise<number> {
-  for (let [fetchOffset, bytes] = [from, 0]; ; ) {
+  for (let [fetchOffset, bytes] = [from, 0]; ;) {
     const topics = [{ topic, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 2 ** 20 }] }];
     const { responses } = await cluster.send(leaderOf(cluster, 0), FETCH, 12, { minBytes: 1, topics });
     const { errorCode, highWatermark, records } = responses[0]!.partitions[0]!;

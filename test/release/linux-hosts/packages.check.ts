@@ -96,7 +96,7 @@ describe.each(['deb', 'rpm'] as const)('the .%s', format => {
     const files = [await builtPackage(format), await builtPackage(format, NEXT_VERSION)];
     machine = await machines.boot('kafka-1');
     [older, newer] = files.map(file => machine.upload(file)) as [string, string];
-    await machine.run('apt-get install -y kcat rpm needrestart');
+    await machine.run('apt-get install -y kcat rpm needrestart libatomic1');
   }, 900_000);
 
   afterAll(() => machine?.wipe());
@@ -219,7 +219,7 @@ describe('the .deb', () => {
     const file = await builtPackage('deb');
     const machine = await machines.boot('workstation');
     onTestFinished(() => machine.wipe());
-    await machine.run('useradd --uid 9092 other');
+    await machine.run('apt-get install -y libatomic1; useradd --uid 9092 other');
     const script = `mount -t tmpfs none /run; umask 077; dpkg --install ${machine.upload(file)}`;
     expect((await machine.run(`unshare --mount sh -ec '${script}'`)).stderr).toBe('');
     expect(await machine.output('id odradek')).not.toContain('9092');
@@ -230,8 +230,8 @@ describe('the .deb', () => {
 test('a package with the Node of an archive replaces that of the same version, and keeps chosen ids', async () => {
   const cwd = mkdtempSync(join(tmpdir(), 'odradek-archive-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  const name = `node-v24.12.0-linux-${process.arch}`;
-  const { binary, license } = fetchNode('24.12.0', process.arch);
+  const name = `node-v26.0.0-linux-${process.arch}`;
+  const { binary, license } = fetchNode('26.0.0', process.arch);
   const script = `install -D ${binary} ${name}/bin/node
     cp ${license} ${name}/
     tar -I 'gzip -1' -cf ${name}.tar.gz ${name}
@@ -241,7 +241,9 @@ test('a package with the Node of an archive replaces that of the same version, a
   const folder = await releasedFiles('archive', flags);
   const machine = await machines.boot('kafka-2');
   onTestFinished(() => machine.wipe());
-  await machine.run(`apt-get install -y rpm\n${commandInManual('groupadd')}\n${commandInManual('useradd')}`);
+  await machine.run(
+    `apt-get install -y rpm libatomic1\n${commandInManual('groupadd')}\n${commandInManual('useradd')}`,
+  );
   for (const [format, replace, show] of [
     ['deb', commandInManual('dpkg -i'), commandInManual('dpkg -s')],
     ['rpm', `${commandInManual('rpm -U')} --nodeps`, commandInManual('rpm -qi')],
@@ -249,8 +251,8 @@ test('a package with the Node of an archive replaces that of the same version, a
     const rebuilt = join(folder, readdirSync(folder).find(each => each.endsWith(format))!);
     await machine.run(`${MANAGERS[format].install} ${machine.upload(await builtPackage(format))}`);
     await machine.run(`${replace} ${machine.upload(rebuilt)}`);
-    expect(await machine.output(`${LIB}/current/node --version`)).toBe('v24.12.0');
-    expect(await machine.output(show)).toContain(`Node 24.12.0 from the archive ${name}.tar.gz`);
+    expect(await machine.output(`${LIB}/current/node --version`)).toBe('v26.0.0');
+    expect(await machine.output(show)).toContain(`Node 26.0.0 from the archive ${name}.tar.gz`);
     expect(await machine.output('id odradek')).toBe('uid=777(odradek) gid=777(odradek) groups=777(odradek)');
     await machine.run(`${MANAGERS[format].remove} odradek`);
   }
@@ -271,14 +273,14 @@ test('the unit also starts the executable and an installation of npm', async () 
   await runCommand('sh', ['-ec', script], { cwd: prefix, timeoutMs: 400_000 });
   const machine = await machines.boot('kafka-3');
   onTestFinished(() => machine.wipe());
-  await machine.run(`tar -xf ${machine.upload(join(prefix, 'local.tar'))} -C /usr
+  await machine.run(`apt-get install -y libatomic1
+    tar -xf ${machine.upload(join(prefix, 'local.tar'))} -C /usr
     ln -s /usr/local/lib/node_modules/odradek ${LIB}
     cp ${LIB}/config/systemd/odradek.service /etc/systemd/system/
     useradd --system odradek\n${CONFIGURE}\n${FORMAT}
     systemctl start odradek\n${AWAIT_READY}
     systemctl stop odradek`);
-  await machine.run(`apt-get install -y libatomic1
-    rm -r /usr/local/{bin,lib}/*
+  await machine.run(`rm -r /usr/local/{bin,lib}/*
     install ${machine.upload(join(folder, `odradek-${RELEASE}-linux-${process.arch}`))} /usr/local/bin/odradek
     systemctl start odradek\n${AWAIT_READY}`);
 }, 900_000);
@@ -294,7 +296,13 @@ describe.each([
   const output = async (file: string, ...args: string[]) => (await runCommand(file, args)).stdout.trim();
 
   beforeAll(async () => {
-    await installSystemPackages('binutils', 'rpm', 'qemu-user', 'libstdc++6-arm64-cross');
+    await installSystemPackages(
+      'binutils',
+      'rpm',
+      'qemu-user',
+      'libstdc++6-arm64-cross',
+      'libatomic1-arm64-cross',
+    );
     folder = await releasedFiles('all', ['--only', 'deb,rpm']);
     unpacked = mkdtempSync(join(tmpdir(), 'odradek-unpacked-'));
     await output('dpkg-deb', '--extract', debFile(), unpacked);
@@ -373,6 +381,7 @@ describe.each([
     const libraries = new Set([...elf.matchAll(/Shared library: \[(.*)\]/g)].map(([, name]) => name!));
     const isOfGlibc = (name: string) => /^(lib(c|m|dl|rt|pthread)\.so|ld-linux)/.test(name);
     expect([...libraries].filter(name => !isOfGlibc(name)).sort()).toEqual([
+      'libatomic.so.1',
       'libgcc_s.so.1',
       'libstdc++.so.6',
     ]);
@@ -386,7 +395,7 @@ describe.each([
     expect(Number(newest('GLIBCXX').replace('3.4.', ''))).toBeLessThanOrEqual(24);
     expect(Number.parseInt(newest('GCC'), 10)).toBeLessThanOrEqual(7);
     expect(await output('dpkg-deb', '--field', debFile(), 'Depends')).toBe(
-      `libc6 (>= ${newest('GLIBC')}), libstdc++6 (>= 7), libgcc-s1 | libgcc1, passwd`,
+      `libc6 (>= ${newest('GLIBC')}), libstdc++6 (>= 7), libgcc-s1 | libgcc1, libatomic1, passwd`,
     );
     expect(
       (await queryRpm('--requires'))
@@ -394,6 +403,7 @@ describe.each([
         .filter(name => name.includes('.so'))
         .sort(),
     ).toEqual([
+      'libatomic.so.1()(64bit)',
       `libc.so.6(GLIBC_${newest('GLIBC')})(64bit)`,
       'libgcc_s.so.1()(64bit)',
       `libstdc++.so.6(CXXABI_${newest('CXXABI')})(64bit)`,

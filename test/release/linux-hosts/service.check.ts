@@ -27,7 +27,7 @@ afterAll(() => machines?.close());
 
 async function bootWithPackage(name: string): Promise<Machine> {
   const machine = await machines.boot(name);
-  await machine.run(`dpkg -i ${machine.upload(deb)}`);
+  await machine.run(`apt-get install -y ${machine.upload(deb)}`);
   return machine;
 }
 
@@ -194,7 +194,7 @@ describe('a single node', () => {
       systemctl daemon-reload; ${commandLine}`),
     ).toMatch(/^node \/usr\/local\/bin\/odradek /);
     expect(
-      await machine.output(`apt-get install -y libatomic1 >&2; rm /usr/local/bin/*; install ${executable} /usr/local/bin/odradek
+      await machine.output(`rm /usr/local/bin/*; install ${executable} /usr/local/bin/odradek
       ${commandLine}`),
     ).toMatch(/^odradek server start/);
     await status(machine).toBe('serving');

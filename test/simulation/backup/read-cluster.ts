@@ -63,7 +63,7 @@ export class ClusterReader {
     const name = `${topic}-${partition}`;
     const endOffset = await this.listOffset(known, LATEST);
     const records: ReadPartition['records'][number][] = [];
-    for (let position = await this.listOffset(known, EARLIEST); position < endOffset; ) {
+    for (let position = await this.listOffset(known, EARLIEST); position < endOffset;) {
       const from = position;
       let attempts = 0;
       position = await this.until(`${name} at offset ${from} of ${endOffset}`, async () => {

@@ -1,5 +1,4 @@
 import { uploadSizes } from '../../../src/broker/backup/upload/partition-uploader.ts';
-import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import type { RunOptions, SeedResult } from '../run-seed.ts';
 import { ClusterLife, switchOff } from './cluster-life.ts';
 import { runClusterCommand } from './operator-command.ts';
@@ -14,7 +13,6 @@ export async function runBackupSeed(
   seed: number,
   run: Pick<RunOptions, 'onTrace'> = {},
 ): Promise<SeedResult> {
-  await prepareCodecs();
   const stage = new BackupStage(seed);
   const { options } = stage;
   const usualSizes = { ...uploadSizes };

@@ -66,7 +66,7 @@ describe('the search for an order', () => {
     expect(checkLinearizable(history, register, state => state === 2)).toBe('notLinearizable');
   });
 
-  it('agrees with a search through all orders', () => {
+  it('agrees with a search through all orders', async () => {
     const arbitrary = fc.array(
       fc.record({
         invokedMs: fc.nat(10),
@@ -76,7 +76,7 @@ describe('the search for an order', () => {
       }),
       { maxLength: 6 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(arbitrary, drawn => {
         const history = drawn.map(({ invokedMs, lastsMs, write, read }) =>
           write === null

@@ -44,7 +44,7 @@ export class ReplicaReader extends SimWorker<ReplicaReaderSettings> {
     const { cluster } = this;
     const { world, written, thinkMs } = this.settings;
     for (const node of world.nodes.filter(({ isBroker }) => isBroker)) {
-      for (let next = 0; next < written.committed.length; ) {
+      for (let next = 0; next < written.committed.length;) {
         await cluster.sleep(thinkMs);
         await cluster.freshMetadata();
         next = await this.read(node, Math.max(next, Number(logOf(node)?.logStartOffset ?? 0)));

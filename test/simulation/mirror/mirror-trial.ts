@@ -4,7 +4,6 @@ import { failOn, topLevel } from '../../../src/common/client/cluster/cluster-cli
 import { fetchFrom } from '../../../src/common/client/cluster/fetch.ts';
 import { commitOffsets, committedOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
 import { EARLIEST, offsetsAt } from '../../../src/common/client/cluster/list-offsets.ts';
-import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import { Errors, KafkaError } from '../../../src/common/protocol/errors.ts';
 import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
@@ -98,7 +97,6 @@ export class TrialSite {
     source = {} as SiteOptions,
     target = {} as SiteOptions,
   } = {}) {
-    await prepareCodecs();
     const east = new TrialSite(new MirrorStage(1), source);
     const west = await east.addTarget(target);
     await east.finish(east.operator.createTopic({ name: TOPIC, partitions, configs }));
@@ -186,7 +184,7 @@ export class TrialSite {
       )[0]!;
       if (start instanceof KafkaError) throw start;
       const records = [];
-      for (let position = start.offset; ; ) {
+      for (let position = start.offset; ;) {
         const query = {
           positions: [{ ...where, offset: position }],
           maxBytes: 1e6,

@@ -1,6 +1,5 @@
 import { mirrorsOf } from '../../../src/broker/metadata/mirrors.ts';
 import type { MirrorStatus } from '../../../src/common/client/admin/mirrors.ts';
-import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import type { Reading } from '../backup/ledger.ts';
 import { ClusterReader } from '../backup/read-cluster.ts';
 import { Faults } from '../faults.ts';
@@ -34,7 +33,6 @@ export async function runMirrorSeed(
   seed: number,
   run: Pick<RunOptions, 'onTrace'> = {},
 ): Promise<SeedResult> {
-  await prepareCodecs();
   const stage = new MirrorStage(seed);
   const options = drawMirrorOptions(stage.random.fork('options'));
   const { source, target, topics, ...rest } = options;

@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
   Fetches a worker of Kafka Connect with the file connectors and MirrorMaker 2:
-  mvn -f test/support/apache-kafka-connect/pom.xml -Dconnect.version=4.3.0 -DoutputDirectory=DIR dependency:copy-dependencies
+  mvn -f test/support/apache-kafka-connect/pom.xml -Dconnect.version=4.4.0 -DoutputDirectory=DIR dependency:copy-dependencies
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
@@ -12,8 +12,8 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <connect.version>4.3.0</connect.version>
-    <log4j.version>2.25.4</log4j.version>
+    <connect.version>4.4.0</connect.version>
+    <log4j.version>2.26.1</log4j.version>
   </properties>
   <dependencies>
     <dependency>
@@ -49,7 +49,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.11.0</version>
       </plugin>
     </plugins>
   </build>

@@ -55,7 +55,7 @@ export class Trickle {
     const first = this.acknowledgedMs.length;
     const reader = new RecordReader(clientOf(copy), [{ topic, partition: 0, offset: 0 }]);
     const arrivedMs: number[] = [];
-    for (const endMs = Date.now() + ms; Date.now() < endMs; )
+    for (const endMs = Date.now() + ms; Date.now() < endMs;)
       for (const { value } of await reader.poll(100)) arrivedMs[Number(`${value}`)] = Date.now();
     return this.acknowledgedMs
       .slice(first)

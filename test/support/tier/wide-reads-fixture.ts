@@ -154,7 +154,7 @@ export class WideTopic {
     let order = this.partitions
       .slice(0, shape.partitions)
       .map(each => ({ ...each, startOffset: Math.floor(from * maxOffset) }));
-    for (let got = 0; order.length > 0 && got < leavesAfter; ) {
+    for (let got = 0; order.length > 0 && got < leavesAfter;) {
       const served = new Set<object>();
       let left = maxBytes;
       for (const each of order) {

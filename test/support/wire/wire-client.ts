@@ -53,7 +53,7 @@ export class WireClient {
     this.socket = socket;
     this.patienceMs = patienceMs;
     this.clientId = clientId;
-    socket.on('data', chunk => {
+    socket.on('data', (chunk: Buffer) => {
       this.decoder.push(chunk);
       this.deliver();
     });

@@ -3,7 +3,7 @@ import { read } from '../../../bin/build/release-parts.mjs';
 import { shippedParts } from '../../../bin/build/shipped-parts.mjs';
 
 const NOTICES = 'config/packages/notices.txt';
-const ZSTD = { name: '@bokuweb/zstd-wasm', version: '0.0.27' };
+const WATR = { name: 'watr', version: '5.13.8' };
 
 function partsWith(manifest: { name: string; version: string }, files: Record<string, string>) {
   const own = Object.entries({ 'package.json': JSON.stringify(manifest), ...files });
@@ -19,18 +19,18 @@ function partsWith(manifest: { name: string; version: string }, files: Record<st
 test('a package needs a notice of its own', () => {
   const manifest = { name: 'added', version: '1.0.0' };
   expect(partsWith(manifest, { LICENSE: 'terms' })[0].noticeFile).toBe('node_modules/added/LICENSE');
-  expect(partsWith(ZSTD, {})[0].noticeFile).toBe(NOTICES);
+  expect(partsWith({ ...manifest, name: 'snap' }, {})[0].noticeFile).toBe(NOTICES);
   expect(() => partsWith(manifest, { LICENSE: '' })).toThrow('no notice for added.');
   expect(() => partsWith(manifest, { 'vendor/LICENSE': 'terms' })).toThrow('no notice for added.');
 });
 
 test.each(['\x7fELF', '\0asm'])('a new version of a binary that begins with %j is refused', code => {
-  expect(() => partsWith({ ...ZSTD, version: '9.0.0' }, { code })).toThrow('not known which code');
+  expect(() => partsWith({ ...WATR, version: '9.0.0' }, { code })).toThrow('not known which code');
 });
 
 test('a crate that a binary names is listed with its version, and needs a notice', () => {
   const withCrate = (crate: string) =>
-    partsWith(ZSTD, { code: `\0asm registry/src/index/${crate}/src/lib.rs` });
+    partsWith(WATR, { LICENSE: 'terms', code: `\0asm registry/src/index/${crate}/src/lib.rs` });
   expect(withCrate('napi-sys-3.3.0')[1]).toMatchObject({
     name: 'napi-sys',
     version: '3.3.0',

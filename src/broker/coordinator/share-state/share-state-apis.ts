@@ -13,12 +13,16 @@ export type ShareStateApi = keyof typeof SHARE_STATE_APIS;
 export type ShareStateAnswer<Api extends ShareStateApi> = Infer<(typeof SHARE_STATE_APIS)[Api]['response']>;
 
 /** The fields that the requests of all these APIs have. */
-export interface ShareStateRequest<
-  P extends { readonly partition: number } = { readonly partition: number },
-> {
+export interface ShareStateRequest {
   readonly groupId: string;
-  readonly topics: readonly { readonly topicId: Uuid; readonly partitions: readonly P[] }[];
+  readonly topics: readonly {
+    readonly topicId: Uuid;
+    readonly partitions: readonly { readonly partition: number }[];
+  }[];
 }
+
+/** The data of one partition in a request. */
+export type PartitionIn<Request extends ShareStateRequest> = Request['topics'][number]['partitions'][number];
 
 /** The fields that all these APIs return for a partition. */
 export interface SharePartitionResult {

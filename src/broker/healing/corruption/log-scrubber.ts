@@ -142,7 +142,7 @@ export class LogScrubber {
   private async scrub(log: UnifiedLog, from: Offset): Promise<boolean> {
     const endOffset = log.logEndOffset;
     let offset = from;
-    for (let tries = 1; log.life >= 0; ) {
+    for (let tries = 1; log.life >= 0;) {
       const segment: LogSegment = log.segments.floor(max64(offset, log.segments.first!.baseOffset))!;
       this.state.next = { log: nameOf(log), baseOffset: segment.baseOffset };
       await this.saveIfDue();

@@ -15,7 +15,7 @@ export async function readBytes(
   if (await tryRead(segment, bytes, from)) return bytes;
   const corruptions = segment.corruption;
   const borders = corruptions.flatMap(({ position, endPosition }) => [position, endPosition]);
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const end = Math.min(to, at - (at % BLOCK_BYTES) + BLOCK_BYTES, ...borders.filter(border => border > at));
     const isRead = await tryRead(segment, bytes.subarray(at - from, end - from), at);
     if (!isRead && !corruptions.some(({ position, endPosition }) => position <= at && at < endPosition))

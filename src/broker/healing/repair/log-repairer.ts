@@ -159,7 +159,7 @@ export class LogRepairer {
     const { log } = attempt;
     const { replacements, onReplaced } = this.options;
     const patch = async (first: LogSegment | undefined): Promise<void> => {
-      for (let segment = first; segment !== undefined; )
+      for (let segment = first; segment !== undefined;)
         segment = await this.step(attempt, segment.corruption, new SegmentRepair(attempt, segment).run());
     };
     const segments = [...new Set(corruptionsOf(log).map(({ segment }) => segment))];

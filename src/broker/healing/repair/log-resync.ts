@@ -136,7 +136,7 @@ class LogResync {
   private async catchUp(): Promise<void> {
     const { attempt, replacement } = this;
     const { log } = attempt;
-    for (const end = log.logEndOffset; replacement.logEndOffset < end; ) {
+    for (const end = log.logEndOffset; replacement.logEndOffset < end;) {
       const offset = replacement.logEndOffset;
       const read = this.sourceEnd === undefined ? await this.readSource(offset) : await this.readOwn(offset);
       this.check();

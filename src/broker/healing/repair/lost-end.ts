@@ -63,7 +63,7 @@ export async function absentUpTo(
 ): Promise<Offset> {
   let end = to;
   for (const source of sources) {
-    for (let offset = from; offset < end; ) {
+    for (let offset = from; offset < end;) {
       try {
         // Only at `from` have the other sources been asked, which must come before an epoch is corrected.
         const { batches, removals } = await source.read(offset, false, offset === from);

@@ -57,7 +57,7 @@ export async function writePatch(
   const isCompacted = firstOffset < compactedEnd(log) || (log.mayBeCompacted && !corruption.isUnsynced);
   // The size proves nothing if the file has lost bytes, or if the copy lacks the batches below the log start.
   const hasSize = oldBytes > 0 && endPosition < segment.writtenBytes && firstOffset >= log.logStartOffset;
-  for (let left = sources; left.length > 0; ) {
+  for (let left = sources; left.length > 0;) {
     const patch = emptyPatch(startOf(log, corruption));
     await fill(attempt, left, patch, file, isCompacted || hasSize ? oldBytes : Infinity);
     const bytes = patch.borders.at(-1)! - position;

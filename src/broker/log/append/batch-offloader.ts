@@ -1,4 +1,3 @@
-import { prepareCodecs } from '../../../common/compression/codecs.ts';
 import { CompressionType } from '../../../common/compression/compression-type.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import {
@@ -18,7 +17,7 @@ export const SCAN_BATCHES_TASK = 'scan-batches';
 /** The location from which a worker imports the task. */
 export const SCAN_BATCHES_TASK_LOCATION = {
   module: import.meta.url,
-  export: 'scanBatchesInWorker',
+  export: 'scanBatches',
   isUrgent: true,
 } as const;
 
@@ -177,12 +176,6 @@ export class BatchOffloader {
       next?.resolve(this.scanInWorker(next.jobs));
     }
   }
-}
-
-/** The task that a worker runs: loads the codecs, then calls {@link scanBatches}. */
-export async function scanBatchesInWorker(input: ScanBatchesInput): Promise<ScannedBatch[]> {
-  await prepareCodecs();
-  return scanBatches(input);
 }
 
 /** Scans the batches in order. Returns the results up to the first batch that is not plainly valid, or is too large. */

@@ -88,7 +88,7 @@ export function renumbered(
   const fixedTimestamp =
     batch.timestampType === TimestampType.LOG_APPEND_TIME ? batch.maxTimestamp : undefined;
   const builder = new RecordBatchBuilder(batchOptions(append, compression, batch), plainRecords.length + 512);
-  for (const cursor = new RecordCursor(plainRecords); !cursor.done; ) {
+  for (const cursor = new RecordCursor(plainRecords); !cursor.done;) {
     cursor.next();
     builder.append({
       timestamp: fixedTimestamp ?? recordTimestamp(baseTimestamp, cursor.timestampDelta),

@@ -1,6 +1,6 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { TooLargeError } from '../../../common/compression/codec.ts';
-import { compress, prepareCodecs, withDecompressed } from '../../../common/compression/codecs.ts';
+import { compress, withDecompressed } from '../../../common/compression/codecs.ts';
 import { CompressionType, isCompressionType } from '../../../common/compression/compression-type.ts';
 import { outputBound } from '../../../common/compression/output-bound.ts';
 import {
@@ -26,7 +26,7 @@ import type { ValidatorConfig } from './validated-append.ts';
 export const SCAN_BATCH_TASK = 'scan-batch';
 
 /** The location from which a worker imports the task. */
-export const SCAN_BATCH_TASK_LOCATION = { module: import.meta.url, export: 'scanBatchInWorker' } as const;
+export const SCAN_BATCH_TASK_LOCATION = { module: import.meta.url, export: 'scanBatch' } as const;
 
 /**
  * Batches that may be larger than this after decompression are scanned in a worker. Decompressing 4 MiB takes about 10
@@ -109,12 +109,6 @@ export function keepScan(records: Buffer, scanned: ScannedBatch): void {
 /** The result of a worker for the batch at the start of `records`, if it was scanned. */
 export function scannedBatch(records: Buffer): ScannedBatch | undefined {
   return scannedBatches.get(records);
-}
-
-/** The task that a worker runs: loads the codecs, then calls {@link scanBatch}. */
-export async function scanBatchInWorker(input: ScanBatchInput): Promise<ScannedBatch | undefined> {
-  await prepareCodecs();
-  return scanBatch(input);
 }
 
 /**

@@ -1,6 +1,5 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { add64 } from '../../../common/base/int64.ts';
-import { prepareCodecs } from '../../../common/compression/codecs.ts';
 import { CompressionType } from '../../../common/compression/compression-type.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { inFormatV2 } from '../../../common/record/stored-batch.ts';
@@ -34,7 +33,7 @@ import { OffsetMap } from './offset-map.ts';
 export const CLEANER_TASK = 'clean-log';
 
 /** The location from which a worker imports the task. */
-export const CLEANER_TASK_LOCATION = { module: import.meta.url, export: 'cleanLogStepInWorker' } as const;
+export const CLEANER_TASK_LOCATION = { module: import.meta.url, export: 'cleanLogStep' } as const;
 
 /** A segment contains invalid data. */
 class CorruptSegmentError extends Error {
@@ -44,15 +43,6 @@ class CorruptSegmentError extends Error {
     super(`${path} is corrupt at ${position}: ${evidence}`);
     this.failure = { kind: 'failed', reason, position, message: this.message, code: undefined };
   }
-}
-
-/** The task that a worker runs: loads the codecs, then calls {@link cleanLogStep}. */
-export async function cleanLogStepInWorker(
-  step: CleanerStep,
-  effects: TaskEffects,
-): Promise<CleanerStepResult> {
-  await prepareCodecs();
-  return cleanLogStep(step, effects);
 }
 
 /** Runs one step of a cleaning. The codecs must be loaded. */

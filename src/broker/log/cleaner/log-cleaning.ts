@@ -344,7 +344,7 @@ export class LogCleaning {
     const recorded = segment.offsetSum;
     let sourceSum = emptyOffsetSum();
     let target = before;
-    for (let source = await this.sourceOf(segment); source.position < source.end; ) {
+    for (let source = await this.sourceOf(segment); source.position < source.end;) {
       const { transactions } = this;
       const result = await this.step({
         kind: 'copy',

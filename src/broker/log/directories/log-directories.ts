@@ -8,10 +8,7 @@ import { LogDirectory } from './log-directory.ts';
 import type { LogRegistry } from './log-registry.ts';
 
 export type CheckpointKind =
-  | 'writeRecoveryPoints'
-  | 'writeLogStartOffsets'
-  | 'writeHighWatermarks'
-  | 'writeCleanerOffsets';
+  'writeRecoveryPoints' | 'writeLogStartOffsets' | 'writeHighWatermarks' | 'writeCleanerOffsets';
 
 export interface LogDirectoriesOptions {
   /** The absolute paths of `log.dirs`. */

@@ -112,7 +112,7 @@ export class TimeSearch {
     take: (batch: RecordBatch, offset: Offset) => boolean,
   ): ReadSteps<void> {
     const { spans } = this;
-    for (let next = from; next < to; ) {
+    for (let next = from; next < to;) {
       const known = spans[this.slotAfter(next)];
       const isKnown = known !== undefined && known.from <= next;
       if (isKnown && skips(known, next)) {
@@ -181,7 +181,7 @@ export function* greatestRecord<Segment extends SegmentPeak>(
     best === undefined
       ? timestamp >= 0
       : timestamp > best.timestamp || (timestamp === best.timestamp && offset < best.offset);
-  for (let left = segments; ; ) {
+  for (let left = segments; ;) {
     left = left.filter(({ maxTimestamp, startOffset }) => beats(maxTimestamp, startOffset));
     if (left.length === 0) return best;
     const top = left.reduce((one, other) => (other.maxTimestamp > one.maxTimestamp ? other : one));

@@ -46,7 +46,7 @@ export function* checkBatches(bytes: Buffer, search: BatchSearch): Generator<voi
     successor: -1,
   };
   const order = new OffsetOrder(search.expected);
-  for (let pauseAt = position + STEP_BYTES; ; ) {
+  for (let pauseAt = position + STEP_BYTES; ;) {
     const batch = nextBatch(bytes, search, run);
     const stop = typeof batch === 'string' ? batch : admit(batch, search, order, run);
     if (stop !== undefined) return { ...run, stop };

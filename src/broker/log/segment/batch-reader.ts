@@ -175,7 +175,7 @@ class BatchReader {
     const { window, endOffset } = this;
     const end = window.to;
     let failures = 0;
-    for (let position = from; end - position >= LEGACY_BYTES_MIN; ) {
+    for (let position = from; end - position >= LEGACY_BYTES_MIN;) {
       const inBlock = BLOCK_BYTES - (position % BLOCK_BYTES);
       const bytes =
         (yield* window.bytes(position, inBlock + HEADER_SIZE_UP_TO_MAGIC)) ??

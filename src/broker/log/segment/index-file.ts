@@ -198,7 +198,7 @@ export abstract class IndexFile<Entry> {
   *content(): ReadSteps<Buffer> {
     const { entries, entryBytes } = this;
     const content = Buffer.allocUnsafeSlow(entries * entryBytes);
-    for (let slot = 0; slot < entries; ) {
+    for (let slot = 0; slot < entries;) {
       const { first, end, bytes } = yield* this.page(slot);
       bytes.copy(content, first * entryBytes, 0, (end - first) * entryBytes);
       slot = end;

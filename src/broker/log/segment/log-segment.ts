@@ -243,7 +243,7 @@ export class LogSegment {
   stage(records: Buffer, indexIntervalBytes: number): number {
     this.indexes.prepareToAdd();
     const start = this.stagedBytes;
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < records.length;) {
       const batch = storedBatch(records, at);
       const size = batch.sizeInBytes;
       this.index(batch, start + at, size, indexIntervalBytes);

@@ -394,7 +394,7 @@ export class SegmentIndexes {
   /** Runs `search` on the prepared offset and time index, and again if they change or must be rebuilt meanwhile. */
   *lookUp<T>(search?: () => ReadSteps<T>): ReadSteps<T> {
     const { segment, offsets, times } = this;
-    for (let rebuilds = 0; !segment.deleted; ) {
+    for (let rebuilds = 0; !segment.deleted;) {
       let version: number | undefined;
       try {
         if (!this.isReady) yield* this.prepareSteps();

@@ -127,7 +127,7 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
   /** The checksum of a block that ends at `end`. */
   private *checksumUpTo(end: number): ReadSteps<number> {
     let checksum = 0;
-    for (let slot = end - 1 - ((end - 1) % BLOCK_ENTRIES); slot < end; ) {
+    for (let slot = end - 1 - ((end - 1) % BLOCK_ENTRIES); slot < end;) {
       const page = yield* this.page(slot);
       const bytes = page.bytes.subarray(0, (Math.min(end, page.end) - page.first) * ABORTED_TXN_BYTES);
       checksum = continueCrc32c(checksum, bytes.subarray((slot - page.first) * ABORTED_TXN_BYTES));
@@ -168,7 +168,7 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
   *collect(fetchOffset: Offset, upperBound: Offset, into: AbortedTxn[]): ReadSteps<boolean> {
     let slot = yield* this.countUpTo(markerAt, sub64(fetchOffset, 1));
     // The entry before `slot` has ended the search, so it must be right too.
-    for (let end = slot > 0 ? yield* this.verify(slot - 1) : 0; slot < this.entries; ) {
+    for (let end = slot > 0 ? yield* this.verify(slot - 1) : 0; slot < this.entries;) {
       if (slot >= end) end = yield* this.verify(slot);
       for (const page = yield* this.page(slot); slot < Math.min(end, page.end); slot++) {
         const txn = this.entryIn(page, slot);
@@ -180,13 +180,13 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
   }
 
   override *content(): ReadSteps<Buffer> {
-    for (let slot = 0; slot < this.entries; ) slot = yield* this.verify(slot);
+    for (let slot = 0; slot < this.entries;) slot = yield* this.verify(slot);
     return yield* super.content();
   }
 
   /** Passes the entries of the slots [`from`, `to`) to `visit`. */
   *visit(from: number, to: number, visit: (txn: AbortedTxn) => void): ReadSteps<void> {
-    for (let slot = from; slot < to; )
+    for (let slot = from; slot < to;)
       for (const page = yield* this.page(slot); slot < Math.min(to, page.end); slot++)
         visit(this.entryIn(page, slot));
   }

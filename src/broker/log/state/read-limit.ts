@@ -6,11 +6,7 @@ import type { Offset } from '../../../common/base/int64.ts';
  * two `unlimited` forms, which tools use, do not.
  */
 export type FetchIsolation =
-  | 'logEnd'
-  | 'highWatermark'
-  | 'txnCommitted'
-  | 'unlimited'
-  | 'unlimitedTxnCommitted';
+  'logEnd' | 'highWatermark' | 'txnCommitted' | 'unlimited' | 'unlimitedTxnCommitted';
 
 export function consumerIsolation(onlyCommitted: boolean, isUnlimited: boolean): FetchIsolation {
   if (isUnlimited) return onlyCommitted ? 'unlimitedTxnCommitted' : 'unlimited';

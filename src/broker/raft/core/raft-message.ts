@@ -73,11 +73,7 @@ export interface FetchSnapshotRequest extends Envelope {
 }
 
 export type RaftRequest =
-  | VoteRequest
-  | BeginQuorumEpochRequest
-  | EndQuorumEpochRequest
-  | FetchRequest
-  | FetchSnapshotRequest;
+  VoteRequest | BeginQuorumEpochRequest | EndQuorumEpochRequest | FetchRequest | FetchSnapshotRequest;
 
 interface ResponseEnvelope extends Envelope {
   /** Kafka's error code. */
@@ -128,8 +124,4 @@ export interface FetchSnapshotResponse extends ResponseEnvelope {
 }
 
 export type RaftResponse =
-  | VoteResponse
-  | BeginQuorumEpochResponse
-  | EndQuorumEpochResponse
-  | FetchResponse
-  | FetchSnapshotResponse;
+  VoteResponse | BeginQuorumEpochResponse | EndQuorumEpochResponse | FetchResponse | FetchSnapshotResponse;

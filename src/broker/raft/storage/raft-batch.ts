@@ -38,7 +38,7 @@ export function decodeBatch(batch: RecordBatch): CommittedBatch {
   const records: Buffer[] = [];
   const controlRecords: ControlRecord[] = [];
   const isControl = batch.isControlBatch;
-  for (const cursor = batch.cursor(); !cursor.done; ) {
+  for (const cursor = batch.cursor(); !cursor.done;) {
     cursor.next();
     if (isControl) controlRecords.push(decodeControlRecord(cursor.key(), cursor.value()));
     else {

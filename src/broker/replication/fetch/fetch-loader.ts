@@ -71,7 +71,7 @@ async function loadInPasses(
   let sizeInBytes = 0;
   let mustAnswer = false;
   let awaitsTier = false;
-  for (let pass = first; ; ) {
+  for (let pass = first; ;) {
     const sizes = loadSizes(pass, sizeInBytes === 0, budget);
     const loads = pass.reads.map((read, index) =>
       sizes[index]! > 0 && isBacklogged(read.target) ? undefined : loadTarget(read, options),

@@ -48,7 +48,7 @@ export const metadata = defineHandler({
     };
     const topics = topicsOf(context, request, broker, image, rights);
     const first: TopicResponse[] = [];
-    for (let partitions = 0; partitions < LARGE_ANSWER_PARTITIONS; ) {
+    for (let partitions = 0; partitions < LARGE_ANSWER_PARTITIONS;) {
       const next = topics.next();
       if (next.done === true) return { ...answer, topics: first };
       first.push(next.value);

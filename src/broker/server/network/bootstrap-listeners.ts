@@ -9,7 +9,7 @@ const RETRY_MS = 1_000;
 
 /**
  * The ports of `bootstrap.listeners`, which all brokers of a machine may have in common. They are open only while the
- * broker serves, so that each connection meets one that answers. Where a port cannot be shared (before Node 22.12), one
+ * broker serves, so that each connection meets one that answers. Where a port cannot be shared (outside Linux), one
  * broker has it, and when that one ends, another takes it over.
  */
 export class BootstrapListeners {

@@ -2,7 +2,6 @@ import type { CauseJournal } from '../../../common/base/cause-journal.ts';
 import { min64 } from '../../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import { bytesText } from '../../../common/base/text/bytes-text.ts';
-import { prepareCodecs } from '../../../common/compression/codecs.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { BrokerLogManager } from '../services/broker-log-manager.ts';
 import { cleanerConfigOf } from '../../log/cleaner/cleaner-config.ts';
@@ -202,8 +201,6 @@ export class BrokerServer {
   async start(shared: SharedServer, controllerServer: ControllerServer | undefined): Promise<void> {
     const { runtime, logger, nodeId, staticConfig, dynamicConfig } = this.context;
     const features = this.features.all;
-    // Load the codecs while the logs are loaded. Only the coordinators need them, which start later.
-    const codecsReady = prepareCodecs();
     // Recovery depends on the configuration of each topic, and the last snapshot may be older than the logs. Wait until
     // the quorum has committed or truncated every record of the local metadata log.
     const knownEnd = shared.raft.logEndOffset();
@@ -213,7 +210,6 @@ export class BrokerServer {
     applyDynamicConfig(logger, dynamicConfig, nodeId, this.metadata());
     this.loading = this.loadLogs();
     await this.loading;
-    await codecsReady;
     await Promise.all(features.map(feature => feature.load?.()));
     if (this.stopping) return;
     const parts = this.createParts(shared, controllerServer);

@@ -1,6 +1,5 @@
 import { ByteReader } from '../../../common/base/bytes/byte-reader.ts';
 import { continueCrc32c, crc32c } from '../../../common/base/bytes/crc32c.ts';
-import { prepareCodecs } from '../../../common/compression/codecs.ts';
 import type { SegmentIndexFiles } from '../local/segment-upload.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
 import { type ObjectSource, type ObjectStore, StoreError } from '../store/object-store.ts';
@@ -188,7 +187,6 @@ export class AivenLayout implements SegmentStore {
     const { objects } = this;
     const key = stem + MANIFEST;
     const bytes = await objects.get(key, MANIFEST_MAX_BYTES);
-    if (bytes.includes('"variable"')) await prepareCodecs();
     const manifest = parseObject(objects, key, () => decodeManifest(bytes));
     if (manifest === 'encrypted') {
       const reason = "Aiven's plug-in has encrypted it, and its encryption is not supported";

@@ -37,7 +37,7 @@ export class CompressedLogReader {
   async read(log: CompressedLog, target: Buffer, position: number): Promise<void> {
     const end = position + target.length;
     if (end > log.sizeInBytes) throw corruptObject(this.objects, log.key, `it has fewer than ${end} bytes`);
-    for (let next = position; next < end; ) {
+    for (let next = position; next < end;) {
       const chunk = Math.floor(next / log.chunkBytes);
       next += (await this.chunkOf(log, chunk)).copy(target, next - position, next - chunk * log.chunkBytes);
     }

@@ -158,7 +158,7 @@ export class LocalTieredLayout implements SegmentStore {
   ): Promise<{ endOffset: Offset; maxTimestamp: Timestamp }> {
     const header = Buffer.alloc(RECORD_BATCH_OVERHEAD);
     let maxTimestamp: Timestamp = -1;
-    for (let position = start; ; ) {
+    for (let position = start; ;) {
       await this.objects.readRange(key, position, header);
       const batchBytes = LOG_OVERHEAD + header.readInt32BE(BATCH_LENGTH_POSITION);
       if (batchBytes < RECORD_BATCH_OVERHEAD || position + batchBytes > size) {

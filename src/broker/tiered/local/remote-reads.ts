@@ -347,7 +347,7 @@ function recordsAfter(records: RemoteRecords, servedBytes: number): RemoteRecord
     left -= end;
     if (end < bytes.length) slices.push(new LoadedSlice(bytes.subarray(end)));
     // A consumer that is told of a transaction whose marker it has passed would skip the producer's next one.
-    for (let position = 0; position < end && abortedTransactions?.length; ) {
+    for (let position = 0; position < end && abortedTransactions?.length;) {
       const batch = storedBatch(bytes, position);
       position = batch.end;
       if (!batch.isControlBatch) continue;

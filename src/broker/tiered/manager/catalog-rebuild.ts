@@ -153,7 +153,7 @@ export class CatalogRebuild {
     to: Offset,
   ): AsyncGenerator<{ offset: Offset; crc: number }, undefined> {
     const cursor = await SegmentCursor.before(this.reader, segment, from);
-    for (let next: Offset = 0; next <= to; ) {
+    for (let next: Offset = 0; next <= to;) {
       const read = await cursor.next(CHUNK_BYTES);
       if (read === undefined) return;
       const wanted = read.batches.filter(batch => batch.lastOffset >= from && batch.baseOffset <= to);

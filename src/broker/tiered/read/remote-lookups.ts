@@ -63,7 +63,7 @@ export async function abortedTransactionsOf(
   const found: AbortedTransaction[] = [];
   // The local start can rise during each wait.
   let last: RemoteSegment | undefined;
-  for (let next = from; ; ) {
+  for (let next = from; ;) {
     if (next >= log.localLogStartOffset) {
       const local = await log.queries.collectAbortedTxns(next, to);
       if (next >= log.localLogStartOffset)

@@ -147,7 +147,7 @@ export class RemoteReader implements IndexPages {
 
   /** Keeps the bytes from `position` to `end`, which a read has downloaded and not served, for the next read. */
   keepRest(segment: RemoteSegment, position: number, end: number): void {
-    for (let from = position; from < end; ) from = this.records.keep(segment, from, 'rest') ?? end;
+    for (let from = position; from < end;) from = this.records.keep(segment, from, 'rest') ?? end;
   }
 
   /**

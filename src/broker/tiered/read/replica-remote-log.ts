@@ -183,7 +183,7 @@ export class ReplicaRemoteLog implements RemoteLog {
     return this.run(startOffset, async () => {
       const hint = this.reader.hints.at(this.partition, startOffset);
       const { stepBytes, aheadBytes } = this.sizesOf(request, hint);
-      for (let offset = startOffset; offset < this.log.localLogStartOffset; ) {
+      for (let offset = startOffset; offset < this.log.localLogStartOffset;) {
         const segment = await this.segmentWith(offset);
         const place = hint?.segmentId === segment.id ? { position: hint.position, offset } : undefined;
         const cursor =
@@ -193,7 +193,7 @@ export class ReplicaRemoteLog implements RemoteLog {
         // The downloads ahead of a reader begin beside its second read, not after it.
         if (place !== undefined && hint?.aheadBytes === 0)
           this.readAhead(segment, place.position, aheadBytes);
-        for (let read: CheckedBatches | undefined; (read = await cursor.next(stepBytes)); ) {
+        for (let read: CheckedBatches | undefined; (read = await cursor.next(stepBytes));) {
           try {
             const wanted = read.batches.filter(batch => batch.lastOffset >= offset);
             if (wanted.length > 0)
@@ -271,7 +271,7 @@ export class ReplicaRemoteLog implements RemoteLog {
     const { log } = this;
     return this.run(undefined, async () => {
       // Segments can expire, and the local start can rise, during each wait.
-      for (let next: Offset = 0; (next = max64(next, log.logStartOffset)) < log.localLogStartOffset; ) {
+      for (let next: Offset = 0; (next = max64(next, log.logStartOffset)) < log.localLogStartOffset;) {
         const segment = await this.segmentWith(next, each => each.maxTimestamp >= target);
         const found =
           segment.maxTimestamp < target

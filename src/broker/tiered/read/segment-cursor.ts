@@ -86,7 +86,7 @@ export class SegmentCursor {
     const { position } = this.place;
     const left = segment.sizeInBytes - position;
     if (left <= 0) return undefined;
-    for (let wanted = bytes; ; ) {
+    for (let wanted = bytes; ;) {
       // The base offset of the following batch helps to check the last one.
       const memory = await reader.bytesOf(
         segment,

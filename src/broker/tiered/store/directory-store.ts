@@ -109,7 +109,7 @@ export class DirectoryStore implements ObjectStore {
       // Asking the open file for its size would hold the event loop. The name may belong to a newer file by now.
       const guess = (await this.stat(file.path))?.size ?? 0;
       let bytes = Buffer.allocUnsafe(Math.min(guess, maxBytes) + 1);
-      for (let size = 0; size <= maxBytes; ) {
+      for (let size = 0; size <= maxBytes;) {
         proceed();
         if (size === bytes.length) bytes = Buffer.concat([bytes], 2 * size);
         const length = Math.min(PIECE_BYTES, bytes.length - size);

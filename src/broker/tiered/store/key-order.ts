@@ -11,7 +11,7 @@ export async function sortedByKey(objects: StoredObject[], share: LoopShare): Pr
   const left = await sortedByKey(objects.slice(0, objects.length >> 1), share);
   const right = await sortedByKey(objects.slice(left.length), share);
   const sorted: StoredObject[] = [];
-  for (let inLeft = 0, inRight = 0; sorted.length < objects.length; ) {
+  for (let inLeft = 0, inRight = 0; sorted.length < objects.length;) {
     const isLeftNext =
       inRight === right.length || (inLeft < left.length && left[inLeft]!.key < right[inRight]!.key);
     sorted.push(isLeftNext ? left[inLeft++]! : right[inRight++]!);

@@ -308,7 +308,7 @@ export class S3Store implements ObjectStore {
     markers: Readonly<Record<string, string>>,
   ): AsyncGenerator<string> {
     const asked = new Set<string>();
-    for (let query = first; !asked.has(JSON.stringify(query)); ) {
+    for (let query = first; !asked.has(JSON.stringify(query));) {
       asked.add(JSON.stringify(query));
       const page = (
         await this.client.send({ ...request, method: 'GET', isForBucket: true, query })

@@ -11,7 +11,7 @@ const ENTITIES: ReadonlyMap<string, string> = new Map([
 /** The XML inside each element `<tag>`, which must have no attributes. */
 export function elementsOf(xml: string, tag: string): string[] {
   const found: string[] = [];
-  for (let start = xml.indexOf(`<${tag}>`); start >= 0; ) {
+  for (let start = xml.indexOf(`<${tag}>`); start >= 0;) {
     const end = xml.indexOf(`</${tag}>`, start);
     if (end < 0) break;
     found.push(xml.slice(start + tag.length + 2, end));

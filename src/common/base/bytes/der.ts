@@ -58,7 +58,7 @@ export class DerValue {
   /** The values that this one consists of. */
   children(): DerValue[] {
     const children: DerValue[] = [];
-    for (let rest = this.content; rest.length > 0; ) {
+    for (let rest = this.content; rest.length > 0;) {
       const child = DerValue.parse(rest);
       children.push(child);
       rest = rest.subarray(child.encoded.length);

@@ -118,7 +118,7 @@ export async function alterMirror(
 ): Promise<void> {
   const what = `${action === 'select' ? 'change' : action} the mirror`;
   const body = { name, mirrorId, action, revision, timeoutMs: REQUEST_TIMEOUT_MS - 1_000, ...fields };
-  for (const retry = new RetryTimer(client.runtime, client.retryTimeoutMs); ; ) {
+  for (const retry = new RetryTimer(client.runtime, client.retryTimeoutMs); ;) {
     try {
       return void (await client.ask(what, ALTER_MIRROR, { ...body }, topLevel));
     } catch (error) {

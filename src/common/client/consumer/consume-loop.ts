@@ -1,6 +1,5 @@
 import { add64 } from '../../base/int64.ts';
 import { isRetriable, KafkaError } from '../../protocol/errors.ts';
-import { prepareCodecs } from '../../compression/codecs.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { GroupMember, isRebalance, type MemberOptions } from './group-member.ts';
 import type { ReadRecord } from './fetched-records.ts';
@@ -45,7 +44,6 @@ export async function consumePartitions(
   positions: readonly Position[],
   options: ConsumeOptions & { readonly afterPoll?: (positions: readonly Position[]) => boolean },
 ): Promise<void> {
-  await prepareCodecs();
   let reader = new RecordReader(client, positions, options);
   while (!options.isOver()) {
     const added = (await options.watch?.lookIfDue()) ?? [];
@@ -70,7 +68,6 @@ export async function consumeInGroup(
   topics: readonly string[],
   options: GroupConsumeOptions,
 ): Promise<void> {
-  await prepareCodecs();
   const member = new GroupMember(client, group, options);
   let isEnough = false;
   try {

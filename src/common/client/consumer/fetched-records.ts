@@ -65,7 +65,7 @@ export function readFetched(
     if (record.offset >= from) records.push({ ...record, topic, partition, timestampType });
   };
   const filter = new BatchFilter(abortedTransactions);
-  for (let position = 0; bytes.length - position >= HEADER_SIZE_UP_TO_MAGIC; ) {
+  for (let position = 0; bytes.length - position >= HEADER_SIZE_UP_TO_MAGIC;) {
     if (bytes.readInt8(position + MAGIC_POSITION) !== MAGIC_V2) {
       const message = LegacyMessage.at(bytes, position);
       if (message === undefined) break;

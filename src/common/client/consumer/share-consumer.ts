@@ -1,7 +1,6 @@
 import { add64, type Offset } from '../../base/int64.ts';
 import { randomUuidString } from '../../base/uuid.ts';
 import { addressKey, type HostAndPort } from '../connection/network-client.ts';
-import { prepareCodecs } from '../../compression/codecs.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import {
   SHARE_GROUP_HEARTBEAT,
@@ -122,7 +121,6 @@ export class ShareConsumer {
     const { clock } = this.client.runtime;
     if (clock.monotonicMs() < this.nextHeartbeatMs) return;
     if (this.memberEpoch === 0) {
-      await prepareCodecs();
       await this.leaders.refresh();
     }
     let answer: ShareGroupHeartbeatResponse;

@@ -174,7 +174,7 @@ class Round<Bin, Item> {
   /** Takes steps from the fullest bin that has one. Returns whether there was any. */
   run(exchanges: boolean): boolean {
     const stuck = new Set<Bin>();
-    for (let hasMoved = false; ; ) {
+    for (let hasMoved = false; ;) {
       const from = this.order.findLast(bin => !stuck.has(bin));
       if (from === undefined) return hasMoved;
       const step = this.stepFrom(from, exchanges);

@@ -105,7 +105,7 @@ export class SchemasCopy {
 
   /** Reads until the client is closed, or until there is a {@link loss}. */
   async follow(): Promise<void> {
-    for (let failures = 0; !this.client.isClosed && this.loss === undefined; ) {
+    for (let failures = 0; !this.client.isClosed && this.loss === undefined;) {
       try {
         await this.read();
         this.failure = undefined;

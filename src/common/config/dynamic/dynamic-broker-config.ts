@@ -77,7 +77,7 @@ function withConsistentValues(file: KafkaConfig, values: readonly DynamicValue[]
   if (values.length === 0 || newProblem(file, all) === undefined) return all;
   // Add the values one by one, the strongest first. A value may need one that comes later, so try the rest again.
   const rest = new Map<DynamicValue, string>(values.toReversed().map(value => [value, '']));
-  for (let size = Number.POSITIVE_INFINITY; rest.size < size; ) {
+  for (let size = Number.POSITIVE_INFINITY; rest.size < size;) {
     size = rest.size;
     for (const value of rest.keys()) {
       const problem = newProblem(

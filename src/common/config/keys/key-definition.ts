@@ -2,15 +2,7 @@ import { type UpdateMode, updateModeOf } from './update-modes.ts';
 import type { Validator } from './validators.ts';
 
 export type KeyType =
-  | 'BOOLEAN'
-  | 'STRING'
-  | 'INT'
-  | 'SHORT'
-  | 'LONG'
-  | 'DOUBLE'
-  | 'LIST'
-  | 'CLASS'
-  | 'PASSWORD';
+  'BOOLEAN' | 'STRING' | 'INT' | 'SHORT' | 'LONG' | 'DOUBLE' | 'LIST' | 'CLASS' | 'PASSWORD';
 
 export type Importance = 'HIGH' | 'MEDIUM' | 'LOW';
 

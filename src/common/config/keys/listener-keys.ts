@@ -28,7 +28,7 @@ export const LISTENER_KEYS = [
     'MEDIUM',
     'Further addresses at which clients find the cluster, each as NAME://host:port. NAME is an entry of ' +
       'listeners, whose security applies; clients are still told advertised.listeners. The brokers of one ' +
-      'machine may share these addresses. On Linux with Node 22.12 or later, a connection goes to any broker ' +
+      'machine may share these addresses. On Linux, a connection goes to any broker ' +
       'that runs; elsewhere one broker has the port, and another takes it over when that one ends.',
   ),
   string(

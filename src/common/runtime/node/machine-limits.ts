@@ -13,7 +13,7 @@ type ReadText = (path: string) => string;
 
 /** The limits of this process: those of its machine, its cgroup and all parents of that cgroup. */
 export function machineLimits(): MachineLimits {
-  // Node itself sees only the process's own cgroup, and Node 20 sees no CPU quota.
+  // Node itself sees only the process's own cgroup.
   return withinCgroups(
     { memoryBytes: least(totalmem(), process.constrainedMemory()), cores: availableParallelism() },
     process.platform === 'linux' ? readOrEmpty : () => '',
@@ -39,7 +39,7 @@ export function withinCgroups(machine: MachineLimits, read: ReadText): MachineLi
   ];
   return {
     memoryBytes: least(machine.memoryBytes, ...bytes),
-    // Later versions of Node round a quota down too.
+    // Node rounds a quota down too.
     cores: Math.max(1, Math.floor(least(machine.cores, ...cores))),
   };
 }

@@ -36,7 +36,7 @@ export class StandardOutput {
 /** A disk that fills up takes only a part of a write, and `process.stdout` reports that as a success. */
 function writeToFile(bytes: Buffer): Error | undefined {
   try {
-    for (let at = 0; at < bytes.length; ) at += writeSync(process.stdout.fd, bytes, at);
+    for (let at = 0; at < bytes.length;) at += writeSync(process.stdout.fd, bytes, at);
     return undefined;
   } catch (error) {
     return error as Error;

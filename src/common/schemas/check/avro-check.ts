@@ -158,7 +158,7 @@ function walkSized(walk: ByteWalk, start: number, isText: boolean): number {
 
 /** A block starts with its count. A negative count is followed by the block's size, by which readers skip it. */
 function walkBlocks(walk: ByteWalk, step: Step, start: number, depth: number): number {
-  for (let at = start, index = 0; ; ) {
+  for (let at = start, index = 0; ;) {
     at = walk.varint(at, walk.end);
     if (at === MISFIT || walk.value === 0) return at;
     const count = zigzag(walk.value);

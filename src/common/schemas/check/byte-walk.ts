@@ -124,7 +124,7 @@ export class ByteWalk {
 
 /** Follows the table of well-formed sequences in RFC 3629. */
 function isShortUtf8(buffer: Buffer, start: number, end: number): boolean {
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const first = buffer[at++]!;
     if (first < 0x80) continue;
     const next = at + (first < 0xe0 ? 1 : first < 0xf0 ? 2 : 3);

@@ -69,7 +69,7 @@ export class PrefixTree<V> {
   /** The nodes from the root to that of `key`; `undefined` if there is none. */
   private pathTo(key: string): Node<V>[] | undefined {
     const path = [this.root];
-    for (let at = 0; at < key.length; ) {
+    for (let at = 0; at < key.length;) {
       const child = path.at(-1)!.children?.get(key.charCodeAt(at));
       if (child === undefined || !key.startsWith(child.label, at)) return undefined;
       path.push(child);

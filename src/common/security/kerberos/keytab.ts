@@ -5,8 +5,7 @@ const FORMAT = 0x0502;
 
 /** The versions of a principal's keys, in ascending order, or why a keytab has none. */
 export type KeyVersions =
-  | { readonly versions: readonly number[] }
-  | { readonly problem: string; readonly isUnreadable: boolean };
+  { readonly versions: readonly number[] } | { readonly problem: string; readonly isUnreadable: boolean };
 
 /** Looks a principal up in its keytab. The library reports all these problems as a missing key or ticket. */
 export function keyVersionsOf(
@@ -47,7 +46,7 @@ function parseKeytab(content: Buffer): Map<string, Set<number>> | undefined {
   const principals = new Map<string, Set<number>>();
   try {
     if (content.readUInt16BE(0) !== FORMAT) return undefined;
-    for (let start = 2; start < content.length; ) {
+    for (let start = 2; start < content.length;) {
       const size = content.readInt32BE(start);
       if (size === 0) break;
       if (size > 0) {

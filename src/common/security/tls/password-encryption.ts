@@ -168,7 +168,7 @@ export function deriveKey(
   const diversifier = Buffer.alloc(blockBytes, purpose);
   const input = Buffer.concat([filled(salt, blockBytes), filled(secret, blockBytes)]);
   const chunks: Buffer[] = [];
-  for (let bytes = 0; bytes < length; ) {
+  for (let bytes = 0; bytes < length;) {
     let digest = createHash(hash).update(diversifier).update(input).digest();
     for (let round = 1; round < iterations; round++) digest = createHash(hash).update(digest).digest();
     chunks.push(digest);

@@ -48,7 +48,7 @@ export class PrincipalMapping {
 
 function parseRules(text: string): Rule[] {
   const rules: Rule[] = [];
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     RULES.lastIndex = at;
     const match = RULES.exec(text);
     if (match === null || match[0] === '') {

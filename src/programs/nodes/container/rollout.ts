@@ -85,6 +85,11 @@ export class Rollout {
     let pods = (await Promise.all(sets.map(async set => seenPods(set, await this.api.podsOf(set))))).flat();
     if (pods.some(pod => pod.isOutdated)) {
       this.lacking = ['pods are being replaced'];
+      // The pod of the previous revision stays until this one is ready, and a rollback returns to it. While Kubernetes
+      // still lists it as ready, `helm rollback --wait` would end at once, with a node down.
+      const stale = (await this.api.podsOf(sets[0]!, ROLLOUT_LABELS)).filter(isReady);
+      if (stale.length > 0)
+        return this.waitFor(stale.map(pod => `${pod.metadata.name}: the pod has not seen the change yet`));
       pods = await Promise.all(pods.map(pod => this.withOwnAnswer(pod)));
     } else if (this.lacking.length === 0) return;
 
@@ -94,11 +99,6 @@ export class Rollout {
       this.lacking = [];
       return this.report('info', 'all pods are up to date and ready');
     }
-    // The pod of the previous revision stays until this one is ready, and a rollback returns to it. While Kubernetes
-    // still lists it as ready, `helm rollback --wait` would end at once, with a node down.
-    const stale = (await this.api.podsOf(sets[0]!, ROLLOUT_LABELS)).filter(isReady);
-    if (stale.length > 0)
-      return this.waitFor(stale.map(pod => `${pod.metadata.name}: the pod has not seen the change yet`));
     const resource = step.pod.resource!;
     this.chosen = resource.metadata.uid;
     // A node that has just returned from a pause has old metadata, so two looks in a row must agree.

@@ -7,8 +7,7 @@ import type { NewFile } from './secured-files.ts';
 
 /** Where a file is that a configuration of the folder names. `name` is relative to the folder, and need not exist. */
 export type Place =
-  | { readonly kind: 'folder'; readonly name: string }
-  | { readonly kind: 'machine' | 'workstation' };
+  { readonly kind: 'folder'; readonly name: string } | { readonly kind: 'machine' | 'workstation' };
 
 /** The files of a secured directory as they will be after a change, so that it can be checked before it is written. */
 export class FolderFiles {

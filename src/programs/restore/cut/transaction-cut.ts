@@ -219,7 +219,7 @@ function chooseCut(paired: readonly PairedSeries[], oldestMs: number, doubtful: 
   }
   // A mistake between two neighbours does no harm if both are on the same side of the cut.
   const unsure = paired.filter(({ unsureFromMs }) => unsureFromMs !== undefined);
-  for (let lastMs = Infinity; cutMs < lastMs; ) {
+  for (let lastMs = Infinity; cutMs < lastMs;) {
     lastMs = cutMs;
     for (const { name, decisions } of unsure) {
       const next = decisions.findIndex(({ decidedMs }) => decidedMs >= cutMs);

@@ -84,7 +84,7 @@ function sizeOf(segments: readonly RemoteSegment[]): number {
 /** Takes the sample out of `left`. */
 function sampleOf<Item extends { readonly segment: RemoteSegment }>(left: Item[], random: Random): Item[] {
   const sample: Item[] = [];
-  for (let bytes = 0; left.length > 0 && (sample.length < SAMPLE_SEGMENTS || bytes < SAMPLE_BYTES); ) {
+  for (let bytes = 0; left.length > 0 && (sample.length < SAMPLE_SEGMENTS || bytes < SAMPLE_BYTES);) {
     sample.push(...left.splice(random.below(left.length), 1));
     bytes += sample.at(-1)!.segment.sizeInBytes;
   }

@@ -118,7 +118,7 @@ export class OwnSegments {
       byEndOffset.set(each.endOffset, [...(byEndOffset.get(each.endOffset) ?? []), each]);
     const refused = new Set<RemoteSegment>();
     const chosen: RemoteSegment[] = [];
-    for (let next = to; next > from; ) {
+    for (let next = to; next > from;) {
       while (left.length > 0 && left.at(-1)!.startOffset >= next) left.pop();
       const isLeft = (segment: RemoteSegment): boolean => !refused.has(segment);
       const adjacent = byEndOffset.get(add64(next, -1))?.filter(isLeft) ?? [];

@@ -56,7 +56,7 @@ export class PartitionWriter {
     let { endOffset } = await this.send(-1, []);
     if (this.resumedAt === undefined) await this.resume(endOffset);
     let wasShort = false;
-    for (let retry: RetryTimer | undefined; ; ) {
+    for (let retry: RetryTimer | undefined; ;) {
       if (endOffset < restoredEnd(plan)) {
         wasShort = true;
         endOffset = await this.writeFrom(endOffset);

@@ -61,7 +61,7 @@ export function cutBytes(bytes: Buffer, separator: string): [Buffer, Buffer] | u
 /** The parts of `bytes` between the separators. An empty separator separates nothing. */
 export function splitBytes(bytes: Buffer, separator: string): Buffer[] {
   const parts: Buffer[] = [];
-  for (let rest = bytes; ; ) {
+  for (let rest = bytes; ;) {
     const halves = separator === '' ? undefined : cutBytes(rest, separator);
     parts.push(halves?.[0] ?? rest);
     if (halves === undefined) return parts;

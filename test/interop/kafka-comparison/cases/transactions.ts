@@ -366,7 +366,7 @@ export class Transactions {
     const first = await this.fetchOnce(isolationLevel, offset, partition, maxBytes);
     const batches = new Map<number, string>();
     const aborted = new Set(first.aborted);
-    for (let answer = first; answer.batches.length > 0; ) {
+    for (let answer = first; answer.batches.length > 0;) {
       for (const { baseOffset, text } of answer.batches) batches.set(baseOffset, text);
       for (const each of answer.aborted ?? []) aborted.add(each);
       const next = answer.batches.at(-1)!.lastOffset + 1;
@@ -475,7 +475,7 @@ const MARKER_TYPE_AT = 61 + 5 + 2;
 /** One line for each whole batch: markers have the time and the checksum of their broker. */
 function outlineOf(records: Buffer): { baseOffset: number; lastOffset: number; text: string }[] {
   const found: ReturnType<typeof outlineOf> = [];
-  for (let rest = records; rest.length >= OVERHEAD; ) {
+  for (let rest = records; rest.length >= OVERHEAD;) {
     const size = OVERHEAD + rest.readInt32BE(8);
     if (rest.length < size) break;
     const isControl = (rest.readInt16BE(ATTRIBUTES_AT) & CONTROL) !== 0;

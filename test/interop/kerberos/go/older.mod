@@ -1,6 +1,6 @@
 module odradek.test/kerberos
 
-go 1.24
+go 1.27
 
 require (
 	github.com/IBM/sarama v1.45.2

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PartitionIndex } from '../../../../src/broker/controller/partitions/partition-index.ts';
 import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
@@ -433,7 +433,7 @@ describe('a cluster of four brokers, whatever happens to it', () => {
     const number = fc.nat(30);
     const step = fc.tuple(fc.constantFrom(...ACTIONS), number, number, number);
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 60 }), async steps => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 60 }), async steps => {
         const model = await ClusterModel.started();
         for (const each of steps) await model.run(each);
         model.harness.controller.close();

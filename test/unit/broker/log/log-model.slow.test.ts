@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import { RecordBatch } from '../../../../src/common/record/record-batch.ts';
@@ -216,7 +216,7 @@ describe('UnifiedLog against an array', () => {
         { maxCommands: 60, size: '+1' },
       );
       await fc.assert(
-        fc.asyncProperty(commands, async steps => {
+        fc.property(commands, async steps => {
           const config = { segmentBytes: 2000, indexIntervalBytes: 100 };
           const real: Real = { config, options, opened: await openLog(config, new ManualRuntime(), options) };
           const model: Model = {

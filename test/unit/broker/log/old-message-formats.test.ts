@@ -1,5 +1,4 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { prepareCodecs } from '../../../../src/common/compression/codecs.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import { ListOffsetsTimestamp } from '../../../../src/broker/log/read/log-offset-lookup.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
@@ -16,7 +15,6 @@ let old: ReturnType<typeof oldFormatLog>;
 let whole: Buffer;
 
 beforeAll(async () => {
-  await prepareCodecs();
   old = oldFormatLog(NOW_MS);
   whole = Buffer.concat(old.segments.map(({ bytes }) => bytes));
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { FetchIsolation } from '../../../../src/broker/log/state/read-limit.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
@@ -408,7 +408,7 @@ describe('transactions in a log', () => {
     });
     const script = fc.array(step, { minLength: 5, maxLength: 45 });
     await fc.assert(
-      fc.asyncProperty(script, fc.constantFrom(0, 3_000, 1_000_000), async (steps, tailCacheBytes) => {
+      fc.property(script, fc.constantFrom(0, 3_000, 1_000_000), async (steps, tailCacheBytes) => {
         const run = new Run(
           await openLog(CONFIG, new ManualRuntime(), { ...OPTIONS, tailCacheBytes }),
           tailCacheBytes,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
 import type { ControlManagers } from '../../../../src/broker/controller/quorum-controller.ts';
 import { MetadataDelta } from '../../../../src/broker/metadata/image/metadata-delta.ts';
@@ -126,7 +126,7 @@ function decide(image: MetadataImage, source: readonly Acl[]) {
 
 test.each([false, true])(
   'nobody gains or loses a right, with allow.everyone.if.no.acl.found=%s',
-  isOpen => {
+  async isOpen => {
     const property = fc.property(anyHistory, history => {
       let image = start;
       let here = rightsOf([], isOpen);
@@ -173,7 +173,7 @@ test.each([false, true])(
         for (const right of [...ofTopic, ...ofUsers]) fixed.set(right, here.has(right));
       }
     });
-    fc.assert(property, { numRuns: 1_500 });
+    await fc.assert(property, { numRuns: 1_500 });
   },
   300_000,
 );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CopyLag } from '../../../../src/broker/mirror/copy/copy-lag.ts';
 import {
@@ -51,13 +51,13 @@ describe('the batches of a source', () => {
     expect(runs.map(run => [...batchesOf(run)].length)).toEqual([2_000, 2_000, 1]);
   });
 
-  test('never come with changed records under a valid checksum, whichever bytes are wrong', () => {
+  test('never come with changed records under a valid checksum, whichever bytes are wrong', async () => {
     const sound = Buffer.concat([batch(0, ['a', 'b']), batch(2, ['c']), batch(3, ['d'])]);
     const payloads = installed(Buffer.from(sound)).map(each => each.bytes.subarray(17));
     const flips = fc.array(fc.tuple(fc.nat(sound.length - 1), fc.integer({ min: 1, max: 255 })), {
       maxLength: 3,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(flips, changes => {
         const bytes = Buffer.from(sound);
         for (const [at, bits] of changes) bytes[at] = bytes[at]! ^ bits;
@@ -94,8 +94,8 @@ describe('the batches of a source', () => {
   });
 });
 
-test('the lag of a copy never claims a time at which the source had more than the copy has', () => {
-  fc.assert(
+test('the lag of a copy never claims a time at which the source had more than the copy has', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(5), fc.nat(4)), { maxLength: 200, size: 'max' }), steps => {
       const lag = new CopyLag();
       const ends: number[] = [];

@@ -83,7 +83,7 @@ function snapshot(log: KafkaMetadataLog, id: OffsetAndEpoch, timestamp = 1): voi
 async function values(log: KafkaMetadataLog, from = log.startOffset): Promise<string[]> {
   const found: string[] = [];
   for (const batch of batchesOf(await log.read(from, 1_000_000))) {
-    for (const cursor = batch.cursor(); !cursor.done; ) {
+    for (const cursor = batch.cursor(); !cursor.done;) {
       cursor.next();
       found.push(cursor.value()!.toString());
     }

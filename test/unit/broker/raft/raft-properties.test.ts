@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvariantError } from '../../../../src/common/base/assert.ts';
 import type { LeaderState } from '../../../../src/broker/raft/core/leader-state.ts';
@@ -61,9 +61,13 @@ function run({ nodes, dynamic, seed, decisions }: Case, options: Options = {}): 
 }
 
 /** The invariant that a mutant breaks in one of `runs` cases, or `undefined` if nothing is noticed. */
-function killedBy(options: Options, runs: number, only: Partial<Case> = {}): string | undefined {
+async function killedBy(
+  options: Options,
+  runs: number,
+  only: Partial<Case> = {},
+): Promise<string | undefined> {
   // The seed is fixed, because other cases may miss a mutant by chance.
-  for (const sample of fc.sample(cases(500), { numRuns: runs, seed: 7 })) {
+  for (const sample of await fc.sample(cases(500), { numRuns: runs, seed: 7 })) {
     try {
       run({ ...sample, ...only }, options);
     } catch (error) {
@@ -78,8 +82,8 @@ function killedBy(options: Options, runs: number, only: Partial<Case> = {}): str
 describe('a quorum of pure cores under faults', () => {
   const reached = new Map<string, number>();
 
-  it('keeps M1 to M7 whatever is lost, doubled, reordered, crashed, wiped and restarted', () => {
-    fc.assert(
+  it('keeps M1 to M7 whatever is lost, doubled, reordered, crashed, wiped and restarted', async () => {
+    await fc.assert(
       fc.property(cases(400), sample => {
         for (const [what, count] of run(sample).reached) reached.set(what, (reached.get(what) ?? 0) + count);
       }),
@@ -103,8 +107,8 @@ describe('a quorum of pure cores under faults', () => {
     }
   });
 
-  it('elects a leader and commits again within ten election timeouts after everything heals (M11)', () => {
-    fc.assert(
+  it('elects a leader and commits again within ten election timeouts after everything heals (M11)', async () => {
+    await fc.assert(
       fc.property(cases(200), sample => {
         const simulation = run({ ...sample, dynamic: false });
         simulation.startAll();
@@ -125,15 +129,15 @@ describe('a quorum of pure cores under faults', () => {
 });
 
 describe('the checker', () => {
-  it('has nothing to say about the core as it is, on the cases that the mutants get', () => {
-    expect(killedBy({}, 100, { nodes: 3, dynamic: false })).toBeUndefined();
+  it('has nothing to say about the core as it is, on the cases that the mutants get', async () => {
+    expect(await killedBy({}, 100, { nodes: 3, dynamic: false })).toBeUndefined();
   });
 
-  it('notices a vote that was not fsynced', () => {
-    expect(killedBy({ forgetsElection: true }, 200, { nodes: 3, dynamic: false })).toBe('M2');
+  it('notices a vote that was not fsynced', async () => {
+    expect(await killedBy({ forgetsElection: true }, 200, { nodes: 3, dynamic: false })).toBe('M2');
   });
 
-  it('notices entries of an earlier epoch committed by count', () => {
+  it('notices entries of an earlier epoch committed by count', async () => {
     class CommitsOldEpochs extends RaftCore {
       protected override mayCommit(_offset: number | bigint, _leader: LeaderState): boolean {
         return true;
@@ -141,14 +145,14 @@ describe('the checker', () => {
     }
     const makeCore: Options['makeCore'] = (options, init, nowMs) =>
       new CommitsOldEpochs(options, init, nowMs);
-    expect(killedBy({ makeCore }, 200, { nodes: 3, dynamic: false })).toBe('M5');
+    expect(await killedBy({ makeCore }, 200, { nodes: 3, dynamic: false })).toBe('M5');
   });
 
-  it('notices a wiped voter that votes as its old self, where voters have no directory ids', () => {
-    expect(killedBy({ wipes: true }, 200, { nodes: 3, dynamic: false })).toMatch(/^M[1-7]$/);
+  it('notices a wiped voter that votes as its old self, where voters have no directory ids', async () => {
+    expect(await killedBy({ wipes: true }, 200, { nodes: 3, dynamic: false })).toMatch(/^M[1-7]$/);
   });
 
-  it('notices a leader that counts what is not on its disk', () => {
+  it('notices a leader that counts what is not on its disk', async () => {
     class CountsUnflushed extends RaftCore {
       override step(...[event, nowMs]: Parameters<RaftCore['step']>): ReturnType<RaftCore['step']> {
         this.log.durableEndOffset = this.log.endOffset;
@@ -156,6 +160,6 @@ describe('the checker', () => {
       }
     }
     const makeCore: Options['makeCore'] = (options, init, nowMs) => new CountsUnflushed(options, init, nowMs);
-    expect(killedBy({ makeCore }, 50, { nodes: 3, dynamic: false })).toBe('M5');
+    expect(await killedBy({ makeCore }, 50, { nodes: 3, dynamic: false })).toBe('M5');
   });
 });

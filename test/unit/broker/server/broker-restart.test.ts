@@ -41,7 +41,7 @@ describe('a broker that was killed and starts again within its session', () => {
     let written = 0;
     let writing = true;
     const load = (async () => {
-      for (let last = performance.now(); writing; ) {
+      for (let last = performance.now(); writing;) {
         await producer.send({ topic: TOPIC, acks: -1, messages: [{ value: 'v' }] });
         written++;
         longestMs = Math.max(longestMs, performance.now() - last);

@@ -108,7 +108,7 @@ describe('three nodes that are broker and controller', () => {
     };
     const follower = cluster.nodes.find(node => !node.isActiveController)!;
     // Voters register, and say what they support, in their own time.
-    for (let code: number = Errors.INVALID_UPDATE_VERSION; code !== Errors.NONE; ) {
+    for (let code: number = Errors.INVALID_UPDATE_VERSION; code !== Errors.NONE;) {
       ({ errorCode: code } = await upgrade(follower, true));
       expect([Errors.NONE, Errors.INVALID_UPDATE_VERSION]).toContain(code);
       await new Promise(resolve => setTimeout(resolve, 20));

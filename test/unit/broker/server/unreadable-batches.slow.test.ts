@@ -1,6 +1,5 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { prepareCodecs } from '../../../../src/common/compression/codecs.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
 import { FETCH } from '../../../../src/common/protocol/messages/01-fetch.ts';
@@ -34,7 +33,6 @@ async function produce(records: Buffer): Promise<number> {
 }
 
 beforeAll(async () => {
-  await prepareCodecs();
   cluster = await TestCluster.start({ roles: ['broker,controller', 'broker'] });
   await run('kafka-topics --create --topic orders --replica-assignment 1:2');
   await until('the log exists', () => cluster.nodes.every(logOf));

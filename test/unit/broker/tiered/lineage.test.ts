@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isInLineage, Lineage } from '../../../../src/broker/tiered/lineage.ts';
 import { type RemoteSegment, SegmentState } from '../../../../src/broker/tiered/remote-segment.ts';
@@ -29,8 +29,8 @@ const rising = fc
   .map(each => each.sort());
 
 describe('a segment belongs to a replica', () => {
-  test('if both have the same epoch at every offset of it that the replica still has', () => {
-    fc.assert(
+  test('if both have the same epoch at every offset of it that the replica still has', async () => {
+    await fc.assert(
       fc.property(
         rising,
         rising,

@@ -130,13 +130,13 @@ describe('a broker with the two lines of the manual', () => {
   test('names a store that is away, stays ready, and recovers', async () => {
     renameSync(store, `${store}-away`);
     await run('produce events', 'd\n');
-    await expect.poll(why, PATIENCE).toMatch(/events-0: .*store/);
+    await expect.poll(() => why(), PATIENCE).toMatch(/events-0: .*store/);
     expect(await tierOf(run, 'events')).toMatchObject([{ copyLagSegments: 1, localStartOffset: 3 }]);
     expect((await run('topic describe events')).stdout).toMatch(/\nevents-0: .*store/);
     expect((await scrape(broker.metricsPort)).get('odradek_tier_failing_partitions')).toBe(1);
 
     await broker.restart();
-    await expect.poll(why, PATIENCE).toContain('the store cannot be used');
+    await expect.poll(() => why(), PATIENCE).toContain('the store cannot be used');
     await expect
       .poll(async () => (await fetch(`http://127.0.0.1:${broker.metricsPort}/readyz`)).status, PATIENCE)
       .toBe(200);
@@ -144,7 +144,7 @@ describe('a broker with the two lines of the manual', () => {
 
     renameSync(`${store}-away`, store);
     await expect.poll(() => tierOf(run, 'events'), PATIENCE).toMatchObject([{ lastCopiedOffset: 3 }]);
-    await expect.poll(why, PATIENCE).toMatch(/^Tiered storage works/);
+    await expect.poll(() => why(), PATIENCE).toMatch(/^Tiered storage works/);
   });
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   add64,
@@ -28,9 +28,9 @@ function isCanonical(value: Int64): boolean {
 }
 
 describe('a 64-bit integer', () => {
-  it('comes back from 8 bytes as it was written, in canonical form', () => {
+  it('comes back from 8 bytes as it was written, in canonical form', async () => {
     const bytes = Buffer.alloc(8);
-    fc.assert(
+    await fc.assert(
       fc.property(nearEdges, value => {
         writeInt64(bytes, 0, toInt64(value));
         expect(bytes.readBigInt64BE()).toBe(value);
@@ -41,8 +41,8 @@ describe('a 64-bit integer', () => {
     );
   });
 
-  it('adds and subtracts exactly, and refuses to overflow', () => {
-    fc.assert(
+  it('adds and subtracts exactly, and refuses to overflow', async () => {
+    await fc.assert(
       fc.property(nearEdges, nearEdges, (a, b) => {
         for (const [operation, exact] of [
           [add64, a + b],

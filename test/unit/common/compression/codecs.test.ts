@@ -1,6 +1,6 @@
 import { gunzipSync } from 'node:zlib';
-import fc from 'fast-check';
-import { beforeAll, describe, expect, it } from 'vitest';
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import type { CodecImplementation } from '../../../../src/common/compression/codec.ts';
 import { compress, decompress } from '../../../../src/common/compression/codecs.ts';
@@ -8,7 +8,7 @@ import { CompressionType, compressionTypeOf } from '../../../../src/common/compr
 import { nativeGzip } from '../../../../src/common/compression/gzip.ts';
 import { nativeLz4, portableLz4 } from '../../../../src/common/compression/lz4-frame.ts';
 import { loadNativeSnappy, portableSnappy } from '../../../../src/common/compression/snappy.ts';
-import { nativeZstd, portableZstd, preparePortableZstd } from '../../../../src/common/compression/zstd.ts';
+import { nativeZstd, portableZstd } from '../../../../src/common/compression/zstd.ts';
 import { portableGzip } from './portable-gzip.ts';
 
 const LIMIT = 4 * 1024 * 1024;
@@ -36,8 +36,6 @@ add('lz4', 'portable', portableLz4);
 add('lz4', 'native', nativeLz4);
 add('zstd', 'portable', portableZstd);
 add('zstd', 'native', nativeZstd);
-
-beforeAll(preparePortableZstd);
 
 const CODECS = [...implementations.keys()];
 
@@ -94,12 +92,12 @@ describe.each(CODECS)('%s', codec => {
     }
   });
 
-  it('gives back random input, between all implementations', () => {
+  it('gives back random input, between all implementations', async () => {
     const piece = fc.oneof(
       fc.uint8Array({ maxLength: 100 }),
       fc.tuple(fc.nat(255), fc.nat(500)).map(([byte, size]) => new Uint8Array(size).fill(byte)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 20 }), pieces => {
         const input = Buffer.concat(pieces);
         for (const [, { compress: write }] of all(codec)) {
@@ -175,8 +173,8 @@ describe.each(CODECS)('%s', codec => {
     }
   });
 
-  it('refuses random bytes', () => {
-    fc.assert(
+  it('refuses random bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 200 }), bytes => {
         for (const [, { decompress: read }] of all(codec)) {
           try {

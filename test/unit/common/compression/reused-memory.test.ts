@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
-import { beforeAll, describe, expect, test } from 'vitest';
+import * as fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import type { CodecImplementation } from '../../../../src/common/compression/codec.ts';
 import { compress, withDecompressed } from '../../../../src/common/compression/codecs.ts';
@@ -9,12 +9,10 @@ import { nativeGzip } from '../../../../src/common/compression/gzip.ts';
 import { nativeLz4, portableLz4 } from '../../../../src/common/compression/lz4-frame.ts';
 import { ReusedInflater } from '../../../../src/common/compression/reused-inflater.ts';
 import { portableSnappy } from '../../../../src/common/compression/snappy.ts';
-import { nativeZstd, portableZstd, preparePortableZstd } from '../../../../src/common/compression/zstd.ts';
+import { nativeZstd, portableZstd } from '../../../../src/common/compression/zstd.ts';
 
 const LIMIT = 1024 * 1024;
 const SCRATCH_BYTES = 8192;
-
-beforeAll(preparePortableZstd);
 
 const lz4s = nativeLz4 ? [nativeLz4] : [];
 
@@ -56,10 +54,10 @@ const corruption = fc.oneof(
 );
 
 describe.each(PAIRS)('%s in reused memory', (_name, codec, reference) => {
-  test('gives the same bytes or the same refusal as in new memory, for whole and corrupt input', () => {
+  test('gives the same bytes or the same refusal as in new memory, for whole and corrupt input', async () => {
     const scratch = Buffer.alloc(SCRATCH_BYTES);
     const slack = fc.constantFrom(-1, 0, 1, LIMIT);
-    fc.assert(
+    await fc.assert(
       fc.property(text, corruption, slack, fc.nat(255), (plain, corrupt, slackBytes, stale) => {
         const input = corrupt(Buffer.from(codec.compress(plain)));
         const limit = Math.max(0, plain.length + slackBytes);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { FrameDecoder, FrameError } from '../../../../src/common/protocol/frame-decoder.ts';
 
@@ -49,8 +49,8 @@ describe('FrameDecoder', () => {
     }
   });
 
-  test('gives the same frames for any sizes of chunks and any moments of asking', () => {
-    fc.assert(
+  test('gives the same frames for any sizes of chunks and any moments of asking', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 3000 }), { maxLength: 8 }),
         fc.array(fc.tuple(fc.integer({ min: 1, max: 2000 }), fc.boolean()), { minLength: 1, maxLength: 40 }),

@@ -1,6 +1,5 @@
 import { gunzipSync } from 'node:zlib';
-import { beforeAll, describe, expect, it } from 'vitest';
-import { prepareCodecs } from '../../../../src/common/compression/codecs.ts';
+import { describe, expect, it } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { type LegacyMagic, legacyRecords, messagesOf } from '../../../../src/common/record/message-set.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
@@ -10,8 +9,6 @@ import { goldenRecords } from './golden-records.ts';
 const golden = goldenRecords('golden-down-conversions');
 
 const offsetsIn = (records: Buffer) => Array.from(messagesOf(records), ({ offset }) => offset);
-
-beforeAll(prepareCodecs);
 
 describe.each([0, 1] as LegacyMagic[])('records converted down to v%i', magic => {
   for (const type of ['createtime', 'logappendtime']) {

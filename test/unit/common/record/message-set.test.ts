@@ -1,8 +1,8 @@
 import { gunzipSync } from 'node:zlib';
-import fc from 'fast-check';
-import { beforeAll, describe, expect, it } from 'vitest';
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
-import { compress, prepareCodecs } from '../../../../src/common/compression/codecs.ts';
+import { compress } from '../../../../src/common/compression/codecs.ts';
 import type { CompressionType } from '../../../../src/common/compression/compression-type.ts';
 import {
   type LegacyMagic,
@@ -27,8 +27,6 @@ const CODECS: readonly (readonly [string, CompressionType])[] = [
   ['snappy', 2],
   ['lz4', 3],
 ];
-
-beforeAll(prepareCodecs);
 
 function recordsOf(set: Buffer) {
   return [...messagesOf(set)].flatMap(message => [...legacyRecords(message)]);
@@ -178,12 +176,12 @@ describe('message sets', () => {
     expect(() => [...legacyRecords(new LegacyMessage(noValue, 0))]).toThrow(MalformedError);
   });
 
-  it('give back what they were built from', () => {
+  it('give back what they were built from', async () => {
     const nullable = fc.option(
       fc.uint8Array({ maxLength: 30 }).map(array => Buffer.from(array)),
       { nil: null },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.record({ timestamp: fc.nat(), key: nullable, value: nullable }), {
           minLength: 1,

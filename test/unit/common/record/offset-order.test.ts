@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { INT64_MAX, sub64 } from '../../../../src/common/base/int64.ts';
 import { OffsetOrder } from '../../../../src/common/record/offset-order.ts';
@@ -25,12 +25,12 @@ function verdicts({ batches, end }: ReturnType<typeof layOut>): boolean[] {
 describe('the order of offsets', () => {
   const shift = fc.oneof(fc.integer({ min: -20, max: 20 }), fc.constant(2 ** 40)).filter(by => by !== 0);
 
-  it('accepts every batch of a sound log, with any gaps', () => {
-    fc.assert(fc.property(shapes(GAPS), shape => verdicts(layOut(shape)).every(Boolean)));
+  it('accepts every batch of a sound log, with any gaps', async () => {
+    await fc.assert(fc.property(shapes(GAPS), shape => verdicts(layOut(shape)).every(Boolean)));
   });
 
-  it('refuses exactly the corrupt batch of a log without gaps', () => {
-    fc.assert(
+  it('refuses exactly the corrupt batch of a log without gaps', async () => {
+    await fc.assert(
       fc.property(shapes(fc.constant(0)), fc.nat(), shift, (shape, slot, by) => {
         const log = layOut(shape);
         log.batches[slot % shape.length]!.baseOffset += by;
@@ -40,8 +40,8 @@ describe('the order of offsets', () => {
     );
   });
 
-  it('refuses a corrupt batch that overlaps a neighbour, and at most one neighbour with it', () => {
-    fc.assert(
+  it('refuses a corrupt batch that overlaps a neighbour, and at most one neighbour with it', async () => {
+    await fc.assert(
       fc.property(shapes(GAPS), fc.nat(), shift, (shape, slot, by) => {
         const log = layOut(shape);
         const at = slot % shape.length;
@@ -54,8 +54,8 @@ describe('the order of offsets', () => {
     );
   });
 
-  it('stops a reader exactly if the ranges overlap or leave their bounds, and before a batch that overlaps', () => {
-    fc.assert(
+  it('stops a reader exactly if the ranges overlap or leave their bounds, and before a batch that overlaps', async () => {
+    await fc.assert(
       fc.property(shapes(GAPS), fc.nat(), fc.oneof(fc.constant(0), shift), (shape, slot, by) => {
         const { batches, end } = layOut(shape);
         const at = slot % shape.length;

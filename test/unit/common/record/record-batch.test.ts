@@ -1,8 +1,7 @@
-import fc from 'fast-check';
-import { beforeAll, describe, expect, it } from 'vitest';
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import { toInt64 } from '../../../../src/common/base/int64.ts';
-import { prepareCodecs } from '../../../../src/common/compression/codecs.ts';
 import type { CompressionType } from '../../../../src/common/compression/compression-type.ts';
 import type { RecordInput } from '../../../../src/common/record/record.ts';
 import { batchesOf, RecordBatch } from '../../../../src/common/record/record-batch.ts';
@@ -28,8 +27,6 @@ const TYPES = new Map<string, CompressionType>([
   ['zstd', 4],
   ['zstd19', 4],
 ]);
-
-beforeAll(prepareCodecs);
 
 function batchOf(name: string): RecordBatch {
   return RecordBatch.at(golden.get(name)!, 0)!;
@@ -117,8 +114,8 @@ const recordInput: fc.Arbitrary<RecordInput> = fc.record({
 });
 
 describe('a built batch', () => {
-  it('gives back its records, whatever they are, under every codec', () => {
-    fc.assert(
+  it('gives back its records, whatever they are, under every codec', async () => {
+    await fc.assert(
       fc.property(
         fc.array(recordInput, { minLength: 1, maxLength: 8 }),
         fc.bigInt({ min: 0n, max: 2n ** 62n }).map(toInt64),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import type { RecordInput } from '../../../../src/common/record/record.ts';
@@ -60,8 +60,8 @@ function build(inputs: readonly RecordInput[]): Buffer {
 }
 
 describe('scanRecords', () => {
-  it('finds what the cursor finds, and leaves only far apart timestamps to it', () => {
-    fc.assert(
+  it('finds what the cursor finds, and leaves only far apart timestamps to it', async () => {
+    await fc.assert(
       fc.property(fc.array(recordInput, { minLength: 1, maxLength: 6 }), inputs => {
         const batch = new RecordBatch(build(inputs));
         const { sequential, ...expected } = walk(batch.cursor(), inputs.length)!;
@@ -83,14 +83,14 @@ describe('scanRecords', () => {
     expect(scan(cursor, 20_001)).toBeUndefined();
   });
 
-  it('accepts nothing that the cursor refuses, however bytes are changed', () => {
+  it('accepts nothing that the cursor refuses, however bytes are changed', async () => {
     const small = fc.record({
       timestamp: fc.nat(300),
       key: bytes(5),
       value: bytes(80),
       headers: fc.array(fc.record({ key: fc.string({ maxLength: 3 }), value: bytes(3) }), { maxLength: 2 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(small, { minLength: 1, maxLength: 4 }),
         fc.array(fc.tuple(fc.nat(), fc.oneof(fc.nat(255), fc.constantFrom(0, 1, 2, 0x7f, 0x80, 0xff))), {

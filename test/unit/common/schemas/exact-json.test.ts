@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { checkedJson, parseExactJson, withoutEscapes } from '../../../../src/common/schemas/exact-json.ts';
 
@@ -28,8 +28,8 @@ test.each([parseExactJson, checkedJson])('deep nesting is refused without a stac
   expect(() => parse('['.repeat(20_000) + ']'.repeat(20_000))).toThrow('more than 100 levels');
 });
 
-test('escapes are replaced as a JSON parser does it', () => {
-  fc.assert(
+test('escapes are replaced as a JSON parser does it', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...'au0\\"/\n\0ä😀') }), text => {
       const escaped = text.replace(/./gs, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
       expect(withoutEscapes(JSON.stringify(text))).toBe(`"${text}"`);

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Routes } from '../../../../src/programs/console/api.ts';
 import type { ConsoleSettings } from '../../../../src/programs/console/console-settings.ts';
@@ -242,14 +242,14 @@ describe('a wrong request', () => {
     expect(state.connections).toBe(0);
   });
 
-  test('of any shape meets a reader that accepts it or names the problem', () => {
+  test('of any shape meets a reader that accepts it or names the problem', async () => {
     const changed = fc.record({
       name: fc.constantFrom(...NAMES),
       field: fc.nat(),
       value: fc.jsonValue(),
       isWhole: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(changed, ({ name, field, value, isWhole }) => {
         const sample = SAMPLES[name][field % SAMPLES[name].length]!;
         const keys = [...Object.keys(sample), '__proto__'];

@@ -1,5 +1,5 @@
 import avsc from 'avsc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../../src/common/base/bytes/byte-writer.ts';
@@ -53,14 +53,14 @@ const { order: orders } = fc.letrec(tie => ({
   }),
 }));
 
-test('records are decoded to the values that avsc has encoded', () => {
+test('records are decoded to the values that avsc has encoded', async () => {
   const base64 = (_: string, each: { type?: string; data: number[] } | null) =>
     each?.type === 'Buffer'
       ? Buffer.from(each.data).toString('base64')
       : Object.is(each, -0)
         ? 'minus zero'
         : each;
-  fc.assert(
+  await fc.assert(
     fc.property(orders, order => {
       // JSON.stringify drops the sign of a zero.
       const json = JSON.stringify(order, base64).replaceAll('"minus zero"', '-0.0');
@@ -70,10 +70,10 @@ test('records are decoded to the values that avsc has encoded', () => {
   );
 });
 
-test('corrupt records give JSON or a MalformedError', () => {
+test('corrupt records give JSON or a MalformedError', async () => {
   const type = parseAvroSchema(JSON.stringify(ORDER), new Map());
-  const samples = fc.sample(orders, 10).map(order => oracle.toBuffer(order));
-  fc.assert(
+  const samples = (await fc.sample(orders, { numRuns: 10 })).map(order => oracle.toBuffer(order));
+  await fc.assert(
     fc.property(fc.constantFrom(...samples), fc.nat(), fc.nat(255), (sample, at, byte) => {
       const corrupt = Buffer.from(sample);
       corrupt[at % corrupt.length] = byte;

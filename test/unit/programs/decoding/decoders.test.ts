@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { decodersOf } from '../../../../src/programs/decoding/decoder-settings.ts';
 import { Decoders } from '../../../../src/programs/decoding/decoders.ts';
@@ -61,7 +61,7 @@ test('any bytes give one line of JSON, in every format and in the topics of Kafk
     .array(fc.oneof(fc.nat(3), fc.nat(255)), { maxLength: 30, size: 'max' })
     .map(each => Buffer.from(each));
   await fc.assert(
-    fc.asyncProperty(bytes, bytes, async (key, value) => {
+    fc.property(bytes, bytes, async (key, value) => {
       for (const decoder of all) {
         for (const { json } of Object.values(await decoder.decode({ key, value }))) {
           JSON.parse(json);

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseExactJson } from '../../../../src/common/schemas/exact-json.ts';
 import { JsonPicker } from '../../../../src/programs/decoding/json-picker.ts';
@@ -37,7 +37,7 @@ test('only the wanted fields are built', () => {
   expect(pick('{"z":1,"ä":{"b":2,"c":3}}')).toEqual(new Map([['ä', new Map([['b', 2]])]]));
 });
 
-test('corrupt JSON is accepted exactly if the parser accepts it, and has its fields', () => {
+test('corrupt JSON is accepted exactly if the parser accepts it, and has its fields', async () => {
   const byte = fc.constantFrom(...Buffer.from('{}[]",:\\ 01-.eEu+tn\n\0'), 0xff, 0xc3);
   const corruptions = fc.tuple(
     fc.constantFrom(...SAMPLES),
@@ -46,7 +46,7 @@ test('corrupt JSON is accepted exactly if the parser accepts it, and has its fie
     fc.array(byte, { maxLength: 2 }),
     fc.nat(9),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(corruptions, ([json, place, removed, added, cut]) => {
       const whole = Buffer.from(json);
       const at = 1 + (place % whole.length);

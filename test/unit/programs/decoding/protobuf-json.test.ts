@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { expect, test, vi } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
@@ -25,13 +25,13 @@ const INTEGERS = {
 
 test.each(Object.entries(INTEGERS))(
   '%s is decoded exactly as protobufjs has encoded it',
-  (type, [min, max]) => {
+  async (type, [min, max]) => {
     const text = proto3(
       `${type} one = 1; repeated ${type} packed = 2; repeated ${type} loose = 3 [packed = false];`,
     );
     const oracle = protobuf.parse(text).root.lookupType('M');
     const message = messageOf(text);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.bigInt({ min, max }), { minLength: 1 }), integers => {
         const values = [...integers, min, max].map(String);
         const bytes = oracle
@@ -192,7 +192,7 @@ test('deep nesting is refused', () => {
   expect(() => protobufJson(undefined, Buffer.alloc(100_000, 0x0b))).toThrow('more than 100 levels');
 });
 
-test('corrupt messages and schemas give JSON or a MalformedError', () => {
+test('corrupt messages and schemas give JSON or a MalformedError', async () => {
   const message = messageOf(ORDER);
   const survives = (run: () => string): void => {
     try {
@@ -201,7 +201,7 @@ test('corrupt messages and schemas give JSON or a MalformedError', () => {
       expect(error).toBeInstanceOf(MalformedError);
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(fullBytes.length - 1), fc.nat(255), (at, byte) => {
       const corrupt = Buffer.from(fullBytes);
       corrupt[at] = byte;
@@ -221,7 +221,7 @@ test('corrupt messages and schemas give JSON or a MalformedError', () => {
     '-1',
     'group',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...ORDER.matchAll(/\w+/g)), words, ({ index, 0: word }, other) => {
       const text = ORDER.slice(0, index) + other + ORDER.slice(index + word.length);
       survives(() => protobufJson(parseProtobufSchemas([{ name: 'x', text }])[0]![0]?.message, fullBytes));

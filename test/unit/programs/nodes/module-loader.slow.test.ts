@@ -107,15 +107,6 @@ describe('a server whose policy cannot be used does not start', () => {
     expect(error).toContain('create.topic.policy names a module that does the same');
     expect(error).toContain('alter.config.policy names a module that does the same');
   });
-
-  if (!('typescript' in process.features)) {
-    test('because it is TypeScript, and this Node does not read that', async () => {
-      write('policy.ts', 'export default { validate(): void {} };');
-      expect(await startError('create.topic.policy=policy.ts')).toContain(
-        `Node ${process.version} cannot read TypeScript: compile it to JavaScript, or use Node 22.18 or later`,
-      );
-    });
-  }
 });
 
 describe('policies of a cluster', { timeout: 60_000 }, () => {
@@ -145,7 +136,7 @@ describe('policies of a cluster', { timeout: 60_000 }, () => {
       // kafkajs reads the message of an error and drops it: it is looked for in the bytes that it was sent.
       socketFactory: ({ host, port, onConnect }) => {
         const socket = net.connect({ host, port }, onConnect);
-        socket.on('data', chunk => received.push(chunk));
+        socket.on('data', (chunk: Buffer) => received.push(chunk));
         return socket;
       },
     });

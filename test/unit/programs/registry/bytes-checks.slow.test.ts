@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import { parseAvroSchema } from '../../../../src/common/schemas/avro-parser.ts';
@@ -134,7 +134,7 @@ const corruptions = fc.array(
 );
 
 /** `stricter` matches the misfits that the decoder is meant to pass over. */
-function compare(
+async function compare(
   types: fc.Arbitrary<Typed>,
   stricter: RegExp,
   open: (type: unknown) => {
@@ -142,10 +142,10 @@ function compare(
     encode(json: string): Buffer;
     decode(bytes: Buffer): string;
   },
-): void {
+): Promise<void> {
   const cases = types.chain(typed => fc.tuple(fc.constant(typed), typed.values, corruptions));
   const counts = { taken: 0, refused: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ([typed, value, changes]) => {
       let names = 0;
       const { misfitOf, encode, decode } = open(typed.type(() => `N${names++}`));
@@ -166,8 +166,8 @@ function compare(
   expect(Math.min(counts.taken, counts.refused)).toBeGreaterThan(200);
 }
 
-test('the check of Avro agrees with the encoder and the decoder', () => {
-  compare(avroRecords(avroTypes(2)), /is not UTF-8|a block with a wrong size/, schema => {
+test('the check of Avro agrees with the encoder and the decoder', async () => {
+  await compare(avroRecords(avroTypes(2)), /is not UTF-8|a block with a wrong size/, schema => {
     const type = parseAvroSchema(JSON.stringify(schema), new Map());
     return {
       misfitOf: checkerOf('AVRO', JSON.stringify(schema)),
@@ -177,21 +177,25 @@ test('the check of Avro agrees with the encoder and the decoder', () => {
   });
 });
 
-test('the check of Protobuf agrees with the encoder and the decoder', () => {
-  compare(protobufMessages(2), /is not UTF-8|its message lacks|its type needs|more than 64 bits/, body => {
-    const text = `syntax = "proto3"; message Root ${body} enum State { A = 0; B = 1; }`;
-    const { message } = parseProtobufSchemas([{ name: 'root', text }])[0]![0]!;
-    const misfitOf = checkerOf('PROTOBUF', text);
-    return {
-      misfitOf(bytes) {
-        const misfit = misfitOf(Buffer.concat([Buffer.of(0), bytes]));
-        if (misfit === undefined) expect(misfitOf(bytes), 'without indexes').toBeUndefined();
-        return misfit;
-      },
-      encode: json => protobufBytes(message, parseJsonInput(json), 'value'),
-      decode: bytes => protobufJson(message, bytes),
-    };
-  });
+test('the check of Protobuf agrees with the encoder and the decoder', async () => {
+  await compare(
+    protobufMessages(2),
+    /is not UTF-8|its message lacks|its type needs|more than 64 bits/,
+    body => {
+      const text = `syntax = "proto3"; message Root ${body} enum State { A = 0; B = 1; }`;
+      const { message } = parseProtobufSchemas([{ name: 'root', text }])[0]![0]!;
+      const misfitOf = checkerOf('PROTOBUF', text);
+      return {
+        misfitOf(bytes) {
+          const misfit = misfitOf(Buffer.concat([Buffer.of(0), bytes]));
+          if (misfit === undefined) expect(misfitOf(bytes), 'without indexes').toBeUndefined();
+          return misfit;
+        },
+        encode: json => protobufBytes(message, parseJsonInput(json), 'value'),
+        decode: bytes => protobufJson(message, bytes),
+      };
+    },
+  );
 });
 
 test("the check of short strings agrees with Node's at every limit of UTF-8", () => {

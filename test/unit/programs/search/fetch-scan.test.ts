@@ -1,8 +1,7 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TurnBudget } from '../../../../src/common/runtime/turn-budget.ts';
-import { prepareCodecs } from '../../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
 import { Decoders } from '../../../../src/programs/decoding/decoders.ts';
 import type { RecordInput } from '../../../../src/common/record/record.ts';
@@ -60,7 +59,7 @@ test('text is found in JSON however its characters are escaped, and nowhere else
       : letter;
   };
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(spelled, { minLength: 1, maxLength: 10 }),
       fc.array(letters, { minLength: 1, maxLength: 2 }),
       fc.boolean(),
@@ -200,9 +199,8 @@ test('a corrupt batch and a batch that expands too far are reported, and the nex
 
 test('batches with any corruption under a right checksum are scanned or reported', async () => {
   // The corruption may name any codec.
-  await prepareCodecs();
   await fc.assert(
-    fc.asyncProperty(fc.integer({ min: 21, max: MIXED.length - 1 }), fc.nat(255), async (at, byte) => {
+    fc.property(fc.integer({ min: 21, max: MIXED.length - 1 }), fc.nat(255), async (at, byte) => {
       const corrupt = Buffer.from(MIXED);
       corrupt[at] = byte;
       new RecordBatch(corrupt).updateCrc();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ToolError } from '../../../../src/common/base/tool-error.ts';
 import { cursorText, parseCursor } from '../../../../src/programs/search/search-cursor.ts';
@@ -25,8 +25,8 @@ test('a cursor that is cut off is refused', () => {
   }
 });
 
-test('any entries give ordered ranges or a ToolError', () => {
-  fc.assert(
+test('any entries give ordered ranges or a ToolError', async () => {
+  await fc.assert(
     fc.property(fc.stringMatching(/^(-?\d{1,2}[:,]){0,5}\d?$/), entries => {
       const text = Buffer.from(JSON.stringify([1, 'orders', 'id', 'newest', entries])).toString('base64url');
       try {

@@ -140,7 +140,7 @@ function assignRemaining(
   let hasAssigned = false;
   for (const partition of owners.keys()) {
     const former = owners.get(partition)!;
-    for (let missing = sharing - former.size; missing > 0 && lacking.length > 0; ) {
+    for (let missing = sharing - former.size; missing > 0 && lacking.length > 0;) {
       if (next === lacking.length) {
         if (!hasAssigned) break;
         next = 0;

@@ -172,7 +172,7 @@ class PartitionCounts {
         if (partitions !== 0) counts.set(name, partitions);
     }
     // Repartition topics can form chains. Each round decides the topics whose sources have known counts.
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       isDone = true;
       let hasDecided = false;
       for (const { sourceTopics, repartitionSourceTopics, repartitionSinkTopics } of this.subtopologies) {

@@ -67,7 +67,7 @@ export class NodeNetwork implements Network {
       return server;
     };
     const { host, backlog } = options;
-    // Supported since Node 22.12; older versions ignore it. Systems other than Linux may refuse it.
+    // Systems other than Linux may refuse it.
     const reusePort = options.isShared === true && process.platform === 'linux';
     const where = { host, port: options.port, backlog, reusePort };
     const { servers, port } = await listenOnAll(where, createServer);
@@ -136,7 +136,7 @@ export class NodeNetwork implements Network {
 /** For a Node on which {@link acceptHandles} has no effect: one allocation for each read. */
 function readInChunks(accepted: net.Socket): NodeSocket {
   const plain = new NodeSocket(accepted);
-  accepted.on('data', chunk => plain.receive(chunk)).resume();
+  accepted.on('data', (chunk: Buffer) => plain.receive(chunk)).resume();
   return plain;
 }
 

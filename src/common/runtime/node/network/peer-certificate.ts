@@ -7,9 +7,8 @@ const PEER_TAG = 0xa3;
 /**
  * The peer's own certificate as DER, after a full or a resumed handshake; `undefined` if the peer has shown none.
  *
- * It is read from the TLS session, because Node's two functions for it leak. `getPeerX509Certificate` never frees the
- * issuers that the peer has sent, about 4 KB each. `getPeerCertificate` never frees the names in the certificate in
- * Node 23, in Node 24 before 24.12, and in Node 25.0.
+ * It is read from the TLS session, because `getPeerX509Certificate` never frees the issuers that the peer has sent, about
+ * 4 KB each, and `getPeerCertificate` decodes every field.
  */
 export function certificateOfPeer(socket: TLSSocket): Buffer | undefined {
   const session = socket.getSession();

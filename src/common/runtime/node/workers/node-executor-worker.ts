@@ -23,7 +23,7 @@ port.on('message', (request: TaskRequest) => {
   runHere(request, request.input).then(
     output => {
       const moved = (output as { [MOVED]?: ArrayBuffer[] } | undefined)?.[MOVED];
-      port.postMessage({ id: request.id, output } satisfies TaskReply, moved);
+      port.postMessage({ id: request.id, output } satisfies TaskReply, moved ?? []);
     },
     (error: unknown) => port.postMessage({ id: request.id, error } satisfies TaskReply),
   );

@@ -11,7 +11,7 @@ const TASKS_PER_URGENT_WORKER = 3;
  * tasks are fixed when the executor is made: a name can never become the path of a module. One more worker runs all
  * transfers at once.
  *
- * Run from TypeScript sources (tests), where a worker of Node 20 could not load them, tasks run in this thread.
+ * Run from TypeScript sources (tests), tasks run in this thread.
  */
 export class NodeExecutor implements Executor {
   private readonly tasks: ReadonlyMap<string, TaskLocation>;

@@ -24,15 +24,7 @@ import type { Member, Symbols, Type } from '../../../../common/schemas/protobuf-
 
 /** The message `google.protobuf.<kind>Options` holds the options of a declaration. */
 export type OptionsKind =
-  | 'File'
-  | 'Message'
-  | 'Field'
-  | 'Oneof'
-  | 'ExtensionRange'
-  | 'Enum'
-  | 'EnumValue'
-  | 'Service'
-  | 'Method';
+  'File' | 'Message' | 'Field' | 'Oneof' | 'ExtensionRange' | 'Enum' | 'EnumValue' | 'Service' | 'Method';
 
 const BOOLEANS = new Map<Value, boolean>([
   ...['true', 'True', 't', '1'].map(word => [word, true] as const),

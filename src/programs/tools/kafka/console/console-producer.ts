@@ -1,4 +1,3 @@
-import { prepareCodecs } from '../../../../common/compression/codecs.ts';
 import { type CompressionType, compressionTypeOf } from '../../../../common/compression/compression-type.ts';
 import { KafkaError } from '../../../../common/protocol/errors.ts';
 import type { RecordInput } from '../../../../common/record/record.ts';
@@ -66,7 +65,6 @@ export const consoleProducerTool = kafkaTool({
     const acks = options.value('request-required-acks') ?? properties.get('acks') ?? '-1';
     try {
       const reader = new LineMessageReader(await readerProperties(context, options));
-      await prepareCodecs();
       const connection = {
         bootstrapServer: options.value('bootstrap-server')!,
         commandConfig: file,

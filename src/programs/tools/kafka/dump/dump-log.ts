@@ -1,6 +1,5 @@
 import { basename, dirname, extname, join, resolve } from 'node:path';
 import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
-import { prepareCodecs } from '../../../../common/compression/codecs.ts';
 import {
   LOG_SUFFIX,
   offsetFromFileName,
@@ -51,7 +50,6 @@ export const dumpLogTool = kafkaTool({
   async run(context, options) {
     options.require('files');
     const texts = await textsOf(options);
-    await prepareCodecs();
     const problems: string[] = [];
     for (const file of options.value('files')!.split(',')) {
       context.print(`Dumping ${file}`);

@@ -16,8 +16,7 @@ const MISSING = '-';
 
 /** A title, a width as {@link printRows} takes it, and the cell of a row; `false` for a column that is left out. */
 type Column<Row> =
-  | readonly [string, number, (row: Row) => string | number | bigint | boolean | undefined]
-  | false;
+  readonly [string, number, (row: Row) => string | number | bigint | boolean | undefined] | false;
 
 function printColumns<Row>(context: ToolContext, all: readonly Column<Row>[], rows: readonly Row[]): void {
   const columns = all.filter(column => column !== false);

@@ -1,5 +1,4 @@
 import { randomUuid } from '../../../../common/base/uuid.ts';
-import { prepareCodecs } from '../../../../common/compression/codecs.ts';
 import { compressionTypeOf } from '../../../../common/compression/compression-type.ts';
 import { withClient } from '../../frame/with-cluster.ts';
 import { type LoadSummary, LoadStats } from '../../../../common/client/perf/load-stats.ts';
@@ -92,7 +91,6 @@ export const producerPerfTestTool: PlainTool = {
       if (compression === undefined) {
         throw new ToolError(`compression.type: '${properties.get('compression.type')}' is not known`);
       }
-      if (compression !== 0) await prepareCodecs();
       const makeValue = valuesOf(context, options);
       const keyOf = keysOf(context, options);
       const stats = new LoadStats(now);

@@ -22,7 +22,7 @@ interface Link {
  */
 export async function whenParentEnds({ timers }: Runtime, signal: AbortSignal): Promise<void> {
   const links: Link[] = [{ pid: process.pid, parent: process.ppid }];
-  for (let pid = process.ppid; pid > 1; ) {
+  for (let pid = process.ppid; pid > 1;) {
     const { parent, command } = describeProcess(pid);
     if (parent === undefined || !LAUNCHER.test(command)) break;
     links.push({ pid, parent });

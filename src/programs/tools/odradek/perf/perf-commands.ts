@@ -1,4 +1,3 @@
-import { prepareCodecs } from '../../../../common/compression/codecs.ts';
 import { compressionTypeOf } from '../../../../common/compression/compression-type.ts';
 import { READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
@@ -74,7 +73,6 @@ const produce = command({
     const compression = compressionTypeOf(args.compression);
     if (compression === undefined) throw new ToolError(`--compression: '${args.compression}' is not known`);
     if (args.rate !== undefined && !(args.rate > 0)) throw new ToolError('--rate: it must be above 0');
-    if (compression !== 0) await prepareCodecs();
     const { clock, random } = context.runtime;
     const say = progress(context, args.json);
     const makeValue = randomValues(size => random.bytes(size), args.size);

@@ -1,4 +1,3 @@
-import { prepareCodecs } from '../../../../common/compression/codecs.ts';
 import { compressionTypeOf } from '../../../../common/compression/compression-type.ts';
 import { utf16MarkOf } from '../../../../common/config/properties/text-encoding.ts';
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
@@ -100,7 +99,6 @@ export const produceCommand = command({
       const record = recordOf(line);
       return [{ ...record, key: record.key ?? key, headers: [...(record.headers ?? []), ...headers] }];
     };
-    await prepareCodecs();
     await withCluster(context, args, async client => {
       const compression = compressionTypeOf(args.compression)!;
       const producer = new RecordProducer(client, args.topic, { compression });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   decodeManifest,
@@ -47,7 +47,7 @@ describe('a manifest', async () => {
 
   test('with a right checksum over wrong bytes is refused, or names only objects of its folder', async () => {
     await fc.assert(
-      fc.asyncProperty(...change, async (position, mask) => {
+      fc.property(...change, async (position, mask) => {
         const result = await decodeManifest(
           framed([changed(unframed(bytes), position, mask)]),
           noPause,
@@ -88,9 +88,9 @@ describe('the metadata', async () => {
     expect([...new BackupKey(SECRET).decrypt(object).records()]).toEqual([...image.records()]);
   });
 
-  test('tells a wrong key from corruption', () => {
+  test('tells a wrong key from corruption', async () => {
     expect(() => new BackupKey(`${SECRET}y`).decrypt(object)).toThrow(WrongKeyError);
-    fc.assert(
+    await fc.assert(
       fc.property(
         ...change,
         (at, mask) => void expect(() => key.decrypt(changed(object, at, mask))).toThrow(MalformedError),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PartitionIndex } from '../../../../../src/broker/controller/partitions/partition-index.ts';
 import { MetadataDelta } from '../../../../../src/broker/metadata/image/metadata-delta.ts';
@@ -9,10 +9,10 @@ import { emptyPartitionChange } from '../../../../../src/broker/metadata/image/p
 const TOPIC = 'AAAAAAAAAAAAAAAAAAAAAQ';
 const PARTITIONS = 6;
 
-test('an index knows the partitions of each broker in order, wherever replicas move', () => {
+test('an index knows the partitions of each broker in order, wherever replicas move', async () => {
   const replicas = fc.uniqueArray(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 3 });
   const move = fc.record({ id: fc.integer({ min: 0, max: PARTITIONS - 1 }), replicas });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(replicas, { minLength: PARTITIONS, maxLength: PARTITIONS }),
       fc.array(move, { maxLength: 20 }),

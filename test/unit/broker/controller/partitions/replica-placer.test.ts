@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { BrokerRegistration } from '../../../../../src/broker/metadata/image/broker-registration.ts';
 import { DirectoryId } from '../../../../../src/broker/metadata/directory-id.ts';
@@ -39,7 +39,7 @@ function spread(counts: Iterable<number>): number {
 }
 
 describe('ReplicaPlacer', () => {
-  it('puts replicas on different brokers and as many racks as it can, and leaders on unfenced brokers', () => {
+  it('puts replicas on different brokers and as many racks as it can, and leaders on unfenced brokers', async () => {
     const brokers = fc.array(
       fc.record({ rack: fc.constantFrom(null, 'a', 'b', 'c'), fenced: fc.boolean() }),
       {
@@ -47,7 +47,7 @@ describe('ReplicaPlacer', () => {
         maxLength: 8,
       },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         brokers,
         fc.integer({ min: 1, max: 8 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { GroupHarness, type Joined, type Synced } from './group-harness.ts';
@@ -201,7 +201,7 @@ const action = fc.oneof(
 describe('a group under members that crash, appends that fail and coordinators that change', () => {
   it('keeps G1, G2, G3, G4 and comes to rest (G7)', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(action, { minLength: 10, maxLength: 80 }), async actions => {
+      fc.property(fc.array(action, { minLength: 10, maxLength: 80 }), async actions => {
         const h = await GroupHarness.started({ initialRebalanceDelayMs: 1000 });
         const world = new World();
         const make = (i: number) => new Client(h, world, i < 2 ? `static${i}` : undefined, i === 3 ? 3 : 9);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { TimelineMap } from '../../../../../src/common/base/collections/timeline-map.ts';
@@ -324,7 +324,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 describe('the state of a shard with transactions', () => {
   it('is what any prefix of its log says, whatever failed in between', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), async steps => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), async steps => {
         const h = await Harness.active();
         /** By the number of batches in the log. */
         const states = new Map<number, Record<string, string>>([[0, {}]]);

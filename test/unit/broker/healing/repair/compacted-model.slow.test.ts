@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import {
@@ -30,7 +30,7 @@ async function clean(replica: Replica): Promise<void> {
 
 test('a repair from a replica with other cleanings never changes the last value of a key', async () => {
   const outcomes = { same: 0, otherwise: 0 };
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(write, { minLength: 8, maxLength: 20 }),
     fc.nat(),
     fc.boolean(),

@@ -158,7 +158,7 @@ export class Replica {
     const done = work.finally(() => {
       isDone = true;
     });
-    for (await this.runtime.settle(); !isDone; ) await this.runtime.pass(50);
+    for (await this.runtime.settle(); !isDone;) await this.runtime.pass(50);
     return done;
   }
 

@@ -1,6 +1,6 @@
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { memoryPool } from '../../../../../src/common/base/bytes/counted-memory.ts';
-import { compress, prepareCodecs } from '../../../../../src/common/compression/codecs.ts';
+import { compress } from '../../../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import {
   type BatchJob,
@@ -24,8 +24,6 @@ import { LOG_CONFIG } from '../log-fixture.ts';
 
 const { NONE, GZIP, SNAPPY, LZ4, ZSTD } = CompressionType;
 const CODECS = [GZIP, SNAPPY, LZ4, ZSTD] as const;
-
-beforeAll(prepareCodecs);
 
 function batch(compression: CompressionType, count = 20): Buffer {
   const builder = new RecordBatchBuilder({ compression });

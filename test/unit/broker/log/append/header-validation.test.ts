@@ -1,6 +1,5 @@
-import { beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { validateAndAssignOffsets } from '../../../../../src/broker/log/append/log-validator.ts';
-import { prepareCodecs } from '../../../../../src/common/compression/codecs.ts';
 import { logConfigOf } from '../../../../../src/common/config/topic/topic-config.ts';
 import { errorCodeOf, errorName } from '../../../../../src/common/protocol/errors.ts';
 import { TimestampType } from '../../../../../src/common/record/record.ts';
@@ -19,8 +18,6 @@ const NOW = 1_700_000_000_000;
 const HEADER = 'log.compressed.batch.validation=header';
 
 type Keys = Record<string, string>;
-
-beforeAll(prepareCodecs);
 
 function append(records: Buffer, own: Keys = {}, topic = 'orders', broker = HEADER) {
   const config = logConfigOf(brokerConfig(broker), new Map(Object.entries(own)));

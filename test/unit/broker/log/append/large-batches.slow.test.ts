@@ -1,5 +1,4 @@
-import { beforeAll, describe, expect, test } from 'vitest';
-import { prepareCodecs } from '../../../../../src/common/compression/codecs.ts';
+import { describe, expect, test } from 'vitest';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import {
   isLargeBatch,
@@ -20,8 +19,6 @@ const CODECS = [
   CompressionType.ZSTD,
 ] as const;
 const MIB = 1024 * 1024;
-
-beforeAll(() => prepareCodecs());
 
 function batch(compression: CompressionType, valueBytes: number, count = 1): Buffer {
   const builder = new RecordBatchBuilder({ compression });

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
-import { beforeAll, describe, expect, it } from 'vitest';
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
 import { parseInt64 } from '../../../../../src/common/base/int64.ts';
-import { compress, prepareCodecs } from '../../../../../src/common/compression/codecs.ts';
+import { compress } from '../../../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import { keepScan, scanBatch } from '../../../../../src/broker/log/append/large-batches.ts';
 import {
@@ -70,8 +70,6 @@ function codeOf(action: () => unknown): string {
   }
   return 'NONE';
 }
-
-beforeAll(prepareCodecs);
 
 interface GoldenCase {
   readonly name: string;
@@ -398,12 +396,12 @@ describe('an append', () => {
     expect(new RecordBatch(result.records)).toMatchObject({ isControlBatch: true, isCompressed: false });
   });
 
-  it('of an old message set is stored as one batch, whatever it held', () => {
+  it('of an old message set is stored as one batch, whatever it held', async () => {
     const nullable = fc.option(
       fc.uint8Array({ maxLength: 30 }).map(array => Buffer.from(array)),
       { nil: null },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.record({ timestamp: fc.nat(), key: nullable, value: nullable }), {
           minLength: 1,
@@ -430,9 +428,9 @@ describe('an append', () => {
     );
   });
 
-  it('of random bytes is refused or empty, and never anything else', () => {
+  it('of random bytes is refused or empty, and never anything else', async () => {
     const good = batchOf();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(good.length - 1), fc.nat(255)), { maxLength: 6 }), changes => {
         const bytes = changed(good, copy => {
           for (const [at, value] of changes) if (at > 16) copy[at] = value;

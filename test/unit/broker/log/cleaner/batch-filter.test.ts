@@ -1,7 +1,6 @@
-import { beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { MalformedError } from '../../../../../src/common/base/bytes/byte-reader.ts';
 import { INT64_MAX, type Offset } from '../../../../../src/common/base/int64.ts';
-import { prepareCodecs } from '../../../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import { BatchFilter } from '../../../../../src/broker/log/cleaner/batch-filter.ts';
 import {
@@ -22,8 +21,6 @@ import {
   RecordBatchBuilder,
   type RecordBatchOptions,
 } from '../../../../../src/common/record/record-batch-builder.ts';
-
-beforeAll(prepareCodecs);
 
 const NOW_MS = 1_000_000;
 const DELETE_RETENTION_MS = 1000;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import type { CrashMode, DiskOperation } from '../../../../support/memory-disk.ts';
@@ -314,6 +314,6 @@ describe('a compacted log against a plain map', () => {
       ],
       { maxCommands: 80, size: '+1' },
     );
-    await fc.assert(fc.asyncProperty(commands, runCommands), { numRuns: 60 });
+    await fc.assert(fc.property(commands, runCommands), { numRuns: 60 });
   }, 300_000);
 });

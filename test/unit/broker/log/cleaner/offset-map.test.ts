@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { add64, type Offset } from '../../../../../src/common/base/int64.ts';
 import { KeyHash } from '../../../../../src/broker/log/cleaner/key-hash.ts';
@@ -56,9 +56,9 @@ describe('KeyHash', () => {
 });
 
 describe('OffsetMap', () => {
-  it('holds what a plain map holds, in whatever slots keys begin', () => {
+  it('holds what a plain map holds, in whatever slots keys begin', async () => {
     const key = fc.oneof(fc.string({ maxLength: 3 }), fc.string({ minLength: 10, maxLength: 40 }));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(key, { maxLength: 60 }),
         fc.integer({ min: 61, max: 80 }),

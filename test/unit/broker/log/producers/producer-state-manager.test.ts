@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { ProducerStateManager } from '../../../../../src/broker/log/producers/producer-state-manager.ts';
@@ -155,8 +155,8 @@ describe('ProducerStateManager', () => {
     );
   });
 
-  it('says the same after a scan of everything as after a snapshot and the rest (S7)', () => {
-    fc.assert(
+  it('says the same after a scan of everything as after a snapshot and the rest (S7)', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), fc.nat(), (steps, at) => {
         const log = logOf(steps);
         const disk = new MemoryDisk();
@@ -194,9 +194,9 @@ describe('ProducerStateManager', () => {
     );
   });
 
-  it('is the same after a truncation, from memory or not, as if what was cut had never come', () => {
+  it('is the same after a truncation, from memory or not, as if what was cut had never come', async () => {
     let fromMemory = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 40 }), fc.nat(8), (steps, count) => {
         const log = logOf(steps);
         const manager = managerOn(new MemoryDisk());

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { INT64_MAX } from '../../../../../src/common/base/int64.ts';
 import { ListOffsetsTimestamp } from '../../../../../src/broker/log/read/log-offset-lookup.ts';
@@ -85,7 +85,7 @@ const CORRUPTIONS = fc
 describe('with one corrupt base offset', () => {
   it('every read and look-up gives true offsets or an error', async () => {
     await fc.assert(
-      fc.asyncProperty(CORRUPTIONS, async corruption => {
+      fc.property(CORRUPTIONS, async corruption => {
         const { log, runtime } = await corruptLog(corruption);
         runtime.disk.sendsFiles = true;
         const { count, bases } = corruption;
@@ -114,7 +114,7 @@ describe('with one corrupt base offset', () => {
 
   it('a truncation keeps exactly the batches below its offset', async () => {
     await fc.assert(
-      fc.asyncProperty(CORRUPTIONS, fc.nat(BATCHES - 1), async (corruption, kept) => {
+      fc.property(CORRUPTIONS, fc.nat(BATCHES - 1), async (corruption, kept) => {
         const { log, positions } = await corruptLog(corruption);
         log.truncateTo(kept * corruption.count);
         const left = positions.indexOf(log.segments.active.writtenBytes);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { SEND_WITHIN_MS } from '../../../../../src/broker/log/read/segment-range.ts';
 import type { FetchIsolation } from '../../../../../src/broker/log/state/read-limit.ts';
@@ -62,7 +62,7 @@ describe('batches that are left in their file', () => {
     const read = fc.record({ offset: fc.nat(15), maxKib: fc.integer({ min: 50, max: 400 }), lag: fc.nat(9) });
     let compared = 0;
     await fc.assert(
-      fc.asyncProperty(sizes, flip, fc.array(read, { minLength: 5 }), async (sizes, flip, reads) => {
+      fc.property(sizes, flip, fc.array(read, { minLength: 5 }), async (sizes, flip, reads) => {
         const { log, runtime } = await logOf(sizes, (content, positions) => {
           if (flip !== null) content[positions[flip.batch % positions.length]! + flip.at]! ^= flip.mask;
         });

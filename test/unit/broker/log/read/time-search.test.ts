@@ -1,6 +1,5 @@
-import { beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
-import { prepareCodecs } from '../../../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import {
@@ -128,8 +127,6 @@ describe('a look-up by time', () => {
 });
 
 describe('a compressed batch whose header has a wrong greatest timestamp', () => {
-  beforeAll(prepareCodecs);
-
   async function logWith(compressedBatchValidation: LogConfig['compressedBatchValidation'], claimed: number) {
     const opened = await openLog({ compressedBatchValidation });
     const bytes = batchAt([100, 900, 200], 10, { compression: CompressionType.GZIP });

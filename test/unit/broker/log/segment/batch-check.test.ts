@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { addon } from '../../../../../src/common/base/addon.ts';
 import { INT64_MAX } from '../../../../../src/common/base/int64.ts';
@@ -86,7 +86,7 @@ function segmentOf({ batches, flips, tornBytes, zeros }: ValueOf<typeof SEGMENT>
 test('a run has only valid, ordered and wanted batches, and is the same with the addon', async () => {
   const stops = new Set<string>();
   await fc.assert(
-    fc.asyncProperty(SEGMENT, fc.array(READ, { minLength: 6 }), async (segment, reads) => {
+    fc.property(SEGMENT, fc.array(READ, { minLength: 6 }), async (segment, reads) => {
       const { content, searchOf } = segmentOf(segment);
       writeFileSync(path, content);
       const file = disk.openSync(path, 'read');

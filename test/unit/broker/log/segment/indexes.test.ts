@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LogFile } from '../../../../../src/broker/log/segment/log-file.ts';
 import { CorruptIndexError } from '../../../../../src/broker/log/segment/index-file.ts';
@@ -29,8 +29,8 @@ const gaps = fc.array(fc.tuple(fc.integer({ min: 1, max: 50 }), fc.integer({ min
 });
 
 describe('OffsetIndex', () => {
-  it('finds the last entry below an offset, also from its file, padded or not', () => {
-    fc.assert(
+  it('finds the last entry below an offset, also from its file, padded or not', async () => {
+    await fc.assert(
       fc.property(gaps, fc.nat(40), (steps, padding) => {
         const disk = diskWith();
         const index = new OffsetIndex(new LogFile(disk, PATH, false), memory, 100);
@@ -128,8 +128,8 @@ describe('TransactionIndex', () => {
     expect(collect(111, 200)).toEqual([false, [2n ** 60n]]);
   });
 
-  it('finds by halves, and keeps, what a walk through all entries would', () => {
-    fc.assert(
+  it('finds by halves, and keeps, what a walk through all entries would', async () => {
+    await fc.assert(
       fc.property(gaps, fc.nat(30_000), fc.nat(8_000), (steps, from, length) => {
         const disk = diskWith();
         const index = new TransactionIndex(new LogFile(disk, PATH, false), memory);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { checkerOf } from '../../../../../src/broker/healing/corruption/log-checker.ts';
 import { READ_ALLOWANCE_BYTES } from '../../../../../src/broker/log/disk/read-allowance.ts';
@@ -184,7 +184,7 @@ describe('a segment with long indexes', () => {
       fc.constantFrom(-850, -9, -2, -1, 1, 2, 4, 9, 78, 850),
     );
     await fc.assert(
-      fc.asyncProperty(shifts, async ([[suffix, field], percent, count, shift]) => {
+      fc.property(shifts, async ([[suffix, field], percent, count, shift]) => {
         const size = ENTRY_BYTES[suffix];
         const content = Buffer.from(stored.contentOf(STEM + suffix));
         const first = Math.floor(((content.length / size - count) * percent) / 100);

@@ -52,7 +52,7 @@ it.each([false, true])('a peer reads what was sent before a truncation; restart:
   log.appendAsLeader(batchOf({ text: 'new', valueBytes: 20_001 }), 1);
   await log.flush();
   const chunks: Buffer[] = [];
-  peer.on('data', chunk => chunks.push(chunk)).resume();
+  peer.on('data', (chunk: Buffer) => chunks.push(chunk)).resume();
   await once(peer, 'close');
   expect(Buffer.concat(chunks).equals(sent)).toBe(true);
   expect((await readAll(log)).map(({ text }) => text)).toEqual([...'abcdefg', 'new']);

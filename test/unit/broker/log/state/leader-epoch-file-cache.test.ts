@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptCheckpointError } from '../../../../../src/broker/log/disk/checkpoint-file.ts';
 import { LeaderEpochFileCache } from '../../../../../src/broker/log/state/leader-epoch-file-cache.ts';
@@ -42,13 +42,13 @@ describe('LeaderEpochFileCache', () => {
     expect(cache.entries).toEqual([{ epoch: 4, startOffset: 25 }]);
   });
 
-  it('keeps epochs and offsets strictly increasing, whatever is assigned and cut, and over a file (S11)', () => {
+  it('keeps epochs and offsets strictly increasing, whatever is assigned and cut, and over a file (S11)', async () => {
     const step = fc.oneof(
       fc.record({ assign: fc.nat(12), at: fc.nat(40) }),
       fc.record({ end: fc.nat(40) }),
       fc.record({ start: fc.nat(40) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), steps => {
         const disk = new MemoryDisk();
         disk.makeDirectorySync('/d');

@@ -1,13 +1,10 @@
-import { beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
-import { prepareCodecs } from '../../../../../src/common/compression/codecs.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
 import { FLAWS, type Flaw, unreadableBatch } from '../../../../support/unreadable-batches.ts';
 import { appendKeyed, openCompacted, readKeyed } from '../cleaner/cleaner-fixture.ts';
 import { bytesOf, type OpenedLog } from '../log-fixture.ts';
-
-beforeAll(prepareCodecs);
 
 /** A log that is not compacted yet, and that takes compressed batches unopened. */
 async function openTrusting() {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MetadataDelta } from '../../../../../src/broker/metadata/image/metadata-delta.ts';
 import { MetadataImage, NO_PROVENANCE } from '../../../../../src/broker/metadata/image/metadata-image.ts';
@@ -26,8 +26,8 @@ function sample(type: MetadataRecord['type']): MetadataRecord {
 }
 
 describe('MetadataImage', () => {
-  it('is the same whether made of the log in batches, at once, or of a snapshot, also on top of another image (M8)', () => {
-    fc.assert(
+  it('is the same whether made of the log in batches, at once, or of a snapshot, also on top of another image (M8)', async () => {
+    await fc.assert(
       fc.property(histories, fc.nat(), (batches, cut) => {
         const images = [MetadataImage.EMPTY];
         for (const batch of batches) images.push(replay(images.at(-1)!, batch));
@@ -48,8 +48,8 @@ describe('MetadataImage', () => {
     );
   });
 
-  it('does not change when later images are made of it', () => {
-    fc.assert(
+  it('does not change when later images are made of it', async () => {
+    await fc.assert(
       fc.property(histories, batches => {
         let image = MetadataImage.EMPTY;
         const seen: [MetadataImage, string[]][] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { defineHandler } from '../../../../../src/broker/server/handlers/handler.ts';
@@ -217,29 +217,24 @@ test('in any order of events the bytes stay bounded, every request is served, an
     maxLength: 10,
   });
   const events = fc.array(fc.nat(199), { minLength: 150, maxLength: 150 });
-  const property = fc.asyncProperty(
-    fc.constantFrom(1, 100, 300),
-    streams,
-    events,
-    async (limit, all, order) => {
-      const world = await startServer(limit);
-      const peers = all.map(stream => world.connect(...stream.map(index => frames[index]!)));
-      const bound = (limit + 2 * 71 + peers.length * 16) * KIB + peers.length * CHUNK_BYTES;
-      for (const event of order) {
-        const peer = peers[event % peers.length]!;
-        if (event < 180) peer.step();
-        else if (event === 199) peer.socket.destroy();
-        else {
-          world.running.splice(event % Math.max(1, world.running.length), 1)[0]?.answer();
-          await world.runtime.settle();
-        }
-        if (world.server.queuedBytes! > bound) throw new Error(`${world.server.queuedBytes} bytes are held`);
+  const property = fc.property(fc.constantFrom(1, 100, 300), streams, events, async (limit, all, order) => {
+    const world = await startServer(limit);
+    const peers = all.map(stream => world.connect(...stream.map(index => frames[index]!)));
+    const bound = (limit + 2 * 71 + peers.length * 16) * KIB + peers.length * CHUNK_BYTES;
+    for (const event of order) {
+      const peer = peers[event % peers.length]!;
+      if (event < 180) peer.step();
+      else if (event === 199) peer.socket.destroy();
+      else {
+        world.running.splice(event % Math.max(1, world.running.length), 1)[0]?.answer();
+        await world.runtime.settle();
       }
-      do await world.answerAll();
-      while (world.running.length > 0);
-      expect(peers.filter(({ socket, unsent }) => !socket.destroyed && unsent.length > 0)).toHaveLength(0);
-      expect(world.server.queuedBytes).toBe(0);
-    },
-  );
+      if (world.server.queuedBytes! > bound) throw new Error(`${world.server.queuedBytes} bytes are held`);
+    }
+    do await world.answerAll();
+    while (world.running.length > 0);
+    expect(peers.filter(({ socket, unsent }) => !socket.destroyed && unsent.length > 0)).toHaveLength(0);
+    expect(world.server.queuedBytes).toBe(0);
+  });
   await fc.assert(property, { numRuns: 10 });
 });

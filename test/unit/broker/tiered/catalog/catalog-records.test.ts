@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MalformedError } from '../../../../../src/common/base/bytes/byte-reader.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
@@ -98,9 +98,9 @@ test('a name that would lead out of its folder in the store is refused', () => {
   expect(() => decodeCatalogRecord(value)).toThrow(MalformedError);
 });
 
-test('changed and cut records are decoded or refused, and nothing else is thrown', () => {
+test('changed and cut records are decoded or refused, and nothing else is thrown', async () => {
   const changes = fc.array(fc.tuple(fc.nat(120), fc.nat(255)), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...CASES), changes, fc.nat(200), ([, hex], bytes, size) => {
       const value = Buffer.from(hex, 'hex').subarray(0, size);
       for (const [position, byte] of bytes) value[position] = byte;

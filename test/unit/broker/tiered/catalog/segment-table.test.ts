@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { finishedSegmentRecords } from '../../../../../src/broker/tiered/catalog/catalog-records.ts';
 import { PartitionDeletion } from '../../../../../src/broker/tiered/catalog/segment-catalog.ts';
@@ -8,13 +8,13 @@ import { ORDERS, segmentOf } from '../../../../support/tier/catalog-fixture.ts';
 
 const ALLOWED = ['none>0', '0>1', '0>2', '1>2', '2>3'];
 
-test('records in any order and number lead only through the allowed states, and earlier views never change', () => {
+test('records in any order and number lead only through the allowed states, and earlier views never change', async () => {
   const step = fc.record({ number: fc.nat(7), state: fc.constantFrom(0, 0, 1, 2, 3), looks: fc.boolean() });
   // Pairs of segments share a start offset, as those of two leaders may.
   const segments = Array.from({ length: 8 }, (_, number) =>
     segmentOf(ORDERS, number, { startOffset: number >> 1 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: 'max' }), steps => {
       const entry = new PartitionEntry(ORDERS);
       const model = new Map<string, number>();

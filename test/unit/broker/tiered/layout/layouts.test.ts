@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
-import { beforeAll, describe, expect, test } from 'vitest';
+import * as fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
 import { MalformedError } from '../../../../../src/common/base/bytes/byte-reader.ts';
-import { compress, prepareCodecs } from '../../../../../src/common/compression/codecs.ts';
+import { compress } from '../../../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import type { SegmentIndexFiles } from '../../../../../src/broker/tiered/local/segment-upload.ts';
 import { AivenLayout } from '../../../../../src/broker/tiered/layout/aiven-layout.ts';
@@ -68,8 +68,6 @@ async function listed(store: SegmentStore) {
     corrupt,
   };
 }
-
-beforeAll(prepareCodecs);
 
 describe.each([
   ["Aiven's layout", aiven],
@@ -319,7 +317,7 @@ describe("Aiven's objects", () => {
       return compress(CompressionType.ZSTD, list).toString('base64');
     });
     const values = fc.oneof(fc.jsonValue({ maxDepth: 1 }), fc.integer(), sizeLists);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...manifests), fc.nat(35), values, (text, place, value) => {
         let seen = 0;
         const changed = JSON.stringify(JSON.parse(text), (_, each) => (seen++ === place ? value : each));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Lineage } from '../../../../../src/broker/tiered/lineage.ts';
 import {
@@ -81,9 +81,9 @@ const logs = fc
   });
 
 describe('the new log start', () => {
-  test('passes only records that are copied, committed, and beyond a limit by their true sizes and times', () => {
+  test('passes only records that are copied, committed, and beyond a limit by their true sizes and times', async () => {
     let moves = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(logs, ({ partition, sizes, times, copied, start }) => {
         const { retentionMs, retentionBytes, highWatermark } = partition;
         const to = Number(expiredUpTo(partition, NOW_MS)?.offset ?? start);
@@ -101,8 +101,8 @@ describe('the new log start', () => {
     expect(moves).toBeGreaterThan(15);
   });
 
-  test('goes as far as the limits allow in one step', () => {
-    fc.assert(
+  test('goes as far as the limits allow in one step', async () => {
+    await fc.assert(
       fc.property(logs, ({ partition }) => {
         const offset = expiredUpTo(partition, NOW_MS)?.offset ?? partition.logStartOffset;
         expect(expiredUpTo({ ...partition, logStartOffset: offset }, NOW_MS)).toBeUndefined();
@@ -110,8 +110,8 @@ describe('the new log start', () => {
     );
   });
 
-  test('keeps less than one more segment than retention.bytes if all leaders have rolled alike', () => {
-    fc.assert(
+  test('keeps less than one more segment than retention.bytes if all leaders have rolled alike', async () => {
+    await fc.assert(
       fc.property(cuts, fc.nat(END), (ranges, retentionBytes) => {
         const [from, to] = ranges.at(-1)!;
         const partition: RetainedPartition = {
@@ -173,9 +173,9 @@ describe('the segments that are deleted', () => {
       }),
     );
 
-  test('leave every offset from the start on that a replica may count as copied, also if unfinished copies finish', () => {
+  test('leave every offset from the start on that a replica may count as copied, also if unfinished copies finish', async () => {
     const segments = fc.uniqueArray(anySegment, { selector: ({ id }) => id, maxLength: 30, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(
         segments,
         fc.nat(30),

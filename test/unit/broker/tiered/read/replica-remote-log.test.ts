@@ -136,7 +136,7 @@ function setUp(configLines = '') {
   async function readAll(from = 0, more = {}) {
     const parts: Buffer[] = [];
     try {
-      for (let next: number | undefined = from; next !== undefined && next < log.localLogStartOffset; ) {
+      for (let next: number | undefined = from; next !== undefined && next < log.localLogStartOffset;) {
         const { bytes, nextOffset } = await read(next, more);
         parts.push(bytes);
         next = nextOffset;

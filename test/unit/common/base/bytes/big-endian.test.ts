@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   readInt8,
@@ -29,8 +29,8 @@ function outcome(action: () => unknown): unknown {
 
 test.each(['readInt8', 'readInt16BE', 'readInt32BE', 'readUInt32BE'] as const)(
   '%s gives the results and errors of Buffer',
-  name => {
-    fc.assert(
+  async name => {
+    await fc.assert(
       fc.property(bytes, position, (content, at) => {
         const buffer = Buffer.from(content);
         expect(outcome(() => bigEndian[name](buffer, at))).toBe(outcome(() => buffer[name](at)));
@@ -39,14 +39,17 @@ test.each(['readInt8', 'readInt16BE', 'readInt32BE', 'readUInt32BE'] as const)(
   },
 );
 
-test.each(['writeInt16BE', 'writeInt32BE'] as const)('%s gives the bytes and errors of Buffer', name => {
-  fc.assert(
-    fc.property(bytes, position, value, (content, at, number) => {
-      const [ours, theirs] = [Buffer.from(content), Buffer.from(content)];
-      expect(outcome(() => bigEndian[name](ours, number, at))).toBe(
-        outcome(() => void theirs[name](number, at)),
-      );
-      expect(ours).toEqual(theirs);
-    }),
-  );
-});
+test.each(['writeInt16BE', 'writeInt32BE'] as const)(
+  '%s gives the bytes and errors of Buffer',
+  async name => {
+    await fc.assert(
+      fc.property(bytes, position, value, (content, at, number) => {
+        const [ours, theirs] = [Buffer.from(content), Buffer.from(content)];
+        expect(outcome(() => bigEndian[name](ours, number, at))).toBe(
+          outcome(() => void theirs[name](number, at)),
+        );
+        expect(ours).toEqual(theirs);
+      }),
+    );
+  },
+);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteWriter, utf8Size } from '../../../../../src/common/base/bytes/byte-writer.ts';
 import { uuidFromBytes } from '../../../../../src/common/base/uuid.ts';
@@ -10,8 +10,8 @@ const texts = fc.oneof(
   fc.string({ unit: anyUnit }),
 );
 
-test('a string is written as Node encodes it', () => {
-  fc.assert(
+test('a string is written as Node encodes it', async () => {
+  await fc.assert(
     fc.property(texts, text => {
       const writer = new ByteWriter(16);
       writer.utf8(text, utf8Size(text));
@@ -21,7 +21,7 @@ test('a string is written as Node encodes it', () => {
   );
 });
 
-test('a UUID is written as Node decodes it, also in the padded form of base64', () => {
+test('a UUID is written as Node decodes it, also in the padded form of base64', async () => {
   const forms = fc.constantFrom('base64url', 'base64');
   const property = fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), forms, (bytes, form) => {
     const text = Buffer.from(bytes).toString(form);
@@ -31,7 +31,7 @@ test('a UUID is written as Node decodes it, also in the padded form of base64', 
     expect(writer.concat()).toEqual(Buffer.concat([bytes, bytes]));
     expect(() => writer.uuid(`${text.slice(0, 21)}!`)).toThrow(RangeError);
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });
 
 test('a UUID is written whichever came before, also one that was refused', () => {
@@ -46,12 +46,12 @@ test('a UUID is written whichever came before, also one that was refused', () =>
   expect(writer.concat()).toEqual(Buffer.concat(all));
 });
 
-test('bytes that were taken stay as they are while the writer goes on', () => {
+test('bytes that were taken stay as they are while the writer goes on', async () => {
   const step = fc.record({
     sizes: fc.array(fc.oneof(fc.nat(40), fc.integer({ min: 4_000, max: 5_000 })), { maxLength: 4 }),
     isTaken: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), steps => {
       const writer = new ByteWriter(64);
       let fill = 0;

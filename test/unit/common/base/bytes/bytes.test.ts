@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteReader, MalformedError } from '../../../../../src/common/base/bytes/byte-reader.ts';
 import {
@@ -11,8 +11,8 @@ import { INT64_MAX, INT64_MIN, toInt64 } from '../../../../../src/common/base/in
 import { isUuid, randomUuid, uuidToBytes, ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
 
 describe('a byte writer and a byte reader', () => {
-  it('agree on varints of every size, and on how long they are', () => {
-    fc.assert(
+  it('agree on varints of every size, and on how long they are', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 0xffffffff }),
         fc.integer(),

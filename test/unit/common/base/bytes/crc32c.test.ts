@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ADDON_PATH, addon } from '../../../../../src/common/base/addon.ts';
 import {
@@ -30,8 +30,10 @@ describe('crc32c', () => {
     }
   });
 
-  it('is right at each size, up to two rounds of the compiled addon and a rest', () => {
-    const bytes = Buffer.from(fc.sample(fc.uint8Array({ minLength: 12_500, maxLength: 12_500 }), 1)[0]!);
+  it('is right at each size, up to two rounds of the compiled addon and a rest', async () => {
+    const bytes = Buffer.from(
+      (await fc.sample(fc.uint8Array({ minLength: 12_500, maxLength: 12_500 }), { numRuns: 1 }))[0]!,
+    );
     for (let end = 7; end <= bytes.length; end++) {
       if (crc32c(bytes, end % 8, end) !== portable(bytes, end % 8, end, 0)) expect.fail(`${end} bytes`);
     }

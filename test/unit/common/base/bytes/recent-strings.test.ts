@@ -1,8 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { recentStrings } from '../../../../../src/common/base/bytes/recent-strings.ts';
 
-test('a string is what Node decodes, whichever similar ones were read before', () => {
+test('a string is what Node decodes, whichever similar ones were read before', async () => {
   // ASCII, both bytes of an é in UTF-8, its Latin-1 byte, and the low byte of U+FFFD.
   const bytes = fc.array(fc.constantFrom(0x61, 0x62, 0xc3, 0xa9, 0xe9, 0xfd), { maxLength: 4 });
   const property = fc.property(bytes, list => {
@@ -10,7 +10,7 @@ test('a string is what Node decodes, whichever similar ones were read before', (
       Buffer.from(list).toString(),
     );
   });
-  fc.assert(property, { numRuns: 10_000 });
+  await fc.assert(property, { numRuns: 10_000 });
 });
 
 test('UUIDs that differ in any one byte stay apart', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PersistentMap } from '../../../../../src/common/base/collections/persistent-map.ts';
 
@@ -33,8 +33,8 @@ function same(map: PersistentMap<string | number | bigint, number>, model: Map<u
 }
 
 describe('PersistentMap', () => {
-  it('behaves as a Map through any sequence of sets and deletes, and leaves older versions as they were', () => {
-    fc.assert(
+  it('behaves as a Map through any sequence of sets and deletes, and leaves older versions as they were', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(step, { maxLength: 20 }), { maxLength: 20 }), batches => {
         let map = PersistentMap.empty<string | number | bigint, number>();
         const model = new Map<string | number | bigint, number>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SnapshotRegistry } from '../../../../../src/common/base/collections/snapshot-registry.ts';
 import { TimelineMap } from '../../../../../src/common/base/collections/timeline-map.ts';
@@ -54,7 +54,7 @@ describe('TimelineMap', () => {
     expect(() => registry.takeSnapshot(4)).toThrow(/snapshot 4 after 6/);
   });
 
-  it('equals a list of copied maps, over any history', () => {
+  it('equals a list of copied maps, over any history', async () => {
     const op = fc.oneof(
       {
         weight: 6,
@@ -65,7 +65,7 @@ describe('TimelineMap', () => {
       { weight: 1, arbitrary: fc.record({ type: fc.constant('revert' as const), pick: fc.nat() }) },
       { weight: 1, arbitrary: fc.record({ type: fc.constant('forget' as const), pick: fc.nat() }) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(op, { maxLength: 60 }), ops => {
         const registry = new SnapshotRegistry();
         // Two containers of one registry go together.

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PlannedCluster } from '../../../../../src/common/client/reassignment/placement.ts';
 import {
@@ -74,9 +74,11 @@ function bruteForce(cluster: PlannedCluster): number {
   return least;
 }
 
-test('small clusters end with the best zones, and nearly always within 10 % if brute force finds a way', () => {
+test('small clusters end with the best zones, and nearly always within 10 % if brute force finds a way', async () => {
   const found = { possible: 0, reached: 0, copied: 0, least: 0, worst: 0 };
-  for (const cluster of fc.sample(clusters(['--', '---', '----', 'aabb', 'aab', 'abcc'], 3, 9), 1_000)) {
+  for (const cluster of await fc.sample(clusters(['--', '---', '----', 'aabb', 'aab', 'abcc'], 3, 9), {
+    numRuns: 1_000,
+  })) {
     const { changes } = planRebalance(cluster);
     const result = after(cluster, changes);
     for (const { replicas } of result.partitions)
@@ -97,9 +99,9 @@ test('small clusters end with the best zones, and nearly always within 10 % if b
   expect(found.copied / found.least).toBeLessThan(1.5);
 }, 120_000);
 
-test('with many partitions every broker ends within 10 %, and a plan after sizes and traffic have drifted is empty', () => {
-  const drifts = fc.infiniteStream(fc.noBias(fc.integer({ min: -100, max: 100 })));
-  fc.assert(
+test('with many partitions every broker ends within 10 %, and a plan after sizes and traffic have drifted is empty', async () => {
+  const drifts = fc.iterator(fc.noBias(fc.integer({ min: -100, max: 100 })), { minLength: Infinity });
+  await fc.assert(
     fc.property(fc.noBias(clusters(['----', '-------', 'aabbcc'], 60, 120)), drifts, (idle, drift) => {
       const cluster = {
         ...idle,
@@ -110,8 +112,8 @@ test('with many partitions every broker ends within 10 %, and a plan after sizes
       expect(deviationOf(megabytesOf(result))).toBeLessThanOrEqual(0.1);
       const partitions = result.partitions.map(each => ({
         ...each,
-        bytes: each.bytes * (1 + drift.next().value / 2_000),
-        traffic: each.traffic! * (1 + drift.next().value / 1_000),
+        bytes: each.bytes * (1 + drift.next().value! / 2_000),
+        traffic: each.traffic! * (1 + drift.next().value! / 1_000),
       }));
       if (first.changes.length > 0) expect(planRebalance({ ...result, partitions }).changes).toEqual([]);
     }),
@@ -119,9 +121,9 @@ test('with many partitions every broker ends within 10 %, and a plan after sizes
 }, 120_000);
 
 // BROKERS=1000 times the planner with 200,000 partitions.
-test('a large cluster is planned', () => {
+test('a large cluster is planned', async () => {
   const count = Number(process.env['BROKERS'] ?? 60);
-  const sizes = fc.sample(fc.noBias(fc.integer({ min: 0, max: 1 << 20 })), 200 * count);
+  const sizes = await fc.sample(fc.noBias(fc.integer({ min: 0, max: 1 << 20 })), { numRuns: 200 * count });
   // A tenth of the brokers is new, a fifth of the partitions is empty, and the sizes of the others are skewed.
   const brokers = brokersIn(times(count, at => 'abc'[at % 3]).join('')).map(each => ({
     ...each,

@@ -1,16 +1,16 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { planFill } from '../../../../../src/common/client/reassignment/fill-planner.ts';
 
 const IDS = [1, 2, 3, 4, 5, 6];
 
-test('repeated plans end, give replicas only to the targets, and put no partition on fewer racks', () => {
+test('repeated plans end, give replicas only to the targets, and put no partition on fewer racks', async () => {
   const places = fc.array(
     fc.record({ rack: fc.constantFrom('a', 'b', 'c'), host: fc.constantFrom('x', 'y') }),
     { minLength: 6, maxLength: 6 },
   );
   const lists = fc.array(fc.shuffledSubarray(IDS, { minLength: 1, maxLength: 4 }), { maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(places, lists, fc.subarray(IDS, { minLength: 1 }), (drawn, replicas, targets) => {
       const brokers = drawn.map(({ rack, host }, at) => ({ id: at + 1, rack, host: rack + host }));
       const racksOf = (ids: readonly number[]): number => new Set(ids.map(id => drawn[id - 1]!.rack)).size;

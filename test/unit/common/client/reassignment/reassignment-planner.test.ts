@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type {
   PlannedBroker,
@@ -34,7 +34,7 @@ function clusters(replicationFactor?: number): fc.Arbitrary<Cluster> {
       topics: fc.array(
         fc.record({
           factor: fc.integer({ min: 1, max: 4 }),
-          seeds: fc.array(fc.infiniteStream(fc.nat()), { minLength: 1, maxLength: 12 }),
+          seeds: fc.array(fc.iterator(fc.nat(), { minLength: Infinity }), { minLength: 1, maxLength: 12 }),
         }),
         { minLength: 1, maxLength: 5 },
       ),
@@ -50,9 +50,9 @@ function clusters(replicationFactor?: number): fc.Arbitrary<Cluster> {
           const wanted = Math.min(replicationFactor ?? factor, left.length);
           const replicas = Array.from(
             { length: wanted },
-            () => left.splice(stream.next().value % left.length, 1)[0]!,
+            () => left.splice(stream.next().value! % left.length, 1)[0]!,
           );
-          return { topic: `topic-${topic}`, partition, replicas, bytes: stream.next().value % 1000 };
+          return { topic: `topic-${topic}`, partition, replicas, bytes: stream.next().value! % 1000 };
         }),
       );
       return { brokers, partitions };
@@ -93,8 +93,8 @@ function copies(plan: readonly PlannedChange[]): number {
 }
 
 describe('the plan of a rebalance', () => {
-  test('keeps every partition whole: as many replicas as before, each on another broker', () => {
-    fc.assert(
+  test('keeps every partition whole: as many replicas as before, each on another broker', async () => {
+    await fc.assert(
       fc.property(clusters(), ({ brokers, partitions }) => {
         const after = apply(partitions, planRebalance(brokers, partitions));
         after.forEach(({ replicas }, index) => {
@@ -105,8 +105,8 @@ describe('the plan of a rebalance', () => {
     );
   });
 
-  test('leaves brokers with equal numbers of replicas, give or take one', () => {
-    fc.assert(
+  test('leaves brokers with equal numbers of replicas, give or take one', async () => {
+    await fc.assert(
       fc.property(clusters(), ({ brokers, partitions }) => {
         const after = apply(partitions, planRebalance(brokers, partitions));
         expect(spread(replicaCounts({ brokers, partitions: after }))).toBeLessThanOrEqual(1);
@@ -114,9 +114,9 @@ describe('the plan of a rebalance', () => {
     );
   });
 
-  test('leaves brokers with equal numbers of leaders, give or take one, where partitions have equal numbers of replicas', () => {
+  test('leaves brokers with equal numbers of leaders, give or take one, where partitions have equal numbers of replicas', async () => {
     const anyFactor = fc.integer({ min: 1, max: 4 }).chain(factor => clusters(factor));
-    fc.assert(
+    await fc.assert(
       fc.property(anyFactor, ({ brokers, partitions }) => {
         const after = apply(partitions, planRebalance(brokers, partitions));
         expect(spread(leaderCounts({ brokers, partitions: after }))).toBeLessThanOrEqual(1);
@@ -124,8 +124,8 @@ describe('the plan of a rebalance', () => {
     );
   });
 
-  test('puts every partition on as many racks as it can be', () => {
-    fc.assert(
+  test('puts every partition on as many racks as it can be', async () => {
+    await fc.assert(
       fc.property(clusters(), ({ brokers, partitions }) => {
         const after = apply(partitions, planRebalance(brokers, partitions));
         const racks = new Set(brokers.map(({ rack }) => rack)).size;
@@ -136,8 +136,8 @@ describe('the plan of a rebalance', () => {
     );
   });
 
-  test('treats the brokers of one host as a rack where there are no racks', () => {
-    fc.assert(
+  test('treats the brokers of one host as a rack where there are no racks', async () => {
+    await fc.assert(
       fc.property(clusters(), ({ brokers, partitions }) => {
         const racks = brokers.map(({ id }) => ({ id, rack: `h${id % 2}` }));
         const hosts = brokers.map(({ id }) => ({
@@ -152,8 +152,8 @@ describe('the plan of a rebalance', () => {
     );
   });
 
-  test('moves nothing when it is carried out and asked for again', () => {
-    fc.assert(
+  test('moves nothing when it is carried out and asked for again', async () => {
+    await fc.assert(
       fc.property(clusters(), ({ brokers, partitions }) => {
         const after = apply(partitions, planRebalance(brokers, partitions));
         expect(planRebalance(brokers, after)).toEqual([]);
@@ -161,8 +161,8 @@ describe('the plan of a rebalance', () => {
     );
   });
 
-  test('copies no replica that could have stayed: with one replica each, only what is above the even share moves', () => {
-    fc.assert(
+  test('copies no replica that could have stayed: with one replica each, only what is above the even share moves', async () => {
+    await fc.assert(
       fc.property(clusters(1), ({ brokers, partitions }) => {
         const counts = replicaCounts({ brokers, partitions });
         const share = Math.floor(partitions.length / brokers.length);
@@ -228,8 +228,8 @@ describe('the plan of a rebalance', () => {
 });
 
 describe('the plan of a decommission', () => {
-  test('empties the broker and moves nothing else', () => {
-    fc.assert(
+  test('empties the broker and moves nothing else', async () => {
+    await fc.assert(
       fc.property(clusters(), ({ brokers, partitions }) => {
         const [leaving, ...others] = brokers;
         fc.pre(partitions.every(({ replicas }) => replicas.length <= others.length));
@@ -246,8 +246,8 @@ describe('the plan of a decommission', () => {
     );
   });
 
-  test('keeps as many racks as there are without the broker', () => {
-    fc.assert(
+  test('keeps as many racks as there are without the broker', async () => {
+    await fc.assert(
       fc.property(clusters(), ({ brokers, partitions }) => {
         const [leaving, ...others] = brokers;
         fc.pre(partitions.every(({ replicas }) => replicas.length <= others.length));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PlannedCluster } from '../../../../../src/common/client/reassignment/placement.ts';
 import { planReplicationFactor } from '../../../../../src/common/client/reassignment/reassignment-planner.ts';
@@ -47,12 +47,12 @@ test('a lower factor keeps the racks, then the preferred leader', () => {
   ]);
 });
 
-test('a lower factor never drops an in-sync replica for one that is not', () => {
+test('a lower factor never drops an in-sync replica for one that is not', async () => {
   const partition = fc.record({
     replicas: fc.shuffledSubarray([1, 2, 3, 4, 5], { minLength: 4 }),
     isr: fc.shuffledSubarray([1, 2, 3, 4, 5], { minLength: 2 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(partition, { minLength: 1 }), fc.integer({ min: 1, max: 3 }), (drawn, factor) => {
       const partitions = drawn.map(({ replicas, isr }) => ({
         replicas,

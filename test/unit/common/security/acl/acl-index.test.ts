@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { addressBytes } from '../../../../../src/common/base/text/ip-address.ts';
 import {
@@ -202,8 +202,8 @@ function outcome(
 describe('any set of ACLs', () => {
   const questions = fc.tuple(clients, fc.constantFrom(READ, WRITE, DESCRIBE, DESCRIBE_CONFIGS), names);
 
-  test('decides as a look at all of them does, in whatever order they came and went', () => {
-    fc.assert(
+  test('decides as a look at all of them does, in whatever order they came and went', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.integer({ min: 0, max: 60 }), fc.option(acls)), { maxLength: 120 }),
         fc.array(questions, { minLength: 5, maxLength: 20 }),
@@ -230,8 +230,8 @@ describe('any set of ACLs', () => {
     );
   });
 
-  test('decides alike for one resource with many ACLs', () => {
-    fc.assert(
+  test('decides alike for one resource with many ACLs', async () => {
+    await fc.assert(
       fc.property(fc.array(acls, { minLength: 30, maxLength: 80 }), questions, (all, [client, operation]) => {
         const ofOne = all.map(acl => ({ ...acl, resourceType: TOPIC, resourceName: 'ab' }));
         const authorizer = authorizerOf(ofOne, true);
@@ -241,8 +241,8 @@ describe('any set of ACLs', () => {
     );
   });
 
-  test('lets a client write to some topic if there is a name that it may write to', () => {
-    fc.assert(
+  test('lets a client write to some topic if there is a name that it may write to', async () => {
+    await fc.assert(
       fc.property(fc.array(acls, { maxLength: 12 }), clients, (all, client) => {
         const authorizer = authorizerOf(all);
         // Names that no ACL has stand for all others.

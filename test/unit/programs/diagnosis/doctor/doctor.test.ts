@@ -128,7 +128,9 @@ describe('odradek doctor', () => {
       const upstream = connect(broker.portOf('PLAINTEXT'), '127.0.0.1');
       for (const socket of [client, upstream]) socket.on('error', () => {});
       upstream.pipe(client).on('close', () => upstream.destroy());
-      client.on('data', bytes => (bytes.readInt16BE(4) === 18 ? upstream.write(bytes) : client.destroy()));
+      client.on('data', (bytes: Buffer) =>
+        bytes.readInt16BE(4) === 18 ? upstream.write(bytes) : client.destroy(),
+      );
     });
     const port = await freePort();
     await once(proxy.listen(port, '127.0.0.1'), 'listening');

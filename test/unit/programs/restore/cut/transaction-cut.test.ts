@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   cutTransactions,
@@ -14,12 +14,12 @@ describe('no transaction is half there, none outlives an earlier one of its prod
     ['version 2, with clocks that differ', { versionTwo: 1, skewMs: 900, repeatsMarkers: true }],
     ['both versions, with repeated markers', { versionTwo: 0.3, skewMs: 1, repeatsMarkers: true }],
     ['both versions, with clocks that differ', { versionTwo: 0.3, skewMs: 900, repeatsMarkers: false }],
-  ])('%s', (_, options) => {
+  ])('%s', async (_, options) => {
     let doubts = 0;
     const property = fc.property(fc.noBias(fc.nat()), seed => {
       if (!checkCut(worldOf(seed, options))) doubts++;
     });
-    fc.assert(property, { numRuns: 150, endOnFailure: true });
+    await fc.assert(property, { numRuns: 150, endOnFailure: true });
     expect(doubts).toBeLessThan(8);
   });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { checkedBatchesOf } from '../../../../../src/programs/restore/source/segment-batches.ts';
 import {
@@ -154,7 +154,7 @@ test('with gaps, empty batches and epochs, a segment is read whole, or up to its
     by: fc.constantFrom(-12, -3, -1, 1, 3, 12),
   });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(shape, { minLength: 1, maxLength: 6 }),
       corruption,
       async (shapes, { slot, field, by }) => {

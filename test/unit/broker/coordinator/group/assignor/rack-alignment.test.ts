@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Uuid } from '../../../../../../src/common/base/uuid.ts';
 import { type Lot, tradeLots } from '../../../../../../src/broker/coordinator/group/assignor/rack-trade.ts';
@@ -17,7 +17,7 @@ function mostNear([lot, ...rest]: readonly Lot[], owners: readonly string[]): nu
   );
 }
 
-test('a trade brings as many lots near as brute force, keeps the numbers, and moves nothing in vain', () => {
+test('a trade brings as many lots near as brute force, keeps the numbers, and moves nothing in vain', async () => {
   const lot = fc.record({
     racks: fc.array(fc.constantFrom('A', 'B', 'C', 'D'), { maxLength: 3 }),
     owner: fc.constantFrom(...MEMBER_RACKS.keys(), 'rackless'),
@@ -32,7 +32,7 @@ test('a trade brings as many lots near as brute force, keeps the numbers, and mo
     tradeLots(again, MEMBER_RACKS);
     expect(again).toEqual(lots);
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });
 
 describe('with racks', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ConsumerGroup } from '../../../../../../src/broker/coordinator/group/consumer/consumer-group.ts';
 import {
@@ -56,5 +56,5 @@ test('the subscriptions of a group are those of its members and patterns, after 
       ]);
     }
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClientTransaction } from '../../../../../../src/broker/coordinator/runtime/partition-writer.ts';
 import { VerificationGuard } from '../../../../../../src/broker/log/producers/verification-guard.ts';
@@ -447,7 +447,7 @@ async function apply(h: GroupHarness, s: Step, offset: number): Promise<boolean>
 describe('a group with transactions', () => {
   it('is what T7 says, after each step and after a load of every prefix of its log', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 20 }), async steps => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 20 }), async steps => {
         const h = await GroupHarness.started();
         const model = new Model();
         const states: unknown[][] = [model.state()];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { INT64_MAX, type Int64 } from '../../../../../../src/common/base/int64.ts';
 import { subtopology } from '../../../../../support/groups/subtopology.ts';
@@ -156,7 +156,7 @@ test('whoever joins, leaves and catches up in between, the tasks end up even and
   const step = fc.tuple(fc.constantFrom('beat', 'beat', 'beat', 'restore', 'leave'), fc.nat(5));
   const steps = fc.array(step, { minLength: 10, maxLength: 60, size: 'max' });
   const sizes = fc.tuple(fc.integer({ min: 1, max: 14 }), fc.integer({ min: 1, max: 3 }), fc.nat(2));
-  const property = fc.asyncProperty(sizes, steps, async ([tasks, warmups, standbys], drawn) => {
+  const property = fc.property(sizes, steps, async ([tasks, warmups, standbys], drawn) => {
     const app = await Application.started(tasks, warmups, standbys);
     await app.join('first');
     for (const [what, thread] of drawn) {

@@ -65,7 +65,7 @@ async function connection() {
   });
   async function readAll(): Promise<Buffer> {
     const chunks: Buffer[] = [];
-    peer.on('data', chunk => chunks.push(chunk)).resume();
+    peer.on('data', (chunk: Buffer) => chunks.push(chunk)).resume();
     await once(peer, 'close');
     return Buffer.concat(chunks);
   }

@@ -73,8 +73,7 @@ async function pair(): Promise<{ server: Heard; client: Heard }> {
   return { server, client };
 }
 
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-const canSharePorts = process.platform === 'linux' && (major > 22 || (major === 22 && minor >= 12));
+const canSharePorts = process.platform === 'linux';
 
 describe('NodeNetwork', () => {
   test('carries chunks in order and knows both ends', async () => {

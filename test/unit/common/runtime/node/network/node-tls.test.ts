@@ -382,7 +382,7 @@ describe('a listener with TLS', () => {
     raw.write(hello);
     late = () => raw.write(Buffer.from('160303000414000000', 'hex'));
     const chunks: Buffer[] = [];
-    raw.on('data', chunk => chunks.push(chunk));
+    raw.on('data', (chunk: Buffer) => chunks.push(chunk));
     await Promise.all([once(raw, 'close'), expect(next()).rejects.toThrow(/unexpected message/)]);
     expect(Buffer.concat(chunks).subarray(-7).toString('hex')).toBe('1503030002020a');
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MalformedError } from '../../../../../../src/common/base/bytes/byte-reader.ts';
 import { SCHEMA_BYTES_MAX } from '../../../../../../src/common/schemas/limits.ts';
@@ -60,7 +60,7 @@ function edits<T>(item: fc.Arbitrary<T>) {
   return fc.noBias(fc.array(edit, { minLength: 1, maxLength: 2 }));
 }
 
-test('a corrupt text is refused with a MalformedError, or its stored text is stable and readable', () => {
+test('a corrupt text is refused with a MalformedError, or its stored text is stable and readable', async () => {
   const tokens = [...new Set(samples.flatMap(({ text }) => text.match(TOKEN)!))];
   const token = fc.oneof(
     { weight: 5, arbitrary: fc.constantFrom(...tokens) },
@@ -71,7 +71,7 @@ test('a corrupt text is refused with a MalformedError, or its stored text is sta
     { weight: 1, arbitrary: fc.string({ unit: 'binary', maxLength: 2 }) },
   );
   let accepted = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(samples.length - 1), edits(token), (index, changes) => {
       const sample = samples[index]!;
       const parts: string[] = sample.text.match(TOKEN)!;
@@ -83,9 +83,9 @@ test('a corrupt text is refused with a MalformedError, or its stored text is sta
   expect(accepted).toBeGreaterThan(RUNS / 10);
 });
 
-test('a corrupt descriptor is refused with a MalformedError, or its stored text is stable and readable', () => {
+test('a corrupt descriptor is refused with a MalformedError, or its stored text is stable and readable', async () => {
   let accepted = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(samples.length - 1), edits(fc.nat(255)), (index, changes) => {
       const sample = samples[index]!;
       const bytes = Buffer.from(sample.original.formatted('serialized'), 'base64');

@@ -277,7 +277,7 @@ test('no report claims a backup while one broker has not finished its first', as
   expect(await points()).toMatch(/newest .* 2 not covered/);
   await expect.poll(whyTier, SLOWLY).toContain('No complete backup is known');
   s3.fault = () => undefined;
-  await expect.poll(points, SLOWLY).toMatch(/newest .* {2}1 excluded\n/);
+  await expect.poll(() => points(), SLOWLY).toMatch(/newest .* {2}1 excluded\n/);
   expect(await points()).toMatch(/pinned as early .* 2 not covered/);
   expect(await points(`--override backup.key=${'x'.repeat(32)}`)).toMatch(/newest .* unknown\n/);
 });

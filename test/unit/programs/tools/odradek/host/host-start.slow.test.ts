@@ -15,8 +15,7 @@ const PROGRAM = builtFile('programs/tools/odradek.js');
 const ONE_CORE = `data:text/javascript,import os from 'node:os'; import module from 'node:module';
   os.availableParallelism = () => 1; module.syncBuiltinESMExports();`;
 
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-const canSharePorts = process.platform === 'linux' && (major > 22 || (major === 22 && minor >= 12));
+const canSharePorts = process.platform === 'linux';
 
 interface TopicView {
   readonly partitions: readonly { readonly leader: number; readonly isr: readonly number[] }[];

@@ -51,8 +51,7 @@ test('an lz4 level is no reason to warn if the addon is there', async () => {
 });
 
 test('zstd in WebAssembly is named once, when it is first used', async () => {
-  const { warnings, prepareCodecs, compress, decompress } = await start();
-  await prepareCodecs();
+  const { warnings, compress, decompress } = await start();
   expect(warnings).toEqual([]);
   decompress(ZSTD, compress(ZSTD, INPUT), INPUT.length);
   expect(warnings).toEqual([expect.stringMatching(/^zstd takes more CPU time/)]);
