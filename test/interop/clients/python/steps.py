@@ -19,8 +19,10 @@ PATIENCE_S = 30
 
 class Steps:
     def open(self, transactional_id):
+        # After a new bootstrap, send_offsets_to_transaction never returns: issue 5511 of librdkafka.
         self.producer = Producer({"bootstrap.servers": BOOTSTRAP, "client.id": CLIENT_ID, "linger.ms": 0,
-                                  "transactional.id": transactional_id, "reconnect.backoff.ms": 50})
+                                  "transactional.id": transactional_id, "reconnect.backoff.ms": 50,
+                                  "metadata.recovery.strategy": "none"})
         self.producer.init_transactions(PATIENCE_S)
 
     def begin(self):
