@@ -9,7 +9,8 @@ import { projectRoot, toolsDirectory } from '../../support/project.ts';
 import { randomAvroPair } from '../../support/random-avro.ts';
 import { runCommand } from '../../support/run-command.ts';
 
-const AVRO_VERSION = '1.12.2';
+/** 1.12.2 refuses a name in the form `{"type":"R"}`, which stored schemas may have. */
+const AVRO_VERSION = '1.12.1';
 const PAIRS = 10_000;
 const SEED = Number(process.env['SEED'] ?? 7);
 
