@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 export const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
 
 const CACHE = join(root, '.tools', 'release');
-const NFPM_VERSION = 'v2.49.2';
+const NFPM_VERSION = 'v2.49.1';
 /** The files that no program reads, and koffi's addon for musl. */
 const UNREAD = /\.([cm]?ts|map|h|hh|cc|c)$|(^|\/)(readme|changelog)\.md$|\/musl_\w+\//i;
 
