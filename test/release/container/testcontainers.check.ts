@@ -18,7 +18,7 @@ import { Container, Machine } from './machine.ts';
  * argument, prints `started CONTAINER ADDRESS`, and removes the container when its standard input ends.
  */
 
-const VERSIONS = { java: '2.0.5', python: '4.16.0', node: '12.2.4' };
+const VERSIONS = { java: '2.0.5', python: '4.16.0', node: '12.2.0' };
 const source = (name: string): string => join(projectRoot, 'test/release/container/testcontainers', name);
 const fetched = (...names: string[]): string => join(toolsDirectory, 'testcontainers', names.join('-'));
 
