@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { NO_CLOUD } from './support/no-cloud.ts';
 import { QUICK_LOADING } from './support/quick-loading.ts';
+import { STABLE_NODE } from './support/stable-node.ts';
 
 /** The checks that measure time, memory or failures under load. Each has the machine to itself. */
 const ALONE = [
@@ -40,6 +41,7 @@ export default defineConfig({
           maxWorkers: 2,
           sequence: { groupOrder: 0 },
           ...QUICK_LOADING,
+          ...STABLE_NODE,
           ...patience,
         },
       },
@@ -51,6 +53,7 @@ export default defineConfig({
           maxConcurrency: 2,
           sequence: { groupOrder: 1 },
           ...QUICK_LOADING,
+          ...STABLE_NODE,
           ...patience,
         },
       },
@@ -62,6 +65,7 @@ export default defineConfig({
           maxConcurrency: availableParallelism(),
           sequence: { groupOrder: 2 },
           ...QUICK_LOADING,
+          ...STABLE_NODE,
           ...patience,
         },
       },

@@ -3,6 +3,7 @@ import { defineConfig } from 'vitest/config';
 import { NO_CLOUD } from './support/no-cloud.ts';
 import { QUICK_LOADING } from './support/quick-loading.ts';
 import { START_TIMEOUT_MS } from './support/server-process.ts';
+import { STABLE_NODE } from './support/stable-node.ts';
 
 const SLOW = 'test/**/*.slow.test.ts';
 /** The slow files that get a process of their own: they reset or patch modules, or measure its memory or its turns. */
@@ -59,6 +60,7 @@ export default defineConfig({
     // Tests start processes and write files: two at a time are what a small machine can bear.
     maxWorkers: 2,
     ...QUICK_LOADING,
+    ...STABLE_NODE,
     // For the brokers that tests start as processes. The set-up file does the same in the test's own process.
     env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
     setupFiles: [

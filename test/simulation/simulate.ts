@@ -10,6 +10,7 @@ import {
   type SeedReport,
   type SeedTask,
 } from './simulate-worker.ts';
+import { STABLE_NODE } from '../support/stable-node.ts';
 
 /*
  * npm run simulate -- --seeds 1..300      runs these seeds in two processes
@@ -257,7 +258,7 @@ class Worker {
     if (this.seeds++ % SEEDS_PER_WORKER === 0) this.stop();
     const path = fileURLToPath(new URL('./simulate-worker.js', import.meta.url));
     this.child ??= fork(path, this.mutant === undefined ? [] : [this.mutant], {
-      execArgv: ['--max-old-space-size=1500', '--max-semi-space-size=64'],
+      execArgv: ['--max-old-space-size=1500', '--max-semi-space-size=64', ...STABLE_NODE.execArgv],
     });
     const { child } = this;
     return new Promise(resolve => {

@@ -99,6 +99,16 @@ test('a command runs with the code that its last run has compiled', async () => 
   expect(await run()).toEqual(CACHED);
 });
 
+test("a program runs without V8's fast API calls, which can abort the process", async () => {
+  const tag = "require('node:v8').cachedDataVersionTag()";
+  writeFileSync(join(program, 'part.cjs'), `exports.speak = () => console.log(String(${tag}));\n`);
+  const tagWith = async (...flags: string[]) =>
+    (await runCommand(process.execPath, [...flags, '--print', `String(${tag})`])).stdout.trim();
+  const { output } = await run();
+  expect(output).toBe(await tagWith('--no-turbo-fast-api-calls'));
+  expect(output).not.toBe(await tagWith());
+});
+
 test('code from the cache imports modules as new code does', async () => {
   writeFileSync(
     join(program, 'part.cjs'),

@@ -5,6 +5,7 @@ import { projectRoot } from '../../support/project.ts';
 
 /** Quotations of other programs: Node, OpenSSL, Kafka's clients, Kubernetes and GitHub. */
 const FOREIGN = [
+  'Lazy deopt after a fast API call',
   'JavaScript heap out of memory',
   "Hostname/IP does not match certificate's altnames",
   'unsupported protocol',
