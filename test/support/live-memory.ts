@@ -15,7 +15,7 @@ export class LiveMemory {
     this.file = join(workDirectory, 'used-memory.json');
   }
 
-  /** `launch` with the probe in the broker. The caller is compiled: a broker of Node 20 loads no TypeScript. */
+  /** `launch` with the probe in the broker. The caller is compiled, and the probe with it. */
   watched(launch: BrokerLaunch): BrokerLaunch {
     const probe = new URL('./memory-probe.js', import.meta.url).href;
     const env = { ...process.env, NODE_OPTIONS: `--import=${probe}`, USED_MEMORY_FILE: this.file };

@@ -99,7 +99,9 @@ test('franz-go logs in with a token and an extension, and hears of a refusal', a
   const run = async (token: string) =>
     (await runCommand(program, [bootstrap, TOPIC, token], { timeoutMs: 200_000 })).stdout.trim();
   expect(await run(await issuer.token('go'))).toBe('ok');
-  expect(await run(await issuer.token('go', REFUSED))).toMatch(/^error SASL_AUTHENTICATION_FAILED.*invalid_token/);
+  expect(await run(await issuer.token('go', REFUSED))).toMatch(
+    /^error SASL_AUTHENTICATION_FAILED.*invalid_token/,
+  );
 });
 
 test('kafkajs logs in with oauthBearerProvider, and not with a token that is refused', async () => {
