@@ -35,8 +35,9 @@ def pause(name):
 
 
 def producer_of(name, timeout_ms=60000):
+    # After a new bootstrap, send_offsets_to_transaction may never return: issue 5511 of librdkafka.
     config = {"bootstrap.servers": BOOTSTRAP, "transactional.id": f"confluent-{name}",
-              "transaction.timeout.ms": timeout_ms}
+              "transaction.timeout.ms": timeout_ms, "metadata.recovery.strategy": "none"}
     producer = Producer(config)
     producer.init_transactions(PATIENCE_S)
     return producer
