@@ -195,7 +195,7 @@ describe('the .deb', () => {
     const machine = await machines.boot('kafka-2');
     onTestFinished(() => machine.wipe());
     const [older, newer] = files.map(file => machine.upload(file));
-    await machine.run(`dpkg --install ${older}\n${CONFIGURE}
+    await machine.run(`apt-get install -y ${older}\n${CONFIGURE}
       mkdir /etc/systemd/system/odradek.service.d
       sed '/^ExecStart=./s/--no-format/--brokers 2/' ${LIB}/config/systemd/host.conf \\
         >/etc/systemd/system/odradek.service.d/host.conf
