@@ -91,7 +91,7 @@ export async function musl(): Promise<System> {
   return { node: [node], folder, npmFlags: ['--libc=musl'] };
 }
 
-/** Wine 8 fails at TCP keep-alive, and at `fstat` of a standard stream that Linux has opened. */
+/** Wine fails at TCP keep-alive, and at `fstat` of a standard stream that Linux has opened. */
 const WINE_PRELOAD = `
 const fs = require('node:fs');
 const real = fs.fstatSync;
@@ -99,25 +99,50 @@ fs.fstatSync = (fd, options) => (fd <= 2 ? fs.statSync(process.execPath) : real(
 require('node:module').syncBuiltinESMExports();
 Object.assign(require('node:net').Socket.prototype, { setKeepAlive() { return this; } });`;
 
-/** Programs in Rust and Go take random bytes from a library that Wine 8 lacks. This one forwards to an older call. */
-const RANDOM_LIBRARY = 'LIBRARY bcryptprimitives.dll\nEXPORTS\nProcessPrng = advapi32.SystemFunction036\n';
+/**
+ * Returns the command of Debian 13's Wine, because Node 26 does not start under that of Debian 12. It runs with that
+ * system's `/usr`, in a mount namespace of its own.
+ */
+async function fetchWine(): Promise<[file: string, ...args: string[]]> {
+  await installSystemPackages('mmdebstrap');
+  const folder = await preparedFolder(join(toolsDirectory, 'platforms', 'wine-trixie'), async path => {
+    const flags = [
+      '--variant=essential',
+      '--include=wine,wine64',
+      '--aptopt=APT::Install-Recommends "false"',
+    ];
+    await runIn(
+      path,
+      'unshare',
+      '--mount',
+      'mmdebstrap',
+      ...flags,
+      'trixie',
+      'root',
+      'deb http://deb.debian.org/debian trixie main',
+    );
+  });
+  const script = 'mount --bind "$0" /usr && exec /usr/lib/wine/wine64 "$@"';
+  return ['unshare', '--mount', 'sh', '-c', script, join(folder, 'root/usr')];
+}
 
 /** The folder is drive C:, where Linux's `/proc` does not show. */
 export async function windows(): Promise<System> {
-  await installSystemPackages('wine', 'wine64', 'binutils');
-  const wine = '/usr/lib/wine/wine64';
+  const [program, ...args] = await fetchWine();
   const prefix = folderOf('windows');
   const folder = join(prefix, 'drive_c');
   const env = {
     LC_ALL: 'C.UTF-8',
     WINEPREFIX: prefix,
+    // Wine looks for a display there, and complains if the variable is missing.
+    XDG_RUNTIME_DIR: prefix,
     WINEDEBUG: '-all',
     WINEDLLOVERRIDES: 'mscoree=;mshtml=',
     WINEPATH: 'C:\\node\\bin',
     NODE_OPTIONS: '--require C:/preload.cjs',
   };
   await preparedFolder(prefix, async () => {
-    await runCommand(wine, ['winecfg', '-v', 'win10'], {
+    await runCommand(program, [...args, 'winecfg', '-v', 'win10'], {
       env: { ...process.env, ...env },
       timeoutMs: 600_000,
     });
@@ -126,17 +151,6 @@ export async function windows(): Promise<System> {
     await fetchFromNpm('npm@11.21.3', join(bin, 'node_modules/npm'));
     fs.copyFileSync(join(bin, 'node_modules/npm/bin/npm.cmd'), join(bin, 'npm.cmd'));
     fs.writeFileSync(join(folder, 'preload.cjs'), WINE_PRELOAD);
-    fs.writeFileSync(join(folder, 'random.def'), RANDOM_LIBRARY);
-    await runIn(
-      folder,
-      'ld',
-      '-mi386pep',
-      '--shared',
-      '--entry=0',
-      'random.def',
-      '-o',
-      'windows/system32/bcryptprimitives.dll',
-    );
   });
-  return { node: [wine, 'C:\\node\\bin\\node.exe'], env, folder, npmFlags: ['--os=win32'] };
+  return { node: [program, ...args, 'C:\\node\\bin\\node.exe'], env, folder, npmFlags: ['--os=win32'] };
 }

@@ -6,9 +6,9 @@ import type { DiskError } from '../../runtime.ts';
 
 /** Starts a program that a user has named. On Windows it may be a batch file, as `npm`, `mvn` and `gradlew` are. */
 export function spawnProgram(file: string, args: readonly string[], options: SpawnOptions): ChildProcess {
-  const start: typeof spawn =
-    process.platform === 'win32' ? createRequire(import.meta.url)('cross-spawn') : spawn;
-  return start(file, args, options);
+  if (process.platform !== 'win32') return spawn(file, args, options);
+  const crossSpawn: typeof import('cross-spawn') = createRequire(import.meta.url)('cross-spawn');
+  return crossSpawn.spawn(file, args, options);
 }
 
 /** Signals a user's program, or with a negative id its group. Windows can only end it, with all its children. */
