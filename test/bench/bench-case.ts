@@ -95,7 +95,10 @@ export interface WarmCase extends CaseInfo {
   readonly setup: Setup;
   /** Settings that Apache Kafka does not have. Odradek gets new brokers for them, and earlier releases do not run. */
   readonly odradekProperties?: Readonly<Record<string, string>>;
-  /** A warm-up of this length, instead of one that ends when the figure is steady. A JVM gets a multiple of it. */
+  /**
+   * A warm-up of this length, instead of one that ends when the figure is steady. A JVM gets a multiple of it. The rounds of
+   * earlier cases on the same brokers count towards it.
+   */
   readonly warmUpSeconds?: number;
   /** For a light load, whose first figure is CPU time in percent of a core: compilers need minutes for it, and get them. */
   readonly warmsUntilCpuSettles?: boolean;

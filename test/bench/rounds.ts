@@ -76,7 +76,7 @@ export class Rounds {
       let ours: [WarmBrokers, WarmRound] | undefined;
       for (const launch of launches) {
         const brokers = await this.brokersOf(bench, launch);
-        const round = await bench.prepare(brokers, this.scale, atEnd);
+        const round = counted(await bench.prepare(brokers, this.scale, atEnd), brokers);
         if (this.scale.name === 'full') await warmUp(bench, brokers, round, this.scale);
         rounds.push([launch.name, round]);
         if (launch.name === 'odradek') ours = [brokers, round];
@@ -119,6 +119,16 @@ export class Rounds {
     }
     return result;
   }
+}
+
+/** Adds the duration of each call of `round` to the brokers' time in rounds. */
+function counted(round: WarmRound, brokers: WarmBrokers): WarmRound {
+  return async warmUpSecondsLeft => {
+    const startedAt = performance.now();
+    const figures = await round(warmUpSecondsLeft);
+    brokers.secondsInRounds += (performance.now() - startedAt) / 1000;
+    return figures;
+  };
 }
 
 async function runOnNewBroker(launch: BrokerLaunch, bench: BenchCase, scale: Scale): Promise<Figures> {

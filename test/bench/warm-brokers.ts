@@ -79,8 +79,8 @@ export class WarmBrokers implements LoadTarget {
   readonly volumes: readonly CloudVolume[];
   readonly tls: TlsAccess | undefined;
   readonly folder: ReturnType<typeof temporaryFolder>;
-  /** Whether a case has warmed the brokers up. */
-  isWarm = false;
+  /** The duration of all rounds so far, those of earlier cases and of warm-ups included. */
+  secondsInRounds = 0;
   private observer: Observer | undefined;
   private topicCount = 0;
   private readonly topics = new Set<string>();

@@ -26,7 +26,6 @@ export async function warmUp(
   scale: Scale,
 ): Promise<void> {
   await (bench.warmsUntilCpuSettles ? untilCpuSettles : untilSteady)(bench, brokers, round, scale);
-  brokers.isWarm = true;
 }
 
 /** Whether CPU times, in percent of a core and one for each round, have stopped falling over the last `2 * window` rounds. */
@@ -62,7 +61,8 @@ async function untilSteady(
 ): Promise<void> {
   const [figure, { better, unit }] = Object.entries(bench.figures)[0]!;
   const factor = factorOf(brokers);
-  const leastSeconds = factor * (bench.warmUpSeconds ?? (brokers.isWarm ? 0 : FIRST_WARM_UP_SECONDS));
+  const isNew = brokers.secondsInRounds === 0;
+  const leastSeconds = factor * (bench.warmUpSeconds ?? FIRST_WARM_UP_SECONDS) - brokers.secondsInRounds;
   const mostSeconds = Math.max(
     leastSeconds,
     bench.warmUpSeconds === undefined ? factor * scale.warmUpSecondsMax : 0,
@@ -78,7 +78,7 @@ async function untilSteady(
     steadyRounds = score > best * RISE ? 0 : steadyRounds + 1;
     best = Math.max(best, score);
     seen.push(Number(value.toPrecision(3)));
-    if (seconds >= leastSeconds && steadyRounds >= STEADY_ROUNDS * (brokers.isWarm ? 1 : 2)) break;
+    if (seconds >= leastSeconds && steadyRounds >= STEADY_ROUNDS * (isNew ? 2 : 1)) break;
   }
   if (seen.length > 0) say(`${bench.name}, warm-up of ${brokers.name}: ${seen.join(', ')} ${unit}`);
 }
