@@ -30,7 +30,7 @@ const HEADLINES: readonly (readonly [
 ])[] = [
   ['capacity', 'capacity at a p99 below 100 ms', { capacity: ['readme'] }],
   ['latency-3', 'single records, three replicas', { median: ['readme'], 'p99.9': ['readme'] }],
-  ['latency-1', 'single records, one replica', { median: ['readme'], 'p99.9': [] }],
+  ['latency-1', 'single records, one replica', { median: [], 'p99.9': [] }],
   [
     'volume-replay',
     'live traffic beside a replay, on a cloud volume',
@@ -60,9 +60,7 @@ const HEADLINES: readonly (readonly [
   ],
   ['sustained-produce', 'sustained writes', { throughput: ['readme'], 'broker CPU': ['chart'] }],
   ['lz4-large-franz-go', 'large lz4 batches', { rate: ['readme'], 'broker CPU': ['chart'] }],
-  ['lz4-large-header', 'large lz4 batches, header-only validation (not the default)', { rate: [] }],
   ['zstd-large-franz-go', 'large zstd batches', { rate: [] }],
-  ['zstd-large-header', 'large zstd batches, header-only validation', { rate: [] }],
   ['raw-fetch', 'reads of new records', { throughput: ['readme'], 'broker CPU': [] }],
   ['first-fetch', 'reads of old records', { throughput: ['readme'], 'broker CPU': ['chart'] }],
   ['tls-first-fetch', 'reads of old records over TLS', { throughput: [], 'broker CPU': [] }],
