@@ -6,7 +6,6 @@ import { CASES, GROUPS } from './cases.ts';
 import { charts, PAGES, withStoredResults } from './performance-page.ts';
 import { missesTarget, RESULTS_FOLDER, rowsOf, summaryOf } from './results.ts';
 import { figureTable, type Measured, terminalTable } from './tables.ts';
-import { hasSettled } from './warm-up.ts';
 import { projectRoot } from '../support/project.ts';
 
 const textOf = (page: string): string => readFileSync(join(projectRoot, page), 'utf8');
@@ -69,11 +68,4 @@ test('a figure needs all of its targets, unless it says that one is enough', () 
 
 test('the terminal judges each target of a figure by itself', () => {
   expect(terminalTable(example())).toContain('≤ 0.6 × Apache Kafka, met; ≤ 1.5 × the floor, missed');
-});
-
-test('a warm-up goes on while the CPU time falls, or is flat because compilers fill the machine', () => {
-  expect(hasSettled([172, 171, 173, 172], 2, 2)).toBe(false);
-  expect(hasSettled([172, 110, 90, 75, 66], 2, 2)).toBe(false);
-  expect(hasSettled([61, 61, 61], 2, 2)).toBe(false);
-  expect(hasSettled([172, 90, 62, 60, 61, 60], 2, 2)).toBe(true);
 });

@@ -126,7 +126,7 @@ function counted(round: WarmRound, brokers: WarmBrokers): WarmRound {
   return async warmUpSecondsLeft => {
     const startedAt = performance.now();
     const figures = await round(warmUpSecondsLeft);
-    brokers.secondsInRounds += (performance.now() - startedAt) / 1000;
+    brokers.countRound((performance.now() - startedAt) / 1000);
     return figures;
   };
 }

@@ -79,8 +79,7 @@ export class WarmBrokers implements LoadTarget {
   readonly volumes: readonly CloudVolume[];
   readonly tls: TlsAccess | undefined;
   readonly folder: ReturnType<typeof temporaryFolder>;
-  /** The duration of all rounds so far, those of earlier cases and of warm-ups included. */
-  secondsInRounds = 0;
+  private rounds = { pids: '', seconds: 0 };
   private observer: Observer | undefined;
   private topicCount = 0;
   private readonly topics = new Set<string>();
@@ -160,6 +159,15 @@ export class WarmBrokers implements LoadTarget {
 
   get pids(): number[] {
     return this.nodes.map(node => node.pid);
+  }
+
+  /** The duration of all rounds since a node last started, those of earlier cases and of warm-ups included. */
+  get secondsInRounds(): number {
+    return this.rounds.pids === this.pids.join() ? this.rounds.seconds : 0;
+  }
+
+  countRound(seconds: number): void {
+    this.rounds = { pids: this.pids.join(), seconds: this.secondsInRounds + seconds };
   }
 
   /** The mean over the nodes. */
