@@ -1,11 +1,12 @@
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { installSystemPackages } from '../../support/client-tools.ts';
 import { ClusterProcess } from '../../support/cluster-process.ts';
 import { createTopic, reassign, waitForReassignment } from '../../support/cluster-process-admin.ts';
 import { odradek } from '../../support/odradek-process.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { runCommand, startCommand } from '../../support/run-command.ts';
 import { CloudVolume, type FileSystem } from '../../support/volume/cloud-volume.ts';
 import { waitForLeaders } from '../../support/wire/serving-topics.ts';
 
@@ -21,20 +22,38 @@ const QUEUE_BYTES_MAX = 4 * MB;
 /** Two answers of the leader. */
 const UNWRITTEN_BYTES_MAX = 10 * MB;
 const PARTITIONS = [0, 1, 2, 3];
+const LINE = `${'x'.repeat(RECORD_BYTES)}\n`;
+const PRODUCE_OLD = ['-P', '-t', 'old', '-X', 'sticky.partitioning.linger.ms=0'];
+const WIDE = { partitions: 200, records: 4_000 };
+/** With this latency, operations that are asked for together meet in the queue even on a busy machine. */
+const SLOW_LIMITS = { ...LIMITS, latencyMs: 10 };
 
-/** Broker 1 is on the volume. Broker 2 is the controller, so that the metadata log's fsyncs are elsewhere. */
-async function clusterOn(fileSystem: FileSystem) {
+const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0);
+
+/** Broker 1 is on the volumes. Broker 2 is the controller, so that the metadata log's fsyncs are elsewhere. */
+async function clusterOn(fileSystem: FileSystem, volumeCount = 1) {
   await installSystemPackages('kcat');
   const folder = temporaryFolder('volumes');
   onTestFinished(folder.remove);
-  const volume = await CloudVolume.create(join(folder.path, 'volume'), fileSystem);
-  onTestFinished(() => volume.remove());
+  const volumes: CloudVolume[] = [];
+  while (volumes.length < volumeCount) {
+    const volume = await CloudVolume.create(join(folder.path, `volume-${volumes.length}`), fileSystem);
+    onTestFinished(() => volume.remove());
+    volumes.push(volume);
+  }
+  const logDirs = volumes.map(({ mountPoint }) => join(mountPoint, 'data'));
   const launch = odradek();
   const cluster = await ClusterProcess.create({
     workDirectory: folder.path,
     baseProperties: {},
     nodes: [
-      { id: 1, roles: ['broker'], launch, dataDirectory: join(volume.mountPoint, 'data') },
+      {
+        id: 1,
+        roles: ['broker'],
+        launch,
+        dataDirectory: logDirs[0],
+        properties: { 'log.dirs': logDirs.join() },
+      },
       { id: 2, roles: ['broker', 'controller'], launch },
     ],
   });
@@ -42,20 +61,31 @@ async function clusterOn(fileSystem: FileSystem) {
   await cluster.start();
   const kcat = (args: string[], input = '') =>
     runCommand('kcat', ['-b', cluster.bootstrap, ...args], { input });
-  return { cluster, volume, kcat, broker: cluster.node(1).process };
+  const moveTo = async (...ids: number[]): Promise<void> => {
+    const replicas = new Map(PARTITIONS.map(partition => [partition, ids]));
+    await reassign(cluster, 'old', replicas);
+    await waitForReassignment(cluster, 'old', replicas, 120_000);
+  };
+  const fillOld = async (): Promise<void> => {
+    await createTopic(cluster, { name: 'old', partitions: 4, assignments: PARTITIONS.map(() => [2]) });
+    await kcat(PRODUCE_OLD, LINE.repeat(RECORDS));
+  };
+  const fillWide = async (): Promise<void> => {
+    const { partitions, records } = WIDE;
+    await createTopic(cluster, { name: 'wide', partitions, assignments: Array(partitions).fill([1]) });
+    const lines = Array.from({ length: records }, (_, key) => `${key}:value\n`).join('');
+    await kcat(['-P', '-t', 'wide', '-K:'], lines);
+  };
+  const countRecords = async (topic: string, ...args: string[]): Promise<number> =>
+    (await kcat(['-C', '-t', topic, ...args, '-o', 'beginning', '-e', '-q', '-f', '.'])).stdout.length;
+  return { cluster, volumes, broker: cluster.node(1).process, moveTo, fillOld, fillWide, countRecords };
 }
 
 describe.for(['ext4', 'xfs'] as const)('on %s', { timeout: 300_000 }, fileSystem => {
   test('a new replica and a replay of it keep the queue of the volume short', async () => {
-    const { cluster, volume, kcat, broker } = await clusterOn(fileSystem);
-    const moveTo = async (...ids: number[]): Promise<void> => {
-      const replicas = new Map(PARTITIONS.map(partition => [partition, ids]));
-      await reassign(cluster, 'old', replicas);
-      await waitForReassignment(cluster, 'old', replicas, 120_000);
-    };
-    await createTopic(cluster, { name: 'old', partitions: 4, assignments: PARTITIONS.map(() => [2]) });
-    const lines = `${'x'.repeat(RECORD_BYTES)}\n`.repeat(RECORDS);
-    await kcat(['-P', '-t', 'old', '-X', 'sticky.partitioning.linger.ms=0'], lines);
+    const { volumes, broker, moveTo, fillOld, countRecords } = await clusterOn(fileSystem);
+    const [volume] = volumes;
+    await fillOld();
 
     await volume.limit(LIMITS);
     await moveTo(1);
@@ -65,30 +95,69 @@ describe.for(['ext4', 'xfs'] as const)('on %s', { timeout: 300_000 }, fileSystem
 
     await volume.forget(PARTITIONS.map(partition => join(broker.dataDirectory, `old-${partition}`)));
     await volume.limit(LIMITS);
-    const read = (partition: number) =>
-      kcat(['-C', '-t', 'old', '-p', `${partition}`, '-o', 'beginning', '-e', '-q', '-f', '.']);
-    const outputs = await Promise.all(PARTITIONS.map(read));
-    expect(outputs.map(({ stdout }) => stdout).join('')).toHaveLength(RECORDS);
+    const counts = await Promise.all(PARTITIONS.map(partition => countRecords('old', '-p', `${partition}`)));
+    expect(sum(counts)).toBe(RECORDS);
     const replay = await volume.limit(undefined);
     expect(replay.readBytes).toBeGreaterThan(BYTES);
     expect(replay.peakBytes).toBeLessThan(QUEUE_BYTES_MAX);
   });
 
+  test("a new replica catches up with a producer that writes at half the volume's rate", async () => {
+    const { cluster, volumes, moveTo, fillOld, countRecords } = await clusterOn(fileSystem);
+    await fillOld();
+    await volumes[0].limit(LIMITS);
+    const args = ['-b', cluster.bootstrap, ...PRODUCE_OLD, '-X', 'enable.idempotence=true'];
+    const producer = startCommand('kcat', args, { keepInputOpen: true, timeoutMs: 240_000 });
+    const recordsPerTick = LIMITS.bytesPerSecond / 2 / RECORD_BYTES / 10;
+    let liveRecords = 0;
+    const ticks = setInterval(() => {
+      if (producer.child.stdin.writableNeedDrain) return;
+      producer.child.stdin.write(LINE.repeat(recordsPerTick));
+      liveRecords += recordsPerTick;
+    }, 100);
+    try {
+      await moveTo(1);
+    } finally {
+      clearInterval(ticks);
+      producer.child.stdin.end();
+      await producer.result;
+    }
+    await volumes[0].limit(undefined);
+    expect(liveRecords).toBeGreaterThan(0);
+    expect(await countRecords('old')).toBe(RECORDS + liveRecords);
+  });
+
   test('a start with cold caches has several operations in the queue, and finds all records', async () => {
-    const { cluster, volume, kcat, broker } = await clusterOn(fileSystem);
-    const [partitions, records] = [200, 4_000];
-    await createTopic(cluster, { name: 'wide', partitions, assignments: Array(partitions).fill([1]) });
-    const lines = Array.from({ length: records }, (_, key) => `${key}:value\n`).join('');
-    await kcat(['-P', '-t', 'wide', '-K:'], lines);
+    const { volumes, broker, fillWide, countRecords } = await clusterOn(fileSystem);
+    const [volume] = volumes;
+    await fillWide();
     await broker.stop();
     await volume.remount();
-    // With this latency, operations that are asked for together meet in the queue even on a busy machine.
-    await volume.limit({ ...LIMITS, latencyMs: 10 });
+    await volume.limit(SLOW_LIMITS);
     await broker.start();
-    await waitForLeaders(broker.port, ['wide'], partitions);
+    await waitForLeaders(broker.port, ['wide'], WIDE.partitions);
     const start = await volume.limit(undefined);
     expect(start.meanOperations).toBeGreaterThan(3);
-    const { stdout } = await kcat(['-C', '-t', 'wide', '-o', 'beginning', '-e', '-q', '-f', '.']);
-    expect(stdout).toHaveLength(records);
+    expect(await countRecords('wide')).toBe(WIDE.records);
   });
+});
+
+test('two volumes work at the same time at a start', { timeout: 300_000 }, async () => {
+  const { volumes, broker, fillWide, countRecords } = await clusterOn('ext4', 2);
+  await fillWide();
+  await broker.stop();
+  for (const volume of volumes) await volume.remount();
+  // At this rate the volumes decide the order of the work, and not the event loop.
+  const limits = { ...SLOW_LIMITS, operationsPerSecond: 200 };
+  const operationsSinceLastLook = () =>
+    Promise.all(volumes.map(async volume => (await volume.limit(limits)).operations));
+  await operationsSinceLastLook();
+  const started = broker.start().then(() => waitForLeaders(broker.port, ['wide'], WIDE.partitions));
+  const looks: number[][] = [];
+  while (!(await Promise.race([started.then(() => true), sleep(100, false)])))
+    looks.push(await operationsSinceLastLook());
+  const inPairs = sum(looks.map(operations => 2 * Math.min(...operations)));
+  expect(inPairs).toBeGreaterThan(sum(looks.flat()) / 2);
+  for (const volume of volumes) await volume.limit(undefined);
+  expect(await countRecords('wide')).toBe(WIDE.records);
 });
