@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { odradek } from '../support/odradek-process.ts';
-import { FULL } from './bench-case.ts';
+import { FULL, type WarmCase } from './bench-case.ts';
 import { ONE_BROKER, WarmBrokers } from './warm-brokers.ts';
 import { hasSettled, warmUp } from './warm-up.ts';
 
@@ -16,13 +16,20 @@ test('earlier rounds count towards a fixed warm-up, until a broker restarts', {
 }, async () => {
   const brokers = await WarmBrokers.start(odradek(), ONE_BROKER);
   onTestFinished(() => brokers.dispose());
-  const bench = { name: 'example', warmUpSeconds: 600, figures: { time: { unit: 'ms', better: 'less' } } };
   const round = () => Promise.reject(new Error('a round began'));
+  const bench: WarmCase = {
+    name: 'example',
+    about: 'a fixed warm-up',
+    setup: ONE_BROKER,
+    warmUpSeconds: 600,
+    figures: { time: { unit: 'ms', better: 'less' } },
+    prepare: async () => round,
+  };
   brokers.countRound(400);
   await expect(warmUp(bench, brokers, round, FULL)).rejects.toThrow('a round began');
   brokers.countRound(200);
   await expect(warmUp(bench, brokers, round, FULL)).resolves.toBeUndefined();
-  await brokers.nodes[0].stop();
-  await brokers.nodes[0].start();
+  await brokers.nodes[0]!.stop();
+  await brokers.nodes[0]!.start();
   await expect(warmUp(bench, brokers, round, FULL)).rejects.toThrow('a round began');
 });

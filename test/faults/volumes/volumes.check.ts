@@ -51,7 +51,7 @@ async function clusterOn(fileSystem: FileSystem, volumeCount = 1) {
         id: 1,
         roles: ['broker'],
         launch,
-        dataDirectory: logDirs[0],
+        dataDirectory: logDirs[0]!,
         properties: { 'log.dirs': logDirs.join() },
       },
       { id: 2, roles: ['broker', 'controller'], launch },
@@ -84,7 +84,7 @@ async function clusterOn(fileSystem: FileSystem, volumeCount = 1) {
 describe.for(['ext4', 'xfs'] as const)('on %s', { timeout: 300_000 }, fileSystem => {
   test('a new replica and a replay of it keep the queue of the volume short', async () => {
     const { volumes, broker, moveTo, fillOld, countRecords } = await clusterOn(fileSystem);
-    const [volume] = volumes;
+    const volume = volumes[0]!;
     await fillOld();
 
     await volume.limit(LIMITS);
@@ -105,31 +105,32 @@ describe.for(['ext4', 'xfs'] as const)('on %s', { timeout: 300_000 }, fileSystem
   test("a new replica catches up with a producer that writes at half the volume's rate", async () => {
     const { cluster, volumes, moveTo, fillOld, countRecords } = await clusterOn(fileSystem);
     await fillOld();
-    await volumes[0].limit(LIMITS);
+    await volumes[0]!.limit(LIMITS);
     const args = ['-b', cluster.bootstrap, ...PRODUCE_OLD, '-X', 'enable.idempotence=true'];
     const producer = startCommand('kcat', args, { keepInputOpen: true, timeoutMs: 240_000 });
+    const input = producer.child.stdin!;
     const recordsPerTick = LIMITS.bytesPerSecond / 2 / RECORD_BYTES / 10;
     let liveRecords = 0;
     const ticks = setInterval(() => {
-      if (producer.child.stdin.writableNeedDrain) return;
-      producer.child.stdin.write(LINE.repeat(recordsPerTick));
+      if (input.writableNeedDrain) return;
+      input.write(LINE.repeat(recordsPerTick));
       liveRecords += recordsPerTick;
     }, 100);
     try {
       await moveTo(1);
     } finally {
       clearInterval(ticks);
-      producer.child.stdin.end();
+      input.end();
       await producer.result;
     }
-    await volumes[0].limit(undefined);
+    await volumes[0]!.limit(undefined);
     expect(liveRecords).toBeGreaterThan(0);
     expect(await countRecords('old')).toBe(RECORDS + liveRecords);
   });
 
   test('a start with cold caches has several operations in the queue, and finds all records', async () => {
     const { volumes, broker, fillWide, countRecords } = await clusterOn(fileSystem);
-    const [volume] = volumes;
+    const volume = volumes[0]!;
     await fillWide();
     await broker.stop();
     await volume.remount();
