@@ -54,7 +54,7 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   'src/broker/log': [
     ['format'],
     ['disk'],
-    ['segment'],
+    ['journal', 'segment'],
     ['producers'],
     ['state'],
     ['append', 'read', 'recovery'],

@@ -380,7 +380,13 @@ class MountedFile implements DiskFile {
     this.mount.use(this.path, false);
     const { writeMs } = this;
     if (writeMs > 0) this.mount.disk.slowWriteCount++;
-    return this.mount.later('write', this.path, () => this.file.writeSync(chunks, position), writeMs);
+    const written = this.mount.later(
+      'write',
+      this.path,
+      () => this.file.writeSync(chunks, position),
+      writeMs,
+    );
+    return this.file.isDurable ? written.then(() => this.sync()) : written;
   }
 
   private get writeMs(): number {

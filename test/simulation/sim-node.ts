@@ -7,6 +7,7 @@ import { FeatureName } from '../../src/broker/metadata/features.ts';
 import type { Runtime } from '../../src/common/runtime/runtime.ts';
 import { KafkaRaftServer } from '../../src/broker/server/wiring/kafka-raft-server.ts';
 import { formatStorage, type InitialVoters } from '../../src/programs/nodes/format/storage-formatter.ts';
+import { limitJournals } from './journal-limits.ts';
 import type { NodeServer } from './node-server.ts';
 import type { SimDisk } from './sim-disk.ts';
 import { SimLogger } from './sim-logger.ts';
@@ -125,6 +126,7 @@ export class ClusterNode implements SimNode {
   start(): void {
     const own = this.process.start();
     const runtime = this.identity.store?.attach(this.process, own) ?? own;
+    limitJournals(runtime, this.world.journalLimits);
     const { incarnation } = this.process;
     const isCurrent = (): boolean => this.process.isCurrent(incarnation);
     const logger = new SimLogger(this.process.scheduler, this.process.name, isCurrent, this.events.onBroken);

@@ -1,3 +1,5 @@
+import type { JournalLimits } from '../../src/broker/log/journal/directory-journal.ts';
+import { drawJournalLimits } from './journal-limits.ts';
 import { SESSION_MS } from './checkers/consumer-groups.ts';
 import { ON_DEMAND_PARTITIONS } from './checkers/pipelined-reads.ts';
 import { drawNodeProperties, type OwnProperties } from './node-properties.ts';
@@ -103,6 +105,7 @@ export interface WorldOptions {
   readonly replicationFactor: number;
   readonly minInsyncReplicas: number;
   readonly durability: 'page-cache' | 'fsync';
+  readonly journalLimits: JournalLimits;
   /** For `internal.segment.bytes` of topics. */
   readonly segmentBytes: number;
   readonly uncleanElection: boolean;
@@ -158,7 +161,7 @@ export function drawOptions(random: SimRandom): WorldOptions {
   const minInsyncReplicas = random.chance(0.7)
     ? Math.max(1, replicationFactor - 1)
     : random.between(1, replicationFactor);
-  const durability = random.chance(0.3) ? 'fsync' : 'page-cache';
+  const durability = random.chance(0.65) ? 'fsync' : 'page-cache';
   const uncleanElection = random.chance(0.08);
   const beyond = random.chance(0.1);
   const lossAllowed = uncleanElection || beyond;
@@ -168,6 +171,7 @@ export function drawOptions(random: SimRandom): WorldOptions {
     replicationFactor,
     minInsyncReplicas,
     durability,
+    journalLimits: drawJournalLimits(random.fork('journal')),
     segmentBytes: Math.round(random.scaled(1024, 64 * 1024)),
     uncleanElection,
     lossAllowed,

@@ -17,9 +17,9 @@ export interface DiskListing {
 const METADATA_LOG = '__cluster_metadata-0';
 /* These lists do not come from the broker's code, so that a new kind of file that stays must be entered here. */
 const FILE_OF_DISK =
-  /^(meta\.properties|bootstrap\.checkpoint|used-log-dirs|\.lock(\..+)?|\.kafka_cleanshutdown|[a-z-]+-checkpoint)$/;
+  /^(meta\.properties|bootstrap\.checkpoint|used-log-dirs|\.lock(\..+)?|\.kafka_cleanshutdown|journal-\w+-\d+|[a-z-]+-checkpoint)$/;
 const FILE_OF_REPLICA =
-  /^(\d{20}\.(log|index|timeindex|txnindex|snapshot)|partition\.metadata|\.manifest\.deleted|[a-z-]+-checkpoint)$/;
+  /^(\d{20}\.(log|index|timeindex|txnindex|snapshot)|partition\.metadata|\.(manifest|journal-\w+)\.deleted|[a-z-]+-checkpoint)$/;
 /** A crash can leave the next content of a manifest or a checkpoint. It has no records, and the next write uses it again. */
 const NEXT_CONTENT = /(?<=\.manifest\.deleted|-checkpoint)\.next$/;
 

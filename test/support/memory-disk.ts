@@ -369,7 +369,7 @@ export class MemoryDisk implements Disk {
     }
     this.openHandles++;
     this.maxOpenHandles = Math.max(this.maxOpenHandles, this.openHandles);
-    return new MemoryFile(this, path, inode);
+    return new MemoryFile(this, path, inode, mode === 'durable');
   }
 
   async open(path: string, mode: OpenMode): Promise<MemoryFile> {
@@ -622,9 +622,12 @@ export class MemoryFile implements DiskFile {
   readonly path: string;
   private readonly disk: MemoryDisk;
   private readonly inode: Inode;
+  /** Each write is followed by a sync, and the power can fail between the two. */
+  readonly isDurable: boolean;
   private closed = false;
 
-  constructor(disk: MemoryDisk, path: string, inode: Inode) {
+  constructor(disk: MemoryDisk, path: string, inode: Inode, isDurable: boolean) {
+    this.isDurable = isDurable;
     this.disk = disk;
     this.path = path;
     this.inode = inode;
@@ -678,6 +681,7 @@ export class MemoryFile implements DiskFile {
   async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
     await this.disk.nextStep(this.path);
     this.writeSync(chunks, position);
+    if (this.isDurable) await this.sync();
   }
 
   truncateSync(size: number): void {

@@ -367,10 +367,9 @@ export class QuorumController implements MetadataPublisher {
 
   /** Resolves to the new broker epoch. The response has no room for the reason of a refusal, so that is logged. */
   registerBroker(request: RegistrationWithLogs): Promise<BrokerEpoch> {
-    const registered = this.writer.write('registerBroker', undefined, ({ image, nextOffset }) => {
-      this.longestLogs.noteRestart(image, request);
-      return this.cluster.registerBroker(image, request, nextOffset, this.nowMs());
-    });
+    const registered = this.writer.write('registerBroker', undefined, ({ image, nextOffset }) =>
+      this.cluster.registerBroker(image, request, nextOffset, this.nowMs()),
+    );
     registered.catch(({ code, message: reason }: KafkaError) => {
       if (code === Errors.UNSUPPORTED_VERSION || code === Errors.INVALID_REGISTRATION)
         this.refusals.warn('registration', 'a broker cannot register', { broker: request.brokerId, reason });

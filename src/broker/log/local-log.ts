@@ -11,6 +11,8 @@ import {
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import { sleep } from '../../common/runtime/waits.ts';
 import { AppendQueue, type AppendQueueOwner } from './append/append-queue.ts';
+import { AppendSyncs, type WrittenRun } from './append/append-syncs.ts';
+import type { WrittenCallback } from './append/log-append-info.ts';
 import { DirectoryNames } from './disk/directory-names.ts';
 import type { DiskState } from './disk/disk-state.ts';
 import { isNoRoom } from './disk/log-dir-space.ts';
@@ -43,6 +45,9 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   readonly manifest: LogManifest;
   readonly removals: RemovalHistory;
   private readonly queue: AppendQueue;
+  private readonly syncs: AppendSyncs;
+  /** The records below this offset were durable when the log was loaded, as the journal has shown. */
+  private replayedOffset: Offset;
   private readonly tail: TailCacheOfLog;
   /** When all records were last known to be on disk. Monotonic clock, ms. */
   lastFlushTimeMs: number;
@@ -71,6 +76,9 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.lastFlushTimeMs = environment.runtime.clock.monotonicMs();
     this.tail = environment.tailCache.forLog();
     this.queue = new AppendQueue(this, environment.writer);
+    this.syncs = new AppendSyncs(this, environment.journalOf?.(dir.path));
+    this.replayedOffset = loaded.replayedOffset ?? 0;
+    this.hasAllConfirmed = loaded.replayedOffset !== undefined;
     this.reader = new LogReader(this, this.tail);
     this.manifest = new LogManifest(this, loaded.facts);
     this.removals = new RemovalHistory(this);
@@ -141,7 +149,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
       if (this.owesTopicIdSync && !this.closed && !this.dir.isOffline) await this.syncTopicId();
     };
     // Ignore errors of a closed log: its directory may have been renamed or removed.
-    this.dir.topicIdSyncs.run(sync).catch(error => this.closed || this.dir.roomError(error));
+    this.dir.idleSyncs.run(sync).catch(error => this.closed || this.dir.roomError(error));
   }
 
   /** Starts to write the staged appends now, not at the end of the turn of the event loop. */
@@ -154,7 +162,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
    * that waits for this takes only as much of the volume as the live traffic leaves. Never rejects.
    */
   writeBack(): Promise<void> | undefined {
-    return this.segments.active.log.writeBack();
+    return this.segments.active.log.writeBack('backlog');
   }
 
   /** See {@link AppendQueue.pause}. */
@@ -162,15 +170,41 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.queue.pause(work);
   }
 
-  /** Resolves when no append is pending; returns `undefined` if none is pending now. */
+  /** Resolves when the appends so far are written and durable, or have failed; returns `undefined` if they are now. */
   settled(): Promise<void> | undefined {
-    return this.queue.settled();
+    const durable = () =>
+      this.durableEndOffset < this.endOffset
+        ? new Promise<void>(resolve => this.whenDurable(() => resolve()))
+        : undefined;
+    return this.queue.settled()?.then(durable) ?? durable();
   }
 
-  // Implementation of AppendQueueOwner.
+  /** See {@link AppendSyncs.whenDurable}. */
+  whenDurable(callback: WrittenCallback): void {
+    this.syncs.whenDurable(callback);
+  }
 
-  mustSync(unsyncedRecords: number): boolean {
-    return this.config.durability === 'fsync' || unsyncedRecords >= this.config.flushMessages;
+  /** See {@link AppendSyncs.enrol}. */
+  enrol(): void {
+    this.syncs.enrol();
+  }
+
+  get isEnrolled(): boolean {
+    return this.syncs.isEnrolled;
+  }
+
+  // Implementation of AppendQueueOwner and SyncedLog.
+
+  isFlushDue(unsyncedRecords: number): boolean {
+    return unsyncedRecords >= this.config.flushMessages;
+  }
+
+  private mustSync(unsyncedRecords: number): boolean {
+    return this.config.durability === 'fsync' || this.isFlushDue(unsyncedRecords);
+  }
+
+  onNamesChanged(): void {
+    this.names.onChanged();
   }
 
   get diskState(): DiskState {
@@ -207,7 +241,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.owesTopicIdSync = false;
   }
 
-  syncNamesNow(): void {
+  private syncNamesNow(): void {
     const { disk } = this.environment;
     if (this.owesTopicIdSync) {
       const file = disk.openSync(`${this.currentDirectory}/${PARTITION_METADATA}`, 'write');
@@ -222,21 +256,32 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.dir.names.syncNow(disk);
   }
 
-  publish(appends: readonly PendingAppend[]): void {
+  publish(appends: readonly PendingAppend[], runs: readonly WrittenRun[], isFlushDue: boolean): void {
     for (const { segment, records, firstOffset, endOffset, position } of appends) {
       if (segment === undefined || records === undefined) continue;
       this.tail.add(firstOffset, endOffset, segment, position, records);
       this.endOffset = endOffset;
     }
-    this.manifest.onAppended(this.mustSync(1));
+    this.syncs.onWritten(runs, isFlushDue || this.mustSync(0));
+    if (this.durableEndOffset === this.endOffset) this.manifest.onAppended(this.mustSync(1));
     this.producerState.onLogEndOffsetAdvanced(this.endOffset);
     this.listener?.onLogEndOffsetAdvanced?.();
+  }
+
+  onDurable(): void {
+    this.manifest.onAppended(this.mustSync(1));
+    this.listener?.onDurableEndOffsetAdvanced?.();
+  }
+
+  private failAppends(error: KafkaError): void {
+    this.syncs.end(error);
+    this.queue.failAll(error);
   }
 
   onError(error: Error): void {
     if (this.closed && (error instanceof KafkaError || isNoRoom(error))) {
       // The log was closed during the write. The disk has not failed.
-      this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the log is closed'));
+      this.failAppends(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the log is closed'));
       return;
     }
     this.dir.fail(error);
@@ -250,11 +295,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   /**
    * If the disk was full, truncates the partly written bytes of the failed appends, and restores the state before them.
    */
-  undoWrite(
-    error: Error,
-    failed: readonly PendingAppend[],
-    writtenEnd: Offset = this.endOffset,
-  ): KafkaError | undefined {
+  undoWrite(error: Error, failed: readonly PendingAppend[]): KafkaError | undefined {
     const { space } = this.dir;
     if (space === undefined || !isNoRoom(error) || this.closed) return undefined;
     try {
@@ -264,9 +305,9 @@ export class LocalLog extends LogState implements AppendQueueOwner {
         this.dropSegmentsAbove(first.segment!.baseOffset);
         first.segment!.dropStaged(first.firstOffset);
       }
-      this.stagedEnd = writtenEnd;
+      this.stagedEnd = this.endOffset;
       this.reader.forgetPlaces();
-      this.forgetFrom(writtenEnd);
+      this.forgetFrom(this.endOffset);
     } catch {
       // The end of the log is unknown now, so the log directory must go offline as after any other error.
       return undefined;
@@ -308,12 +349,11 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   /** Fails all pending appends, because the log directory is offline. */
   markOffline(): void {
     this.release();
-    this.queue.failAll(
-      new KafkaError(Errors.KAFKA_STORAGE_ERROR, `log directory ${this.dir.path} is offline`),
-    );
+    this.failAppends(new KafkaError(Errors.KAFKA_STORAGE_ERROR, `log directory ${this.dir.path} is offline`));
   }
 
   private release(): void {
+    this.syncs.release();
     this.producerState.release();
     this.readLimit?.stop();
   }
@@ -382,7 +422,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
    */
   truncateTo(cut: SegmentCutPoint): void {
     const { offset } = cut;
-    this.beginRewind(offset);
+    this.beginRewind();
     this.dropSegmentsAbove(offset);
     // Removed segments must not come back behind the cut: in a compacted log nothing would show the hole.
     if (this.truncatesNow) this.syncNamesNow();
@@ -447,7 +487,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
 
   /** Removes all batches. The log continues at `offset`; on disk it does so when it has {@link settled}. */
   truncateFullyAndStartAt(offset: Offset): void {
-    this.beginRewind(min64(offset, this.segments.first!.baseOffset));
+    this.beginRewind();
     this.dropSegmentsAbove(-1);
     this.addSegment(offset);
     this.rewindTo(offset);
@@ -481,9 +521,9 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     }
   }
 
-  private beginRewind(offset: Offset): void {
+  private beginRewind(): void {
+    invariant(this.queue.isWritten, 'truncate', 'a write is in flight');
     this.rewindCount++;
-    this.queue.dropFrom(offset);
     this.tail.clear();
     this.reader.forgetPlaces();
   }
@@ -491,7 +531,12 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   private rewindTo(offset: Offset): void {
     this.endOffset = offset;
     this.stagedEnd = offset;
+    this.replayedOffset = min64(this.replayedOffset, offset);
     this.lowerRecoveryPoint(offset);
+    const fenced = this.syncs.onRewound();
+    if (fenced === undefined) return;
+    this.queue.pause(fenced);
+    this.cutting = Promise.all([this.cutting?.catch(() => {}), fenced]).then(() => {});
   }
 
   /** Removes the segments that begin above `offset`, the last one first. */
@@ -551,6 +596,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     const { environment, currentDirectory, config } = this;
     const { disk } = environment;
     const last = old.at(-1)!;
+    for (const segment of old) this.checkFenced(segment);
     const cleaned = openSegment(environment, currentDirectory, config, baseOffset, files, last.createdMs);
     cleaned.recordsWrittenMs = last.lastWrittenMs;
     const paths = cleaned.files.filter(file => file.exists).map(file => file.path);
@@ -572,6 +618,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   replaceLogFile(old: LogSegment, path: string, logBytes: number): LogSegment {
     this.checkOnline();
     invariant(old !== this.segments.active, 'repair', 'the active segment is not replaced');
+    this.checkFenced(old);
     const { environment, currentDirectory, config } = this;
     const { offsets, times, transactions } = old.indexes;
     const hasTransactionIndex = transactions.file.exists;
@@ -600,6 +647,14 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     return segment;
   }
 
+  private checkFenced(segment: LogSegment): void {
+    invariant(
+      !this.syncs.isJournaled(segment),
+      'S16',
+      'a segment is replaced while a replay could write into it',
+    );
+  }
+
   // Durability.
 
   get isDirty(): boolean {
@@ -611,16 +666,20 @@ export class LocalLog extends LogState implements AppendQueueOwner {
    * killed between writing and syncing them; with `log.durability=fsync` they would count as durable.
    */
   get owesSync(): boolean {
-    return this.isDirty && this.mustSync(diff64(this.endOffset, this.recoveryPointOffset));
+    const unsynced = diff64(this.endOffset, max64(this.recoveryPointOffset, this.replayedOffset));
+    return unsynced > 0 && this.mustSync(unsynced);
   }
 
   /**
    * Writes the staged appends, fsyncs the segments below `upTo` (exclusive; default: the end), and raises the recovery
-   * point.
+   * point. The closed segments may be replaced afterwards.
    */
   flush(upTo?: Offset): Promise<void> {
     const before = this.flushing ?? Promise.resolve();
-    const flushing = before.catch(() => {}).then(() => this.flushNow(upTo));
+    const flushing = before
+      .catch(() => {})
+      .then(() => this.flushNow(upTo))
+      .then(() => this.syncs.fenceClosedSegments());
     this.flushing = flushing;
     return flushing;
   }
@@ -759,22 +818,18 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.manifest.writeAtClose();
   }
 
-  /**
-   * Writes all pending appends on the event loop, and fsyncs them if required. On a slow disk it only starts the write,
-   * unless `evenIfSlow` is set.
-   */
+  /** Writes the staged appends on the event loop. On a slow disk it only starts the write, unless `evenIfSlow` is set. */
   finishAppends(evenIfSlow = false): void {
-    if (evenIfSlow && !this.diskState.isBehind) this.onLoop(() => this.queue.finishNow());
-    else this.queue.finishNow();
+    if (evenIfSlow && !this.diskState.isBehind) this.onLoop(() => this.queue.writeNow());
+    else this.queue.writeNow();
   }
 
-  /** Calls `callback` when no fsync of appends is in progress, possibly at once. */
-  whenNotSyncing(callback: () => void): void {
-    this.queue.whenNotSyncing(callback);
-  }
-
-  /** Renames the directory and closes the log. Reads that have begun continue. */
+  /**
+   * Renames the directory and closes the log. Reads that have begun continue. A durable log with all its records must
+   * have its place when this call stack ends, or the log directory must be offline.
+   */
   moveAside(directory: string): void {
+    void Promise.resolve().then(() => this.isOffline || this.syncs.end(undefined));
     this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the replica has moved'));
     this.closed = true;
     this.release();
@@ -786,7 +841,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
 
   /** Renames the directory of a deleted or stray partition to `directory`, and closes the log and its files. */
   retireTo(directory: string): void {
-    this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the partition was deleted'));
+    this.failAppends(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the partition was deleted'));
     this.closeFiles();
     this.dir.onDisk(() => this.environment.disk.renameSync(this.currentDirectory, directory));
     this.currentDirectory = directory;

@@ -161,8 +161,8 @@ export class LogAppender {
 
   private duplicateOf(batch: BatchMetadata, leaderEpoch: LeaderEpoch, recordCount: number): LogAppendInfo {
     const pending = PendingAppend.duplicateOf(batch, leaderEpoch, recordCount, this.local.logStartOffset);
-    // The original batch may still be staged. The duplicate must then be answered after it.
-    if (batch.lastOffset < this.local.logEndOffset) pending.settle();
+    // The original batch may still wait for its write or for `flush.messages`. The duplicate must be answered after it.
+    if (batch.lastOffset < this.local.durableEndOffset) pending.settle();
     else this.local.stage(pending);
     return pending;
   }

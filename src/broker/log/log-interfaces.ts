@@ -17,8 +17,8 @@ export type LogDirectoryErrors = Pick<
   'isOffline' | 'onDisk' | 'storageError' | 'roomError'
 >;
 
-/** Lets staged appends reach the disk sooner than at the end of the turn. */
-export type LogWrites = Pick<LocalLog, 'writeStaged' | 'writeBack' | 'finishAppends' | 'whenNotSyncing'>;
+/** Lets staged appends reach the disk sooner than at the end of the turn, and waits for the disk. */
+export type LogWrites = Pick<LocalLog, 'writeStaged' | 'writeBack' | 'finishAppends' | 'whenDurable'>;
 
 /** The limit of consumers' reads, and the listener that wakes waiting readers. */
 export type LogReaders = Pick<LocalLog, 'readLimit' | 'listener' | 'endOfRead'>;
@@ -26,7 +26,14 @@ export type LogReaders = Pick<LocalLog, 'readLimit' | 'listener' | 'endOfRead'>;
 /** The evidence on whether this replica has all committed records. Elections and coordinators depend on it. */
 export type LogCompleteness = Pick<
   LocalLog,
-  'isHighWatermarkExact' | 'lacksCommittedRecords' | 'hasLostTopicId' | 'lossEpochs' | 'noteLoss'
+  | 'isHighWatermarkExact'
+  | 'lacksCommittedRecords'
+  | 'hasAllConfirmed'
+  | 'enrol'
+  | 'isEnrolled'
+  | 'hasLostTopicId'
+  | 'lossEpochs'
+  | 'noteLoss'
 >;
 
 /** The log start offset: the cause of its last move, and how much of it is on disk. */

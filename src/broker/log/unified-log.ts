@@ -62,9 +62,10 @@ export interface UnifiedLogEnvironment extends LogEnvironment {
  * An append has two halves. The first is synchronous: it validates the records, assigns offsets, updates producer
  * state, leader epochs and indexes, stages the bytes, and raises `stagedEndOffset`. At the end of the turn of the event
  * loop {@link LogWriter} writes the staged bytes of all logs. Then `logEndOffset` rises, readers see the records, and
- * the callbacks of {@link LogAppendInfo.onWritten} run.
+ * the callbacks of {@link LogAppendInfo.onWritten} run. `durableEndOffset` follows when the disk has them.
  *
- *     logStartOffset <= highWatermark <= logEndOffset <= stagedEndOffset,  lastStableOffset <= highWatermark
+ *     logStartOffset <= highWatermark <= durableEndOffset <= logEndOffset <= stagedEndOffset
+ *     lastStableOffset <= highWatermark
  *
  * Its methods serve Produce, Fetch and replication. Other work goes through the interfaces of `log-interfaces.ts`.
  *
@@ -170,9 +171,14 @@ export class UnifiedLog {
     return this.local.localLogStartOffset;
   }
 
-  /** The offset after the last written record; with `log.durability=fsync`, after the last synced one. */
+  /** The offset after the last written record. */
   get logEndOffset(): Offset {
     return this.local.logEndOffset;
+  }
+
+  /** The records below this offset are as durable as `log.durability` and `flush.messages` demand. */
+  get durableEndOffset(): Offset {
+    return this.local.durableEndOffset;
   }
 
   /** The offset that the next appended record will get. */
@@ -339,18 +345,18 @@ export class UnifiedLog {
 
   // High watermark.
 
-  /** Sets the high watermark, up or down, within `logStartOffset` and `logEndOffset` (S6). Returns the new value. */
+  /** Sets the high watermark, up or down, within `logStartOffset` and `durableEndOffset` (S6). Returns the new value. */
   updateHighWatermark(offset: Offset): Offset {
     this.local.updateHighWatermark(offset);
     return this.highWatermark;
   }
 
-  /** Raises the high watermark to `offset`, which must not be above `logEndOffset`. Returns whether it changed. */
+  /** Raises the high watermark to `offset`, which must not be above `durableEndOffset`. Returns whether it changed. */
   maybeIncrementHighWatermark(offset: Offset): boolean {
     invariant(
-      offset <= this.logEndOffset,
+      offset <= this.durableEndOffset,
       'S6',
-      () => `high watermark ${offset} above log end offset ${this.logEndOffset}`,
+      () => `high watermark ${offset} above the durable end offset ${this.durableEndOffset}`,
     );
     if (offset <= this.highWatermark) return false;
     this.updateHighWatermark(offset);
@@ -383,7 +389,7 @@ export class UnifiedLog {
     this.roller.roll(baseOffset);
   }
 
-  /** Resolves when no append is pending; returns `undefined` if none is pending now. */
+  /** See {@link LocalLog.settled}. */
   settled(): Promise<void> | undefined {
     return this.local.settled();
   }

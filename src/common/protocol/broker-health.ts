@@ -90,6 +90,8 @@ const LOG_END = struct('LogEnd', {
   isCut: f('bool', '0+'),
   /** The latest leader epochs that have records in the log, ascending. */
   epochs: f(array(struct('EpochStart', { epoch: f('int32', '0+'), startOffset: f('int64', '0+') })), '0+'),
+  /** The broker's journal shows that its crash took no record that it had confirmed. */
+  hasAllConfirmed: f('bool', '0+', { tag: 0, tagged: '0+' }),
 });
 
 /** Kafka's heartbeat with the broker's report. A broker reports only while the controller answers with advice. */

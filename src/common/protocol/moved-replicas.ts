@@ -28,8 +28,6 @@ export const RegistrationWithLogs = message(
     ...BrokerRegistrationRequest.fields,
     /** The logs that are as a clean stop has left them, if `previousBrokerEpoch` cannot say that of all. */
     intactLogs: f(INTACT_LOGS, '0+', OWN_FIELD),
-    /** The place of the metadata directory (`Disk.placeOfSync`), which changes with a reboot; empty if it is not told. */
-    place: f('string', '0+', { tag: 10_031, tagged: '0+' }),
   },
 );
 
@@ -47,7 +45,6 @@ export type IntactLogs = Infer<typeof INTACT_LOGS>;
 type TopicReplicas = IntactLogs['topics'][number];
 export type RegistrationWithLogs = BrokerRegistrationRequest & {
   readonly intactLogs?: IntactLogs | null;
-  readonly place?: string;
 };
 export type AssignmentWithLogs = AssignReplicasToDirsRequest & {
   readonly foundLogs?: readonly TopicReplicas[] | null;

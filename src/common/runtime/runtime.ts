@@ -74,9 +74,9 @@ export interface DiskError extends Error {
 /**
  * `read`: exists, read only. `write`: read and write, created if missing. `create`: read and write, EEXIST if it is
  * there. `create-private`: as `create`, and only the owner of the process may read the file. `existing`: read and
- * write, ENOENT if missing.
+ * write, ENOENT if missing. `durable`: as `write`, and the data of each write is on disk when that write ends.
  */
-export type OpenMode = 'read' | 'write' | 'create' | 'create-private' | 'existing';
+export type OpenMode = 'read' | 'write' | 'create' | 'create-private' | 'existing' | 'durable';
 
 /** An open file. Positions and sizes are bytes. A write writes all bytes or throws. */
 export interface DiskFile {

@@ -189,6 +189,8 @@ export function propertiesOf(
     'controller.listener.names': CONTROLLER_LISTENER,
     'controller.quorum.voters': voters,
     'log.dirs': directory,
+    // A test's cluster need not survive a power cut.
+    'log.durability': 'page-cache',
     'default.replication.factor': replicas,
     'min.insync.replicas': minInSync,
     'offsets.topic.num.partitions': '4',

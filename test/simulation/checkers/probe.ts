@@ -183,8 +183,11 @@ export class Probe {
     for (const replica of services.replicaManager.partitions()) {
       const { log, leaderEpoch, leaderEpochStartOffset } = replica;
       if (log === undefined) continue;
-      const { highWatermark, logEndOffset } = log;
-      this.lastEnds.set(`${node.id} ${replica.topicId} ${replica.topicPartition.partition}`, logEndOffset);
+      const { highWatermark, durableEndOffset } = log;
+      this.lastEnds.set(
+        `${node.id} ${replica.topicId} ${replica.topicPartition.partition}`,
+        durableEndOffset,
+      );
       if (replica.leaderId < 0) {
         const place = {
           partition: partitionKey(replica.topicId, replica.topicPartition.partition),
@@ -223,7 +226,7 @@ export class Probe {
     if (!node.isUp) return undefined;
     const replica = node.server?.services?.replicaManager.partition(topic, partition);
     if (replica?.topicId !== topicId || replica.isOffline) return undefined;
-    return replica.log?.logEndOffset;
+    return replica.log?.durableEndOffset;
   }
 
   private checkVoter(node: SimNode, findings: Findings): void {
@@ -326,7 +329,7 @@ export class Probe {
         isLeader,
         leaderEpoch,
         highWatermark: log.highWatermark,
-        logEndOffset: log.logEndOffset,
+        logEndOffset: log.durableEndOffset,
         logStartOffset: log.logStartOffset,
         maximalIsr: isLeader ? [...maximalIsr] : [],
         partitionEpoch,

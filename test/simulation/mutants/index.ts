@@ -3,6 +3,7 @@ import { controllerMutants } from './controller-mutants.ts';
 import { corruptionMutants } from './corruption-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
 import { handoverMutants } from './handover-mutants.ts';
+import { journalMutants } from './journal-mutants.ts';
 import { logMutants } from './log-mutants.ts';
 import { mirrorMutants } from './mirror-mutants.ts';
 import type { Mutant } from './mutant.ts';
@@ -29,6 +30,7 @@ const list: readonly Mutant[] = [
   ...handoverMutants,
   ...replacementMutants,
   ...logMutants,
+  ...journalMutants,
   ...repairMutants,
   ...transactionMutants,
   ...groupMutants,

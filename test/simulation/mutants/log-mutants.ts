@@ -1,4 +1,3 @@
-import { AppendQueue } from '../../../src/broker/log/append/append-queue.ts';
 import { OffsetMap } from '../../../src/broker/log/cleaner/offset-map.ts';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import { LeaderEpochFileCache } from '../../../src/broker/log/state/leader-epoch-file-cache.ts';
@@ -134,12 +133,6 @@ export const logMutants: readonly Mutant[] = [
     description: 'Recovery does not truncate a torn write.',
     caughtBy: ['S2', 'S1', 'R1', 'protocol', 'exit', 'X10'],
     apply: () => patch(LogSegment, 'finishRecovery', () => () => {}),
-  },
-  {
-    name: 'fsync-left-out',
-    description: 'Under log.durability=fsync records are acknowledged before they are on the disk.',
-    caughtBy: ['R4', 'lost-write', 'R3'],
-    apply: () => patch(AppendQueue, 'sync', () => () => Promise.resolve()),
   },
   {
     name: 'index-one-entry-late',

@@ -1,15 +1,12 @@
 import { type HealingRecorder, logHealing, type OpenHealing } from '../../../common/base/healing.ts';
 import type { BrokerEpoch, LeaderEpoch } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
-import type { Uuid } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { LogEnd, WantedLog } from '../../../common/protocol/broker-health.ts';
-import type { RegistrationWithLogs } from '../../../common/protocol/moved-replicas.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/image/partition-registration.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
-import { hasRunAt } from '../../metadata/incarnation-id.ts';
 import { PARTITIONS_PER_STEP } from '../controller-result.ts';
 import { bestLog, contains, lastEpochOf, mostCompleteLog } from './log-comparison.ts';
 import type { LastResort } from './partition-change-builder.ts';
@@ -64,11 +61,6 @@ export class LongestLogs {
   private readonly comparisons = new Map<string, Comparison>();
   /** The brokers that cannot tell of their logs, with their broker epochs. */
   private readonly mute = new Map<number, BrokerEpoch>();
-  /** By broker id, a process and the logs that it has taken over with all acknowledged records, by {@link keyOf}. */
-  private readonly survivors = new Map<
-    number,
-    { readonly incarnationId: Uuid; readonly logs: Set<string> }
-  >();
 
   constructor(
     clock: Clock,
@@ -88,44 +80,15 @@ export class LongestLogs {
   clear(): void {
     this.comparisons.clear();
     this.mute.clear();
-    this.survivors.clear();
   }
 
-  /**
-   * Call it before a new process registers. If the machine has not rebooted since the registered process began, the
-   * page cache has kept all its writes. Its replicas in the ISR or the ELR are then complete, although they leave both.
-   */
-  noteRestart(image: MetadataImage, { brokerId, incarnationId, place = '' }: RegistrationWithLogs): void {
-    const previous = image.cluster.broker(brokerId)?.incarnationId;
-    if (previous === undefined || previous === incarnationId || !hasRunAt(place, previous)) return;
-    const noted = this.survivors.get(brokerId);
-    const logs = noted?.incarnationId === incarnationId ? noted.logs : new Set<string>();
-    this.survivors.set(brokerId, { incarnationId, logs });
-    for (const [topicId, ids] of this.index.at(image.topics).partitionsOnBroker(brokerId)) {
-      const { partitions } = image.topics.topicById(topicId)!;
-      for (const partition of ids) {
-        const { leader, leaderEpoch, isr, elr } = partitions[partition]!;
-        if (leader === brokerId) logs.add(keyOf({ topicId, partition, leaderEpoch: leaderEpoch + 1 }));
-        else if (leader === NO_LEADER && [...isr, ...elr].includes(brokerId))
-          logs.add(keyOf({ topicId, partition, leaderEpoch }));
-      }
-    }
-  }
-
-  /** Whether all replicas have told of their logs, and that of `leader` contains one that a crash has left complete. */
+  /** Whether the log of `leader` contains that of the last leader, and that log has lost no record in its crash. */
   losesNothing(image: MetadataImage, log: WantedLog, leader: number): boolean {
     const comparison = this.comparisons.get(keyOf(log));
-    const replicas = leaderlessIn(image, log)?.replicas;
-    if (comparison === undefined || replicas === undefined) return false;
-    const logs = replicas.flatMap(id => currentLog(image, comparison, id) ?? []);
-    const elected = logs.find(({ brokerId }) => brokerId === leader);
-    if (elected === undefined || logs.length < replicas.length) return false;
-    const isComplete = ({ brokerId, isCut, endOffset }: ToldLog): boolean => {
-      const survivor = this.survivors.get(brokerId);
-      const isRegistered = survivor?.incarnationId === image.cluster.broker(brokerId)!.incarnationId;
-      return isRegistered && survivor.logs.has(keyOf(log)) && !isCut && endOffset >= 0;
-    };
-    return logs.some(each => isComplete(each) && contains(elected, each));
+    const [lastLeader, ...others] = leaderlessIn(image, log)?.lastKnownElr ?? [];
+    if (comparison === undefined || lastLeader === undefined || others.length > 0) return false;
+    const [last, elected] = [lastLeader, leader].map(id => currentLog(image, comparison, id));
+    return last !== undefined && elected !== undefined && isComplete(last) && contains(elected, last);
   }
 
   /** The logs that the broker should tell of in its next heartbeat. */
@@ -284,15 +247,16 @@ export class LongestLogs {
       missing,
       waitedMs,
     };
-    if (leader === lastLeader && missing.length === 0) {
+    const last = currentLog(image, comparison, lastLeader);
+    const mayLose = missing.length > 0 && (last === undefined || !isComplete(last));
+    if (leader === lastLeader && !mayLose) {
       this.logger.info('the last leader leads again: no replica continues its log', evidence);
     } else {
-      const message =
-        missing.length === 0
-          ? 'elected a replica with a longer log than the last leader has'
-          : 'elected a leader without the logs of some replicas: records that only they have are lost';
+      const message = !mayLose
+        ? 'elected a replica with a longer log than the last leader has'
+        : 'elected a leader without the logs of some replicas: records that only they have are lost';
       const outputs = { logger: this.logger, healing: this.healing };
-      const level = missing.length === 0 ? 'routine' : 'warn';
+      const level = mayLose ? 'warn' : 'routine';
       logHealing(outputs, 'election', { type: 'topic', name: topic }, message, evidence, level);
     }
     return leader;
@@ -366,6 +330,10 @@ export class LongestLogs {
 function currentLog({ cluster }: MetadataImage, { logs }: Comparison, brokerId: number): ToldLog | undefined {
   const log = logs.get(brokerId);
   return log?.brokerEpoch === cluster.broker(brokerId)?.epoch ? log : undefined;
+}
+
+function isComplete({ hasAllConfirmed, isCut }: ToldLog): boolean {
+  return hasAllConfirmed && !isCut;
 }
 
 /** `chosen`: the most complete log that can lead now. `better`: a more complete one that cannot. */

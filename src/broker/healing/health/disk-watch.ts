@@ -7,7 +7,7 @@ const STALLED_ROUNDS = 2;
 
 export type WatchedLog = Pick<
   UnifiedLog,
-  'logDirectory' | 'isOffline' | 'isShortOfSpace' | 'logEndOffset' | 'stagedEndOffset'
+  'logDirectory' | 'isOffline' | 'isShortOfSpace' | 'durableEndOffset' | 'stagedEndOffset'
 >;
 
 interface DirectorySymptoms {
@@ -36,10 +36,10 @@ export class DiskWatch {
     for (const log of logs) {
       if (log.isOffline) continue;
       if (log.isShortOfSpace) full.add(log.logDirectory);
-      if (log.stagedEndOffset === log.logEndOffset) continue;
+      if (log.stagedEndOffset === log.durableEndOffset) continue;
       const earlier = this.waiting.get(log);
       const append =
-        earlier !== undefined && log.logEndOffset < earlier.endOffset
+        earlier !== undefined && log.durableEndOffset < earlier.endOffset
           ? { endOffset: earlier.endOffset, rounds: earlier.rounds + 1 }
           : { endOffset: log.stagedEndOffset, rounds: 0 };
       waiting.set(log, append);

@@ -4,7 +4,7 @@ import type { TopicsImage } from '../../metadata/image/topics-image.ts';
 
 /** The most leader epochs that are told of one log. */
 const EPOCHS_MAX = 16;
-const OFFLINE = { endOffset: -1, highWatermark: -1, isCut: false, epochs: [] };
+const OFFLINE = { endOffset: -1, highWatermark: -1, isCut: false, epochs: [], hasAllConfirmed: false };
 
 /**
  * Answers the controller's question for the logs of partitions without a leader. A partition is left out until this
@@ -21,9 +21,9 @@ export function logEndsOf(
     const log = logOf(topic.name, each.partition);
     if (log === undefined || log.isOffline) return [{ ...each, ...OFFLINE }];
     const { stagedEndOffset: endOffset, highWatermark } = log;
-    const isCut = log.completeness.lacksCommittedRecords;
+    const { lacksCommittedRecords: isCut, hasAllConfirmed } = log.completeness;
     // A leader notes its epoch before it has a record of it.
     const epochs = log.epochEntries.filter(({ startOffset }) => startOffset < endOffset).slice(-EPOCHS_MAX);
-    return [{ ...each, endOffset, highWatermark, isCut, epochs }];
+    return [{ ...each, endOffset, highWatermark, isCut, epochs, hasAllConfirmed }];
   });
 }

@@ -97,7 +97,7 @@ class LogResync {
     const { removals } = replacement;
     await this.catchUp();
     while (!(await replacements.prepare(log))) await this.wait();
-    const swap = async (): Promise<boolean> => {
+    const swap = (): boolean => {
       this.check();
       log.writes.finishAppends();
       // The last records are copied unchecked, so the log must lack no tombstone or marker among them.
@@ -119,7 +119,7 @@ class LogResync {
       const endOffset = max64(log.removals.endOffset, removals.endOffset);
       // The log's own batches are not as compacted as those of the source.
       if (removals.endOffset < endOffset || removals.cleanOffset > 0) await removals.store(endOffset, 0);
-      if (await new Promise(resolve => log.writes.whenNotSyncing(() => resolve(swap())))) return;
+      if (swap()) return;
     }
   }
 

@@ -1,68 +1,52 @@
-import { invariant } from '../../../common/base/assert.ts';
-import type { Offset } from '../../../common/base/int64.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { KafkaError } from '../../../common/protocol/errors.ts';
 import type { DiskState } from '../disk/disk-state.ts';
-import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogWriter } from '../disk/log-writer.ts';
+import type { WrittenRun } from './append-syncs.ts';
+import type { WrittenCallback } from './log-append-info.ts';
 import type { PendingAppend } from './pending-append.ts';
 
 /** The log that an {@link AppendQueue} belongs to. */
 export interface AppendQueueOwner {
   /**
-   * Whether appends must be fsynced before they are published. `unsyncedRecords` counts the written records that are
-   * not synced, including those just written.
+   * Whether `flush.messages` lets the callbacks of a write wait until it is durable. `unsyncedRecords` counts the
+   * written records that are not synced, including those just written.
    */
-  mustSync(unsyncedRecords: number): boolean;
+  isFlushDue(unsyncedRecords: number): boolean;
   /** Called after each write with the number of bytes written to the segment files. */
   onBytesWritten(bytes: number): void;
   readonly diskState: DiskState;
   /** Runs `work`. Its changes are in the files when it returns. Not allowed while the disk defers changes. */
   onLoop(work: () => void): void;
+  /** Called when `appends` are written: moves the log end offset. Their callbacks run afterwards. */
+  publish(appends: readonly PendingAppend[], runs: readonly WrittenRun[], isFlushDue: boolean): void;
+  /** See `AppendSyncs.whenDurable`. */
+  whenDurable(callback: WrittenCallback): void;
   /**
-   * fsyncs the directory entries of new files, without which an fsync of their data is no guarantee. Returns
-   * `undefined` if they are on disk already. Rejects with a `DiskError`.
-   */
-  syncNames(): Promise<void> | undefined;
-  /** As {@link syncNames}, on the event loop. */
-  syncNamesNow(): void;
-  /**
-   * Called when `appends` are written, and synced if required: moves the log end offset. Their callbacks run
-   * afterwards.
-   */
-  publish(appends: readonly PendingAppend[]): void;
-  /**
-   * Called when a write or fsync fails for good: the log directory goes offline, and the owner calls
+   * Called when a write fails for good: the log directory goes offline, and the owner calls
    * {@link AppendQueue.failAll}.
    */
   onError(error: Error): void;
   /**
    * Called when a write fails, possibly after a part of it. `failed` has the appends of that write and all later staged
-   * appends; `endOffset` is the log end offset without them. If the log can be restored to its state before them, does
-   * so and returns the error that they get. Else returns `undefined`, and {@link onError} follows.
+   * appends. If the log can be restored to its state before them, does so and returns the error that they get. Else
+   * returns `undefined`, and {@link onError} follows.
    */
-  undoWrite(
-    error: Error,
-    failed: readonly PendingAppend[],
-    endOffset: Offset | undefined,
-  ): KafkaError | undefined;
+  undoWrite(error: Error, failed: readonly PendingAppend[]): KafkaError | undefined;
 }
 
 /**
  * The pending appends of one log, which are processed in order:
  *
- *     staged ──write──▶ written ──(fsync)──▶ published, callbacks
+ *     staged ──write──▶ published ──(`flush.messages`: durable)──▶ callbacks
  *
- * One gathered write takes all staged appends. With `log.durability=fsync` one fsync runs at a time; appends that are
- * written meanwhile share the next one.
+ * One gathered write takes all staged appends. `AppendSyncs` then makes them durable.
  */
 export class AppendQueue {
   private readonly owner: AppendQueueOwner;
   private readonly writer: LogWriter;
   private staged: PendingAppend[] = [];
-  private unsynced: PendingAppend[] = [];
-  private syncing = false;
-  /** Set during {@link finishNow}, which syncs the written appends itself. */
-  private finishing = false;
+  /** The number of writes whose callbacks wait for `flush.messages`. Later ones wait behind them. */
+  private flushes = 0;
   private writing = false;
   /** The number of {@link pause}s in progress. Nothing is written meanwhile. */
   private pauses = 0;
@@ -70,7 +54,6 @@ export class AppendQueue {
   private unsyncedRecords = 0;
   private failure: KafkaError | undefined;
   private waiters: (() => void)[] = [];
-  private afterSync: (() => void)[] = [];
 
   constructor(owner: AppendQueueOwner, writer: LogWriter) {
     this.owner = owner;
@@ -78,10 +61,10 @@ export class AppendQueue {
   }
 
   get isIdle(): boolean {
-    return this.isWritten && !this.isPaused && this.unsynced.length === 0 && !this.syncing;
+    return this.isWritten && !this.isPaused;
   }
 
-  /** Whether all appends are written. An fsync may still be in progress. */
+  /** Whether all appends are written. They may not be durable yet. */
   get isWritten(): boolean {
     return this.staged.length === 0 && !this.writing;
   }
@@ -135,30 +118,29 @@ export class AppendQueue {
       return;
     }
     const appends = this.staged;
+    const runs = runsOf(appends);
     this.staged = [];
     try {
       this.owner.onLoop(() => {
-        for (const run of runsOf(appends)) run.segment.log.open().writeSync(run.chunks, run.position);
+        for (const run of runs) run.segment.log.open().writeSync(run.chunks, run.position);
       });
     } catch (error) {
       this.onWriteFailed(appends, error as Error);
       return;
     }
-    this.onWritten(appends);
+    this.onWritten(appends, runs);
+    this.wake();
   }
 
   private onWriteFailed(appends: readonly PendingAppend[], error: Error): void {
     const failed = [...appends, ...this.staged];
     this.staged = [];
-    // A duplicate has the end offset of its original.
-    const written = this.unsynced.findLast(append => !append.duplicate);
-    const refusal = this.owner.undoWrite(error, failed, written?.endOffset);
+    const refusal = this.owner.undoWrite(error, failed);
     if (refusal === undefined) {
-      this.unsynced.push(...failed);
+      // The owner fails them.
+      this.staged = failed;
       this.owner.onError(error);
-    } else {
-      for (const append of failed) append.settle(refusal);
-    }
+    } else settle(failed, refusal);
     this.wake();
   }
 
@@ -166,10 +148,11 @@ export class AppendQueue {
     const appends = this.staged;
     this.staged = [];
     this.writing = true;
-    void this.runPooled(appends).then(
+    const runs = runsOf(appends);
+    void this.runPooled(runs).then(
       () => {
         this.writing = false;
-        this.onWritten(appends);
+        this.onWritten(appends, runs);
         this.write();
         this.wake();
       },
@@ -180,8 +163,8 @@ export class AppendQueue {
     );
   }
 
-  private async runPooled(appends: readonly PendingAppend[]): Promise<void> {
-    for (const { segment, position, chunks } of runsOf(appends)) {
+  private async runPooled(runs: readonly WrittenRun[]): Promise<void> {
+    for (const { segment, position, chunks } of runs) {
       const handle = segment.log.pin();
       try {
         await handle.write(chunks, position);
@@ -191,107 +174,31 @@ export class AppendQueue {
     }
   }
 
-  private onWritten(appends: readonly PendingAppend[]): void {
+  private onWritten(appends: readonly PendingAppend[], runs: readonly WrittenRun[]): void {
+    const { owner, failure } = this;
     let bytes = 0;
-    for (const append of appends) {
-      const { segment } = append;
-      if (segment === undefined) continue;
-      segment.writtenBytes = append.position + append.validBytes;
-      bytes += append.validBytes;
-      this.unsyncedRecords += append.recordCount;
+    for (const run of runs) {
+      run.segment.writtenBytes = run.position + run.bytes;
+      bytes += run.bytes;
     }
-    this.owner.onBytesWritten(bytes);
-    if (!this.syncing && this.unsynced.length === 0 && !this.owner.mustSync(this.unsyncedRecords)) {
-      this.complete(appends);
-      this.wake();
-      return;
-    }
-    this.unsynced.push(...appends);
-    if (!this.syncing && !this.finishing) this.startSync();
-  }
-
-  private startSync(): void {
-    const appends = [...this.unsynced];
-    const segments = new Map<LogSegment, number>();
-    for (const { segment, position, validBytes } of appends) {
-      if (segment !== undefined) segments.set(segment, position + validBytes);
-    }
-    this.syncing = true;
-    this.unsyncedRecords = 0;
-    void this.sync(segments).then(
-      () => {
-        this.syncing = false;
-        // Complete only the appends that are still in the list: a truncation may have removed some during the fsync.
-        const synced = new Set(appends);
-        const done = this.unsynced.filter(append => synced.has(append));
-        this.unsynced = this.unsynced.filter(append => !synced.has(append));
-        this.complete(done);
-        const { afterSync } = this;
-        this.afterSync = [];
-        for (const callback of afterSync) callback();
-        if (this.unsynced.length > 0 && !this.syncing) this.startSync();
-        this.wake();
-      },
-      error => {
-        this.syncing = false;
-        this.owner.onError(error as Error);
-        this.wake();
-      },
-    );
-  }
-
-  private async sync(segments: ReadonlyMap<LogSegment, number>): Promise<void> {
-    const names = this.owner.syncNames();
-    if (names !== undefined) await names;
-    for (const [segment, bytes] of segments) {
-      // A truncation or the end of the log may have deleted this segment while the others were synced.
-      if (!segment.deleted) await segment.syncLog(bytes);
-    }
-  }
-
-  private complete(appends: readonly PendingAppend[]): void {
-    if (appends.length === 0) return;
-    const { failure } = this;
+    owner.onBytesWritten(bytes);
     if (failure !== undefined) {
-      for (const append of appends) append.settle(failure);
+      settle(appends, failure);
       return;
     }
-    this.owner.publish(appends);
-    for (const append of appends) append.settle();
-  }
-
-  /** Calls `callback` when no fsync is in progress, possibly at once. Never calls it if the log is lost before that. */
-  whenNotSyncing(callback: () => void): void {
-    if (this.syncing) this.afterSync.push(callback);
-    else callback();
-  }
-
-  /**
-   * Writes the staged appends and fsyncs those that need it, on the event loop, so that none is pending afterwards.
-   * Does less if an fsync or a pooled write is already in progress, or if the disk defers changes.
-   */
-  finishNow(): void {
-    if (this.owner.diskState.defers) this.write();
-    else this.owner.onLoop(() => this.finishOnLoop());
-  }
-
-  private finishOnLoop(): void {
-    this.finishing = true;
-    this.writeNow();
-    this.finishing = false;
-    if (this.syncing || this.writing || this.unsynced.length === 0) return;
-    const appends = this.unsynced;
-    try {
-      this.owner.syncNamesNow();
-      for (const segment of new Set(appends.map(append => append.segment))) segment?.flushSync();
-    } catch (error) {
-      this.owner.onError(error as Error);
+    for (const append of appends) if (!append.duplicate) this.unsyncedRecords += append.recordCount;
+    const isFlushDue = owner.isFlushDue(this.unsyncedRecords);
+    if (isFlushDue) this.unsyncedRecords = 0;
+    owner.publish(appends, runs, isFlushDue);
+    if (!isFlushDue && this.flushes === 0) {
+      settle(appends);
       return;
     }
-    this.unsynced = [];
-    this.unsyncedRecords = 0;
-    this.complete(appends);
-    this.wake();
+    this.flushes++;
+    owner.whenDurable(error => {
+      this.flushes--;
+      settle(appends, error);
+    });
   }
 
   /** Call it after all written records were synced outside of this queue. */
@@ -299,7 +206,7 @@ export class AppendQueue {
     this.unsyncedRecords = 0;
   }
 
-  /** Resolves when no append or pause is pending; returns `undefined` if there is none now. */
+  /** Resolves when no write or pause is pending; returns `undefined` if there is none now. */
   settled(): Promise<void> | undefined {
     if (this.isIdle) return undefined;
     return new Promise(resolve => this.waiters.push(resolve));
@@ -312,47 +219,33 @@ export class AppendQueue {
     for (const wake of waiters) wake();
   }
 
-  /** Fails the appends that end above `offset`, after a truncation to `offset`. All appends must be written. */
-  dropFrom(offset: Offset): void {
-    invariant(this.isWritten, 'truncate', 'a write is in flight');
-    const dropped = this.unsynced.filter(append => append.endOffset > offset);
-    if (dropped.length === 0) return;
-    this.unsynced = this.unsynced.filter(append => append.endOffset <= offset);
-    const error = new KafkaError(
-      Errors.NOT_LEADER_OR_FOLLOWER,
-      'the records were truncated before they were durable',
-    );
-    for (const append of dropped) append.settle(error);
-  }
-
   /** Fails all pending appends, and all later ones, because the log is lost. */
   failAll(error: KafkaError): void {
     this.failure = error;
-    const appends = [...this.unsynced, ...this.staged];
-    this.unsynced = [];
+    const appends = this.staged;
     this.staged = [];
-    for (const append of appends) append.settle(error);
+    settle(appends, error);
     this.wake();
   }
 }
 
-interface Run {
-  readonly segment: LogSegment;
-  readonly position: number;
-  readonly chunks: Buffer[];
+function settle(appends: readonly PendingAppend[], error?: KafkaError): void {
+  for (const append of appends) append.settle(error);
 }
 
 /** Groups consecutive appends to the same segment, each group for one gathered write. */
-function runsOf(appends: readonly PendingAppend[]): Run[] {
-  const runs: Run[] = [];
-  let last: Run | undefined;
-  for (const { segment, position, records } of appends) {
+function runsOf(appends: readonly PendingAppend[]): WrittenRun[] {
+  const runs: WrittenRun[] = [];
+  let last: WrittenRun | undefined;
+  for (const { segment, position, records, endOffset } of appends) {
     if (segment === undefined || records === undefined) continue;
     if (last === undefined || last.segment !== segment) {
-      last = { segment, position, chunks: [] };
+      last = { segment, position, chunks: [], bytes: 0, endOffset };
       runs.push(last);
     }
     last.chunks.push(records);
+    last.bytes += records.length;
+    last.endOffset = endOffset;
   }
   return runs;
 }

@@ -20,8 +20,8 @@ export interface LogAppendInfo {
   /** Whether the batch was already appended earlier, at these offsets. Nothing is staged then. */
   readonly duplicate: boolean;
   /**
-   * Calls `callback` when the append is as durable as the flush policy requires and `logEndOffset` includes it,
-   * possibly at once. Calls it with an error if that will never happen: KAFKA_STORAGE_ERROR, or NOT_LEADER_OR_FOLLOWER
+   * Calls `callback` when `logEndOffset` includes the append, possibly at once. It is durable then only if
+   * `flush.messages` demands that. Calls it with an error if that will never happen: KAFKA_STORAGE_ERROR, or NOT_LEADER_OR_FOLLOWER
    * after a truncation.
    */
   onWritten(callback: WrittenCallback): void;

@@ -6,6 +6,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { readScrubState } from './scrub-checkpoint.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { parseLogDirectoryName } from '../format/log-file-names.ts';
+import type { JournalReplay } from '../journal/journal-replay.ts';
 import type { LoadOptions } from '../recovery/load-options.ts';
 import { type LoadedLog, loadLogInTurns } from '../recovery/log-loader.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
@@ -44,6 +45,7 @@ export async function loadLogDirectory(
   directory: LogDirectory,
   configOf: (topic: string) => LogConfig,
   found: LoadedLogs,
+  replay: Pick<JournalReplay, 'ends' | 'unfinished'>,
 ): Promise<void> {
   const { disk, logger, runtime } = environment;
   const startedMs = runtime.clock.monotonicMs();
@@ -101,9 +103,10 @@ export async function loadLogDirectory(
         recoveredBytes += segment.writtenBytes;
         found.onProgress({ ...progress, recoveredBytes });
       },
+      confirmedEnds: replay.ends,
       suspects: suspects.filter(({ log }) => log === entry.name),
     };
-    const content = await loadIfSupported(environment, options, found);
+    const content = await loadIfSupported(environment, options, found, replay.unfinished.has(path));
     if (content === undefined) {
       directory.preserve(topicPartition, offsets, lossEpochs.get(key) ?? []);
       continue;
@@ -124,6 +127,8 @@ export async function loadLogDirectory(
     if (kind === 'current' && cleanedUpTo !== undefined)
       log.compaction.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
     if (log.checkpoints.owesSync) unsynced.push(log);
+    // The next start must know as much as this one.
+    if (log.completeness.hasAllConfirmed) log.completeness.enrol();
     found.onLog(log);
     loaded.push(log);
     if (isOver()) await runtime.turns.loads.next();
@@ -168,7 +173,13 @@ async function loadIfSupported(
   environment: UnifiedLogEnvironment,
   options: LoadOptions,
   found: LoadedLogs,
+  awaitsReplay: boolean,
 ): Promise<LoadedLog | undefined> {
+  if (awaitsReplay) {
+    const reason = `${options.directory} has no room for its newest records: free some space, and restart the broker`;
+    found.onRefused(options.topicPartition, new KafkaError(Errors.KAFKA_STORAGE_ERROR, reason));
+    return undefined;
+  }
   if (options.config.remoteStorageEnable && !environment.hasTier) {
     // Loading would cut the leader epochs to the local segments and raise the log start offset. Apache Kafka would then
     // delete the remote segments.

@@ -31,6 +31,8 @@ import {
   strayDirectoryName,
 } from '../format/log-file-names.ts';
 import { loadLog } from '../recovery/log-loader.ts';
+import { DirectoryJournal, type JournalLimits, journalLimitsOf } from '../journal/directory-journal.ts';
+import { JournalReplay, removeJournalsIn } from '../journal/journal-replay.ts';
 import { LogRegistry } from './log-registry.ts';
 import { LogWriter, type WriteMode } from '../disk/log-writer.ts';
 import { writeTopicId } from '../format/partition-metadata-file.ts';
@@ -57,6 +59,7 @@ export interface LogManagerOptions extends DescriptorLimits, LogDirectoriesOptio
   /** The `directory.id` of each log directory, from its meta.properties. */
   readonly directoryIds?: ReadonlyMap<string, Uuid>;
   readonly writeMode?: WriteMode;
+  readonly journalLimits?: JournalLimits;
   /**
    * Memory for the most recently appended records of all logs. The default of 2 MiB (1 MiB per log) is enough for
    * waiting consumers. A larger cache costs more than it saves, because buffers that live longer cause full garbage
@@ -143,6 +146,8 @@ export class LogManager {
   private readonly outdated = new Set<UnifiedLog>();
   /** By log directory. */
   private readonly kept = new Map<string, KeptFiles>();
+  /** By log directory. There are none with `log.durability=page-cache`. */
+  private readonly journals = new Map<string, DirectoryJournal>();
   private readonly pendingDeletions: PendingDeletions[] = [];
   private readonly scheduler: Scheduler;
   private readonly cleaner: LogCleaner | undefined;
@@ -181,6 +186,7 @@ export class LogManager {
       writeRecoveryPoints: logDir => this.checkpointOf('writeRecoveryPoints', logDir),
       writeLogStartOffsets: logDir => this.checkpointOf('writeLogStartOffsets', logDir),
       onSetAside: path => this.keptAt(path)?.add(path),
+      journalOf: logDir => this.journals.get(logDir),
       hasTier: this.hasTier,
       holds: this.holds,
       attach: log => this.attach(log),
@@ -199,6 +205,9 @@ export class LogManager {
     this.scheduler = new Scheduler(runtime.timers);
     for (const directory of this.directories.all)
       this.kept.set(directory.path, new KeptFiles(this.environment, this.scheduler, directory));
+    // A synchronous truncation could not wait for the journal.
+    if (options.defaultConfig.durability === 'fsync' && options.writeMode !== 'synchronous')
+      this.createJournals();
     const removeLater: RemoveReplaced = (log, directory, reason) => {
       this.keptIn(directory).forgetBelow(`${directory.path}/${logDirectoryName(log.topicPartition)}`);
       void this.removeReplaced(log, directory, reason, log.config.fileDeleteDelayMs);
@@ -215,6 +224,14 @@ export class LogManager {
     });
     this.cleaner = options.cleanerConfig && this.createCleaner(options.cleanerConfig);
     this.holds.push(...(this.cleaner?.holds ?? []));
+  }
+
+  private createJournals(): void {
+    const { runtime, options } = this;
+    const limits =
+      options.journalLimits ?? journalLimitsOf(runtime.memory, options.defaultConfig.fileDeleteDelayMs);
+    for (const { path, state } of this.directories.all)
+      this.journals.set(path, new DirectoryJournal(runtime, this.disk, state, limits));
   }
 
   /** See {@link UnifiedLogEnvironment.attach}. */
@@ -256,24 +273,33 @@ export class LogManager {
   /** Loads all logs, recovers them if necessary, and starts the periodic tasks that delete no records. */
   async startup(): Promise<void> {
     this.lockDirectories();
-    await Promise.all(this.directories.online.map(directory => this.loadDirectory(directory)));
+    const replay = new JournalReplay(this.disk, this.logger, this.directories.online);
+    await replay.run();
+    await Promise.all(this.directories.online.map(directory => this.loadDirectory(directory, replay)));
+    await replay.removeJournals();
     this.started = true;
     if (this.environment.writer.mode !== 'synchronous') this.directories.allowDeferring();
     this.schedulePeriodicWork();
   }
 
-  private async loadDirectory(directory: LogDirectory): Promise<void> {
+  private async loadDirectory(directory: LogDirectory, replay: JournalReplay): Promise<void> {
     this.pendingDeletions.push(new PendingDeletions(this.disk, directory.state));
     this.keptIn(directory).load();
     try {
-      await loadLogDirectory(this.environment, directory, topic => this.configOf(topic), {
-        onLog: log => this.register(directory, log),
-        onRefused: (topicPartition, error) => this.refused.set(topicPartitionKey(topicPartition), error),
-        onStray: path => this.keptIn(directory).add(path),
-        onProgress: progress => void this.loadProgress.set(directory.path, progress),
-        onDeleted: path =>
-          void this.removeLater(path, this.options.defaultConfig.fileDeleteDelayMs, directory),
-      });
+      await loadLogDirectory(
+        this.environment,
+        directory,
+        topic => this.configOf(topic),
+        {
+          onLog: log => this.register(directory, log),
+          onRefused: (topicPartition, error) => this.refused.set(topicPartitionKey(topicPartition), error),
+          onStray: path => this.keptIn(directory).add(path),
+          onProgress: progress => void this.loadProgress.set(directory.path, progress),
+          onDeleted: path =>
+            void this.removeLater(path, this.options.defaultConfig.fileDeleteDelayMs, directory),
+        },
+        replay,
+      );
       // Recovery may have truncated a log below its recovery point on disk. Write the lower one before new records
       // are appended, or a later start would take unsynced records for synced ones.
       const write = () => this.checkpointOf('writeRecoveryPoints', directory.path);
@@ -773,6 +799,7 @@ export class LogManager {
     await Promise.all(
       online.filter(each => each.isLocked).map(each => this.closeDirectory(each, brokerEpoch)),
     );
+    await Promise.all(Array.from(this.journals.values(), journal => journal.close()));
     await onClosed?.(all.filter(each => each.hasStoppedCleanly).map(each => each.path));
     for (const directory of all) directory.release();
     this.disk.close();
@@ -790,6 +817,7 @@ export class LogManager {
       }
     };
     await Promise.all(Array.from({ length: CLOSES_AT_ONCE }, worker));
+    await this.journals.get(directory.path)?.close();
     if (directory.state.isOffline) return;
     // No change may follow the release of the lock. A failed one has taken the directory offline.
     await directory.state.changesDone(directory.path)?.catch(() => {});
@@ -798,6 +826,7 @@ export class LogManager {
       await directory.state.names.sync(this.environment.disk);
       await directory.writeCheckpoints();
       await directory.writeCleanShutdownMarker(brokerEpoch, this.registry.checkpointedIn(directory.path));
+      if (directory.hasStoppedCleanly) await removeJournalsIn(this.disk, directory.state);
     });
   }
 }

@@ -8,7 +8,7 @@ import { expires, isSetAside } from '../recovery/set-aside-tail.ts';
 const METADATA_PREFIX = '__cluster_metadata-';
 /** The files that Odradek and Apache Kafka keep beside the partitions. */
 const OWN_FILES =
-  /^\.|(checkpoint|^meta\.properties|^used-log-dirs|^spare-room|^pending-deletions)(\.tmp|\.next)?$/;
+  /^\.|(checkpoint|^meta\.properties|^used-log-dirs|^spare-room|^pending-deletions|^journal-.*)(\.tmp|\.next)?$/;
 const KAFKA_INDEX_CACHE = 'remote-log-index-cache';
 
 /** Whether a file was not copied with its replica, and may be the only copy of its records. */

@@ -2,6 +2,7 @@ import { invariant } from '../../../common/base/assert.ts';
 import type { BatchSearch, CheckedRun } from '../../../common/runtime/checked-run.ts';
 import type { Disk, DiskError, DiskFile, OpenMode } from '../../../common/runtime/runtime.ts';
 import { LOG_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../format/log-file-names.ts';
+import type { BulkKind } from './bulk-queue.ts';
 import type { DeferredChange } from './deferred-changes.ts';
 import type { CachedFile, DescriptorCache } from './descriptor-cache.ts';
 import type { DirectoryLane } from './directory-lane.ts';
@@ -106,7 +107,7 @@ export class FileInLane implements DiskFile, CachedFile {
 
   private adopt(descriptor: DiskFile): DiskFile {
     this.descriptor = descriptor;
-    if (this.mode !== 'read') this.mode = 'existing';
+    if (this.mode !== 'read' && this.mode !== 'durable') this.mode = 'existing';
     const paging = this.path.endsWith(LOG_SUFFIX) ? this.lane.pagingOn(this.cache.disk) : undefined;
     if (paging !== undefined) {
       paging.stopReadAhead(descriptor);
@@ -274,9 +275,9 @@ export class FileInLane implements DiskFile, CachedFile {
     });
   }
 
-  /** See {@link FilePacer.writeBack}. For a writer that can wait. */
-  writeBack(): Promise<void> | undefined {
-    return this.pacer?.writeBack('backlog');
+  /** See {@link FilePacer.writeBack}. */
+  writeBack(kind: BulkKind): Promise<void> | undefined {
+    return this.pacer?.writeBack(kind);
   }
 
   truncateSync(size: number): void {

@@ -6,7 +6,7 @@ import { type LogDirSpace, isNoRoom } from './log-dir-space.ts';
 import { WaitingRemovals } from './waiting-removals.ts';
 
 const MANIFEST_WRITES_AT_ONCE = 16;
-const TOPIC_ID_SYNCS_AT_ONCE = 1;
+const IDLE_SYNCS_AT_ONCE = 1;
 
 /** The state of one log directory, shared by the logs in it. */
 export class LogDirectoryState {
@@ -19,8 +19,8 @@ export class LogDirectoryState {
   readonly lane: DirectoryLane;
   /** One request can change thousands of manifests, and each write holds a file open. */
   readonly manifestWrites = new Slots(MANIFEST_WRITES_AT_ONCE);
-  /** Limits the syncs of topic ids that nothing waits for, so that they leave the threads to appends. */
-  readonly topicIdSyncs = new Slots(TOPIC_ID_SYNCS_AT_ONCE);
+  /** Limits the syncs of topic ids and tokens that nothing waits for, so that they leave the threads to appends. */
+  readonly idleSyncs = new Slots(IDLE_SYNCS_AT_ONCE);
   readonly waitingRemovals = new WaitingRemovals();
   private readonly onFailure: (error: Error) => void;
   private failure: Error | undefined;

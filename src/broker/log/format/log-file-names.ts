@@ -64,6 +64,29 @@ export function parseRollMarkName(name: string): number | undefined {
   return bytes === undefined ? undefined : Number(bytes);
 }
 
+/** The name of one file of a log directory's journal. */
+export function journalPartName(journalId: string, number: number): string {
+  return `journal-${journalId}-${number}`;
+}
+
+/** The journal's id in the name of one of its parts; `undefined` for any other name. */
+export function journalIdOf(name: string): string | undefined {
+  return /^journal-([0-9a-f]{16})-\d+$/.exec(name)?.[1];
+}
+
+/**
+ * An empty file in a partition's folder, without which the journal's entries with this token are not replayed. Because
+ * of the suffix, a broker that does not know the journal removes the file before it can change the log.
+ */
+export function journalTokenName(token: string): string {
+  return `.journal-${token}${DELETED_SUFFIX}`;
+}
+
+/** The token in the name of such a file; `undefined` for any other name. */
+export function journalTokenOf(name: string): string | undefined {
+  return /^\.journal-([0-9a-f]{16})\.deleted$/.exec(name)?.[1];
+}
+
 export function logDirectoryName({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }

@@ -1,6 +1,7 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
+import type { ConfirmedEnd } from '../journal/journal-replay.ts';
 import type { SegmentFacts } from '../state/log-manifest.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { TopicPartition } from '../format/topic-partition.ts';
@@ -35,6 +36,8 @@ export interface LoadOptions {
    * all later ones are intact.
    */
   readonly coveredOffset?: Offset | undefined;
+  /** The result of the journals' replay, by token. */
+  readonly confirmedEnds?: ReadonlyMap<string, ConfirmedEnd>;
   /** Called before each segment that is recovered. */
   readonly onRecovery?: (segment: LogSegment) => void;
   /** The directory was just created and is empty. */

@@ -3,7 +3,7 @@ import { type LoadedFacts, parseFacts } from '../state/log-manifest.ts';
 import type { LoadOptions } from './load-options.ts';
 import { LogRecovery } from './log-recovery.ts';
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
-import { add64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import { add64, compare64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { CorruptCheckpointError } from '../disk/checkpoint-file.ts';
 import { keepProtected, protectedStart } from './earlier-protection.ts';
@@ -14,6 +14,7 @@ import type { LogEnvironment } from '../state/log-environment.ts';
 import {
   CLEANED_SUFFIX,
   DELETED_SUFFIX,
+  journalTokenOf,
   LEADER_EPOCH_CHECKPOINT,
   LOG_SUFFIX,
   MANIFEST,
@@ -42,6 +43,8 @@ import type { LoadedState } from '../state/log-state.ts';
 export interface LoadedLog extends LoadedState {
   readonly hasRemovalCheckpoint: boolean;
   readonly facts: LoadedFacts;
+  /** Set if the journal shows that the log has all records that it has confirmed. They end here, and are durable. */
+  readonly replayedOffset: Offset | undefined;
   /** The cleaner checkpoint that fits the files. */
   readonly cleanedUpTo: Offset | undefined;
   /** The segments that show signs of corruption, and must be checked. */
@@ -84,6 +87,8 @@ class LogLoader {
   private readonly manifest: Buffer | undefined;
   private readonly recovery: LogRecovery;
   private readonly protectedStart: Offset | undefined;
+  /** The files of the journal's tokens. They go last, so that a start after a crash in the recovery has them too. */
+  private readonly tokenNames: readonly string[];
   /** The recovery point, if a recovery has run. */
   private recoveredFrom: Offset | undefined;
   /** The end of the log, if its last segment has corruption. A scan could not find the end then. */
@@ -105,7 +110,13 @@ class LogLoader {
     this.protectedStart = protectedStart(options, facts);
     const logStartOffset = this.protectedStart ?? (options.logStartOffset || (facts?.startOffset ?? 0));
     this.options = { ...options, logStartOffset };
-    this.recovery = new LogRecovery(environment, this.options, this.segments, facts);
+    this.tokenNames = [...this.names].filter(name => journalTokenOf(name) !== undefined);
+    for (const name of this.tokenNames) this.names.delete(name);
+    const confirmed = this.tokenNames
+      .flatMap(name => options.confirmedEnds?.get(journalTokenOf(name)!) ?? [])
+      .sort((a, b) => compare64(a.offset, b.offset))
+      .at(-1);
+    this.recovery = new LogRecovery(environment, this.options, this.segments, facts, confirmed);
     const hasEpochs = this.names.has(LEADER_EPOCH_CHECKPOINT);
     this.epochs = new LeaderEpochFileCache(environment.disk, this.pathOf(LEADER_EPOCH_CHECKPOINT), hasEpochs);
   }
@@ -167,7 +178,9 @@ class LogLoader {
     invariant(epochs.isOrdered, 'S11', 'the leader epochs of a loaded log are out of order');
     const topicId = options.topicId ?? this.readTopicId();
     const isUnsynced = !options.hadCleanShutdown && options.recoveryPoint === 0 && nextOffset > 0;
+    for (const name of this.tokenNames) this.removeFile(name);
     return {
+      replayedOffset: recovery.replayedOffset(nextOffset),
       topicPartition: options.topicPartition,
       topicId,
       hasLostTopicId: topicId === undefined && isUnsynced && this.names.has(PARTITION_METADATA),

@@ -10,6 +10,7 @@ import { setAsideFrom, setAsidePath, setAsideRange } from './set-aside-tail.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import { EpochLearner } from './epoch-learner.ts';
 import type { EpochEntry, LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
+import type { ConfirmedEnd } from '../journal/journal-replay.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 import { replaySteps, updateProducerState } from '../producers/log-replay.ts';
 import { type LogFacts, type SegmentFacts, writeFactsNow } from '../state/log-manifest.ts';
@@ -39,10 +40,18 @@ export class LogRecovery {
   /** The segments whose lost end the manifest records as corruption. No further crash makes it an unknown range. */
   private readonly knownLosses = new Set<LogSegment | undefined>();
   private readonly situation: ReturnType<typeof situationOf>;
+  private readonly confirmed: ConfirmedEnd | undefined;
   private hasTruncated = false;
   private mustRecompact = false;
 
-  constructor(environment: LogEnvironment, options: LoadOptions, segments: LogSegments, facts?: LogFacts) {
+  constructor(
+    environment: LogEnvironment,
+    options: LoadOptions,
+    segments: LogSegments,
+    facts?: LogFacts,
+    confirmed?: ConfirmedEnd,
+  ) {
+    this.confirmed = confirmed;
     this.environment = environment;
     this.options = options;
     this.segments = segments;
@@ -51,8 +60,20 @@ export class LogRecovery {
     this.situation = situationOf(environment, options, { hasManifest: facts !== undefined, hasGaps });
   }
 
-  private decide(finding: Finding, isSynced = true): Action {
-    return decide({ ...this.situation, finding, isSynced });
+  private decide(finding: Finding, isSynced = true, { firstOffset = -1 as Offset } = {}): Action {
+    const isUnconfirmed =
+      this.confirmed?.isExact === true &&
+      firstOffset >= this.syncedOffset &&
+      this.facts?.unsyncedFrom === undefined;
+    return decide({ ...this.situation, finding, isSynced, isUnconfirmed });
+  }
+
+  /** See `LoadedLog.replayedOffset`. `nextOffset` is the end of the recovered log. */
+  replayedOffset(nextOffset: Offset): Offset | undefined {
+    const { confirmed } = this;
+    const isSound = this.suspects.size === 0 && this.segments.all.every(each => each.corruption.length === 0);
+    const hasAll = confirmed?.isExact === true && nextOffset >= this.syncedOffset;
+    return hasAll && isSound && !this.hasTruncated ? confirmed.offset : undefined;
   }
 
   private get mayBeCompacted(): boolean {
@@ -71,7 +92,8 @@ export class LogRecovery {
   get syncedOffset(): Offset {
     const { syncedOffset = 0, syncsAppends, unsyncedFrom } = this.facts ?? {};
     const { recoveryPoint, highWatermark = 0 } = this.options;
-    return unsyncedFrom ?? max64(max64(recoveryPoint, syncedOffset), syncsAppends ? highWatermark : 0);
+    const known = [syncedOffset, syncsAppends ? highWatermark : 0, this.confirmed?.offset ?? 0];
+    return unsyncedFrom ?? known.reduce(max64, recoveryPoint);
   }
 
   private get hasCopies(): boolean {
@@ -343,8 +365,9 @@ export class LogRecovery {
       const isLast = segment.baseOffset >= last.baseOffset;
       const { hasLostEnd } = segment;
       let cut: CorruptRange | undefined;
+      let isDiscarded = false;
       const apply = (range: CorruptRange, action: Action): boolean => {
-        if (action === 'truncate') cut = range;
+        if (action === 'truncate' || action === 'discard') [cut, isDiscarded] = [range, action === 'discard'];
         else if (action !== 'adopt') {
           this.register(segment, range, 'start', action === 'askCopies');
           // The range may have held the marker of an open transaction.
@@ -372,7 +395,8 @@ export class LogRecovery {
         const gap = lostEnd(end, nextBase!);
         apply(gap, hasLostEnd ? this.judgeLoss(segment, gap, isLast) : this.judgeGap(segment, gap, isLast));
       }
-      if (cut !== undefined) yield* this.setAsideTail(segment, cut);
+      if (cut !== undefined && isDiscarded) this.discardTail(segment, cut);
+      else if (cut !== undefined) yield* this.setAsideTail(segment, cut);
       segment.finishRecovery(end.position);
       endOffset = end.offset;
       producers.updateMapEndOffset(endOffset);
@@ -389,8 +413,9 @@ export class LogRecovery {
     const isSynced =
       endOffset <= max64(this.syncedOffset, logStartOffset) ||
       (!isTail && hadCleanShutdown && this.facts?.unsyncedFrom === undefined);
-    if (isTail) return this.decide(kind === 'offset' && hasOffsets ? 'badRange' : 'badEnd', isSynced);
-    return this.decide(hasOffsets ? 'badRange' : 'strayBytes', isSynced);
+    if (isTail)
+      return this.decide(kind === 'offset' && hasOffsets ? 'badRange' : 'badEnd', isSynced, { firstOffset });
+    return this.decide(hasOffsets ? 'badRange' : 'strayBytes', isSynced, { firstOffset });
   }
 
   /** Judges a gap behind `segment` that the manifest shows to be a loss. */
@@ -404,7 +429,7 @@ export class LogRecovery {
     // An empty segment behind a gap is left from a log that was being emptied.
     const isShort = (rollMark?.bytes ?? 0) > writtenBytes || (isLast && !this.mayHaveGaps);
     if (isShort && isLast && !isSynced) return this.judge(gap, true);
-    return this.decide(isShort ? 'shortOfRoll' : 'gap', isSynced);
+    return this.decide(isShort ? 'shortOfRoll' : 'gap', isSynced, gap);
   }
 
   /** Whether a last batch behind a gap has a corrupt base offset. It would end at `lowestEnd` without the gap. */
@@ -502,6 +527,21 @@ export class LogRecovery {
     }
     if (segments.length > 0) disk.syncDirectorySync(directory);
     return paths;
+  }
+
+  /** Removes the segments behind a torn write, the last one first. The caller cuts `segment`. */
+  private discardTail(segment: LogSegment, { firstOffset, position }: CorruptRange): void {
+    const { environment, options, segments } = this;
+    invariant(firstOffset >= this.syncedOffset, 'S4', 'a recovery discards a synced range');
+    const later = segments.all.filter(each => each.baseOffset > segment.baseOffset);
+    const bytesCut = later.reduce((sum, each) => sum + each.writtenBytes, segment.writtenBytes - position);
+    for (const each of later.toReversed()) this.drop(each);
+    if (later.length > 0) environment.disk.syncDirectorySync(options.directory);
+    const fields = { path: segment.log.path, bytesCut, nextOffset: String(firstOffset) };
+    environment.logger.info(
+      'a write that a crash has interrupted is cut off: none of it was committed',
+      fields,
+    );
   }
 
   /** The later segments go first: after a crash in between, nothing would show the hole before them. */

@@ -33,6 +33,8 @@ export const INPUTS = {
   ],
   /** Whether the offsets of the finding are known to have been fsynced. */
   isSynced: [true, false],
+  /** Whether the journal shows that the log had confirmed no record from the start of the finding on. */
+  isUnconfirmed: [true, false],
   /** A `future` log is the copy of a move between log directories. */
   role: ['replica', 'future', 'metadata'],
   /** The first that the partition has of: replicas on other brokers, a backup, a tier. */
@@ -50,6 +52,7 @@ export type Finding = Situation['finding'];
 /**
  * | action       | the log                                                                             |
  * |--------------|-------------------------------------------------------------------------------------|
+ * | `discard`    | ends there                                                                          |
  * | `truncate`   | sets its bytes from there on aside, and ends there                                  |
  * | `askCopies`  | is out of service until a repair fills the range, or finds no copy and truncates it |
  * | `repair`     | keeps the range as corruption, and serves both sides of it                          |
@@ -61,6 +64,7 @@ export type Finding = Situation['finding'];
  * | `recompact`  | is compacted from its start                                                         |
  */
 export type Action =
+  | 'discard'
   | 'truncate'
   | 'askCopies'
   | 'repair'
@@ -81,6 +85,12 @@ const HOLES: Finding[] = ['badRange', 'shortOfRoll'];
 export const STARTUP_RULES: readonly Row[] = [
   [1, { finding: ['badEnd', ...HOLES, 'strayBytes', 'gap'], role: ['metadata'] }, 'truncate'],
   [2, { finding: ['badEnd', 'badRange'], isSynced: [true] }, 'repair'],
+  [1, { finding: ['badEnd', ...HOLES], isSynced: [false], isUnconfirmed: [true] }, 'discard'],
+  [
+    1,
+    { finding: ['gap'], isSynced: [false], isUnconfirmed: [true], policy: ['plain'], hasManifest: [true] },
+    'discard',
+  ],
   [2, { finding: ['strayBytes'] }, 'repair'],
   // Compaction may have shortened a synced segment.
   [4, { finding: ['shortOfRoll'], isSynced: [true] }, 'adopt'],
@@ -146,5 +156,6 @@ export function situationOf(
     mayRepair: corruption?.mayRepair() === true,
     policy: isOnlyCompacted ? 'compact' : hasGaps || allowsGaps(log.config) ? 'gaps' : 'plain',
     hasManifest,
+    isUnconfirmed: false,
   };
 }

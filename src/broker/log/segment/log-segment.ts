@@ -563,8 +563,11 @@ export class LogSegment {
 
   /** fsyncs the .log, whose first `bytes` were written before the call. */
   async syncLog(bytes: number): Promise<void> {
+    const { truncations } = this;
     await this.log.sync();
-    this.syncedBytes = Math.max(this.syncedBytes, Math.min(bytes, this.writtenBytes));
+    // After a truncation, other bytes may lie at these positions.
+    if (this.truncations === truncations)
+      this.syncedBytes = Math.max(this.syncedBytes, Math.min(bytes, this.writtenBytes));
   }
 
   /** Closes the files for good: see {@link LogFile.retire}. */

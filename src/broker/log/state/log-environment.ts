@@ -1,6 +1,7 @@
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import type { IndexMemory } from '../segment/index-memory.ts';
+import type { DirectoryJournal } from '../journal/directory-journal.ts';
 import type { LogWriter } from '../disk/log-writer.ts';
 import type { SegmentEnvironment } from '../segment/segment-indexes.ts';
 import type { TailCache } from '../segment/tail-cache.ts';
@@ -35,6 +36,8 @@ export interface LogEnvironment extends SegmentEnvironment, Omit<ProducerEnviron
   readonly writeLogStartOffsets?: (logDirectory: string) => Promise<boolean>;
   /** Call it for each new file of set-aside bytes, and for each one that startup finds. */
   readonly onSetAside?: (path: string) => void;
+  /** The journal of a log directory. There is none with `log.durability=page-cache`. */
+  readonly journalOf?: (logDirectory: string) => DirectoryJournal | undefined;
   /** Whether a log may start below its first segment. */
   readonly hasTier?: boolean;
   /** `undefined` for the metadata log, whose corruption is not registered. */

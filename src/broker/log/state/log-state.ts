@@ -18,6 +18,8 @@ import { UnreadableBatches } from './unreadable-batches.ts';
 export interface LogOffsetsListener {
   /** `logEndOffset` has increased. Called once per write, before the callbacks of `onWritten`. */
   onLogEndOffsetAdvanced?(): void;
+  /** `durableEndOffset` has increased after a wait for the disk. Without a wait it rises with `logEndOffset`. */
+  onDurableEndOffsetAdvanced?(): void;
   /** The high watermark or the last stable offset has changed. */
   onHighWatermarkUpdated?(): void;
   /** `logStartOffset` has increased. */
@@ -48,7 +50,7 @@ const LOSS_EPOCHS_MAX = 16;
 /**
  * The state in memory that all parts of one log share. `LocalLog` adds the work on its files.
  *
- *     logStartOffset <= localLogStartOffset <= highWatermark <= logEndOffset <= stagedEndOffset
+ *     logStartOffset <= localLogStartOffset <= highWatermark <= durableEndOffset <= logEndOffset <= stagedEndOffset
  *     lastStableOffset <= highWatermark,  recoveryPoint <= logEndOffset
  */
 export class LogState {
@@ -81,6 +83,10 @@ export class LogState {
   lossEpochs: readonly LeaderEpoch[] = [];
   /** The log was loaded shorter than its checkpointed high watermark, and has had no leader since. */
   lacksCommittedRecords = false;
+  /** The journal has shown that a crash took no record that the log had confirmed. It has had no leader since. */
+  hasAllConfirmed = false;
+  /** See `UnifiedLog.durableEndOffset`. Only `AppendSyncs` changes it. */
+  durableEndOffset: Offset;
   /** The offset up to which the log is compacted; `undefined` if it never was. */
   cleanerCheckpoint: Offset | undefined;
   /** The highest value that the checkpoint file of the log directory may have for {@link recoveryPoint}. */
@@ -109,7 +115,7 @@ export class LogState {
     this.segments = loaded.segments;
     this.leaderEpochCache = loaded.leaderEpochCache;
     this.producerState = loaded.producerState;
-    this.endOffset = this.stagedEnd = loaded.nextOffset;
+    this.durableEndOffset = this.endOffset = this.stagedEnd = loaded.nextOffset;
     this.recoveryPointOffset = this.checkpointedRecoveryPoint = loaded.recoveryPoint;
     this.start = loaded.logStartOffset;
     this.committed = this.localLogStartOffset;
@@ -250,7 +256,7 @@ export class LogState {
 
   updateHighWatermark(offset: Offset): void {
     const start = this.localLogStartOffset;
-    const clipped = offset < start ? start : min64(offset, this.endOffset);
+    const clipped = offset < start ? start : min64(offset, this.durableEndOffset);
     if (clipped === this.committed) return;
     this.committed = clipped;
     this.producerState.onHighWatermarkUpdated(clipped);

@@ -152,7 +152,7 @@ export class FetcherPartition {
     const { log } = this;
     const { highWatermark } = leader;
     this.lag = Math.max(0, diff64(highWatermark, log.logEndOffset));
-    const committed = min64(highWatermark, log.logEndOffset);
+    const committed = min64(highWatermark, log.durableEndOffset);
     if (this.isUnclean) log.updateHighWatermark(max64(committed, log.logStartOffset));
     else if (committed > log.highWatermark) log.maybeIncrementHighWatermark(committed);
     const start = min64(leader.logStartOffset, log.highWatermark);
@@ -167,7 +167,7 @@ export class FetcherPartition {
     const { log } = this;
     // Unconfirmed records must not count as committed, unless the log will be emptied in any case.
     const mayPassAll = this.isConfirmed || log.logEndOffset < leaderStart;
-    const start = min64(leaderStart, mayPassAll ? log.logEndOffset : log.highWatermark);
+    const start = min64(leaderStart, mayPassAll ? log.durableEndOffset : log.highWatermark);
     if (start <= log.logStartOffset) return false;
     if (start > log.highWatermark) log.maybeIncrementHighWatermark(start);
     return log.maybeIncrementLogStartOffset(start, 'the log start of the leader');

@@ -64,7 +64,7 @@ const ROOM_PERIOD_MS = 1_000;
 
 /**
  * Follows one leader for some of the partitions that it leads. There is one fetch at a time; the next one is sent as
- * soon as what the last one brought is written, and names only what has changed since. Idle partitions cost nothing.
+ * soon as what the last one brought is durable, and names only what has changed since. Idle partitions cost nothing.
  *
  * ```text
  *            ┌──────────────────────────── written ◄─────────────────────────┐
@@ -556,7 +556,16 @@ export class ReplicaFetcher {
     const info = log.appendAsFollower(records, fetched.highWatermark);
     const onEnd = this.awaitDisk(round, state, () => this.onAppended(state, fetched, records.length));
     log.writes.writeStaged();
-    info.onWritten(onEnd);
+    // The leader takes the fetch offset as proof that the records are durable here. An offset below its high watermark
+    // commits nothing and admits to no ISR, so a replica that is behind fetches on while it syncs.
+    const isBehind = log.stagedEndOffset < fetched.highWatermark;
+    info.onWritten(error => {
+      if (error !== undefined) return onEnd(error);
+      const writeBack = this.options.catchesUp ? log.writes.writeBack() : undefined;
+      if (writeBack !== undefined) this.writeBacks.push(writeBack);
+      if (isBehind) onEnd();
+      else log.writes.whenDurable(onEnd);
+    });
   }
 
   private takeOffsets(state: FetcherPartition, fetched: FetchedPartition): void {
@@ -571,8 +580,6 @@ export class ReplicaFetcher {
   private onAppended(state: FetcherPartition, fetched: FetchedPartition, bytes: number): void {
     this.changed.add(state);
     state.hasAppended = true;
-    const writeBack = this.options.catchesUp ? state.log.writes.writeBack() : undefined;
-    if (writeBack !== undefined) this.writeBacks.push(writeBack);
     state.partition.traffic.replicationBytesIn += bytes;
     this.options.traffic.replicationBytesIn += bytes;
     try {

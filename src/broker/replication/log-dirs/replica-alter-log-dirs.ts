@@ -205,15 +205,7 @@ export class ReplicaAlterLogDirsManager {
       await this.pauses.sleep(RETRY_MS);
       return false;
     }
-    return await new Promise<boolean>((resolve, reject) => {
-      current.writes.whenNotSyncing(() => {
-        try {
-          resolve(!move.isEnded && this.finish(move));
-        } catch (error) {
-          reject(error as Error);
-        }
-      });
-    });
+    return this.finish(move);
   }
 
   /** Lets the copy of a tiered log begin at its local start, with the epochs and the producers of that offset. */

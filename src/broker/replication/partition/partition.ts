@@ -247,13 +247,17 @@ export class Partition implements LogOffsetsListener {
     this.noteExactHighWatermark(log);
   }
 
-  /** Remembers a leader epoch that is new to the log, if its leader may lack committed records. */
+  /**
+   * Remembers a leader epoch that is new to the log, if its leader may lack committed records. The election has settled
+   * all doubts about earlier crashes.
+   */
   private noteLoss(log: UnifiedLog): void {
     const { leader, leaderEpoch, leaderRecoveryState } = this.current;
     const mayLack =
       leaderRecoveryState === LeaderRecoveryState.RECOVERING ||
       (leader === this.context.localId && log.completeness.lacksCommittedRecords);
-    log.completeness.lacksCommittedRecords = false;
+    log.completeness.lacksCommittedRecords = log.completeness.hasAllConfirmed = false;
+    log.completeness.enrol();
     if (mayLack && leaderEpoch > (log.latestEpoch ?? -1)) log.completeness.noteLoss(leaderEpoch);
   }
 
@@ -308,9 +312,13 @@ export class Partition implements LogOffsetsListener {
 
   /** Changes the log after a move to another log directory, or after a follower was copied anew. */
   replaceLog(log: UnifiedLog): void {
-    if (this.localLog !== undefined) this.localLog.readers.listener = undefined;
+    const former = this.localLog;
+    if (former !== undefined) former.readers.listener = undefined;
     this.localLog = log;
     log.readers.listener = this;
+    if (former?.completeness.isEnrolled === true) log.completeness.enrol();
+    // The new log is durable up to its end.
+    this.maybeIncrementHighWatermark();
   }
 
   private updateReplicas({ replicas }: PartitionRegistration): void {
@@ -520,6 +528,10 @@ export class Partition implements LogOffsetsListener {
     this.waits.onLogEnd();
   }
 
+  onDurableEndOffsetAdvanced(): void {
+    this.maybeIncrementHighWatermark();
+  }
+
   onReadable(): void {
     this.waits.onReadable();
   }
@@ -571,15 +583,15 @@ export class Partition implements LogOffsetsListener {
   }
 
   /**
-   * The high watermark is the smallest log end offset of the maximal ISR (R3), and of the replicas that are about to
-   * join it. It does not advance while the ISR is smaller than `min.insync.replicas`: records on fewer replicas are not
-   * committed (KIP-966).
+   * The high watermark is the smallest durable end offset of the maximal ISR (R3), and of the replicas that are about
+   * to join it. It does not advance while the ISR is smaller than `min.insync.replicas`: records on fewer replicas are
+   * not committed (KIP-966).
    */
   private maybeIncrementHighWatermark(): void {
     const log = this.localLog;
     if (log === undefined || !this.isLeader || this.awaitsRepair || this.isUnderMinIsr) return;
     const end = log.logEndOffset;
-    let offset = end;
+    let offset = log.durableEndOffset;
     for (const replica of this.replicas.values()) {
       if (replica.logEndOffset >= offset) continue;
       if (!this.isr.state.maximalIsr.includes(replica.brokerId)) {

@@ -12,6 +12,7 @@ import { isOfChannel } from '../../channels/leader/channel-purposes.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { repeatedIn } from './allowed-topics.ts';
 import { defineHandler } from './handler.ts';
+import { ownSyncs } from './own-syncs.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { awaitRemoteLookup } from './02-list-offsets-in-tier.ts';
 
@@ -62,6 +63,8 @@ export const listOffsetsHandler = defineHandler({
         partitions.map(each => `${name}-${each.partitionIndex}`),
       ),
     );
+    const syncs = ownSyncs(broker, request.topics);
+    if (syncs !== undefined) await syncs;
     const topics: { name: string; partitions: ListedPartition[] }[] = [];
     const running: Promise<void>[] = [];
     const isOver = broker.runtime.turns.answers.begin();

@@ -5,6 +5,7 @@ import {
   type DeleteRecordsRequest,
 } from '../../../common/protocol/messages/21-delete-records.ts';
 import { defineHandler } from './handler.ts';
+import { ownSyncs } from './own-syncs.ts';
 
 const FORBIDDEN = { lowWatermark: -1, errorCode: Errors.TOPIC_AUTHORIZATION_FAILED };
 
@@ -12,13 +13,15 @@ const FORBIDDEN = { lowWatermark: -1, errorCode: Errors.TOPIC_AUTHORIZATION_FAIL
 export const deleteRecords = defineHandler({
   ...DELETE_RECORDS,
   authorize: ['Delete Topic'],
-  handle(_context, { topics, timeoutMs }, broker, rights) {
+  async handle(_context, { topics, timeoutMs }, broker, rights) {
     const offsets = offsetsOf(topics);
     const mayDelete = rights.filter('Delete Topic');
     const allowed = Array.from(offsets).filter(([topic]) => mayDelete?.(topic) !== false);
     const entries = allowed.flatMap(([topic, partitions]) =>
       Array.from(partitions, ([partition, offset]) => ({ topicPartition: { topic, partition }, offset })),
     );
+    const syncs = ownSyncs(broker, topics);
+    if (syncs !== undefined) await syncs;
     return new Promise(resolve => {
       broker.replicaManager.deleteRecords(entries, timeoutMs, results => {
         let next = 0;

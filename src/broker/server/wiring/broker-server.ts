@@ -560,7 +560,6 @@ export class BrokerServer {
         logDirs: config.logDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),
         previousBrokerEpoch: this.found!.previousBrokerEpoch,
         intactLogs: this.found!.intactLogs,
-        place,
       }),
       cordonedDirectories: () =>
         this.context.config().cordonedLogDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),

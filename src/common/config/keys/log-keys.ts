@@ -25,11 +25,11 @@ export const LOG_KEYS = [
   ),
   string(
     'log.durability',
-    'page-cache',
+    'fsync',
     'HIGH',
-    'The moment at which a write counts as done. With page-cache, the operating system has it, and replicas ' +
-      'protect against the loss of a machine, as in Apache Kafka. With fsync, it is on the disk; simultaneous ' +
-      'writes share one fsync.',
+    'The moment at which a record is committed. With fsync, it is on the disks of all replicas in sync, and the ' +
+      'writes to one log directory share one sync. With page-cache, their operating systems have it, as in ' +
+      'Apache Kafka, and a power cut of all of them loses it. Answers to acks=0 and acks=1 wait for no sync.',
     { check: oneOf('page-cache', 'fsync') },
   ),
   long(

@@ -76,8 +76,6 @@ export async function initCluster(context: NodeContext, options: ClusterOptions)
       ['log.dirs', `${STATE_DIRECTORY}/data`],
       ['metrics.listener', `0.0.0.0:${PORTS.metrics}`],
       ['auto.create.topics.enable', 'false'],
-      // No other machine has the records that a power cut takes from the page cache.
-      ['log.durability', hosts.length === 1 ? 'fsync' : undefined],
       ...replicationValues(controllers.length).filter(
         ([key]) => key !== CATALOG_REPLICAS || options.backup !== undefined,
       ),

@@ -11,6 +11,7 @@ import {
   DIRECTORY,
   markerOf,
   type OpenedLog,
+  onDurable,
   openLog,
   readAll,
 } from './log-fixture.ts';
@@ -134,15 +135,15 @@ describe('a disk that is filled to the end', () => {
     const { log, runtime } = await openLog({ durability: 'fsync' });
     const answers: string[] = [];
     const send = (name: string) =>
-      log
-        .appendAsLeader(batchOf({ text: name }), 0)
-        .onWritten(error => answers.push(`${name} ${error?.code ?? 'ok'}`));
+      onDurable(log, log.appendAsLeader(batchOf({ text: name }), 0), error =>
+        answers.push(`${name} ${error?.code ?? 'ok'}`),
+      );
     send('a');
     runtime.turn();
     runtime.disk.capacityBytes = runtime.disk.usedBytes + 20;
     send('b');
     runtime.turn();
-    expect([log.logEndOffset, log.stagedEndOffset]).toEqual([0, 1]);
+    expect([log.durableEndOffset, log.stagedEndOffset]).toEqual([0, 1]);
     await runtime.settle();
     expect(answers).toEqual([`b ${Errors.KAFKA_STORAGE_ERROR}`, 'a ok']);
     runtime.disk.capacityBytes = runtime.disk.usedBytes + 2 * MIB;
@@ -216,7 +217,7 @@ describe('a disk that is filled to the end', () => {
     const { log, runtime, manager } = opened;
     runtime.disk.fault = operation => (operation === 'sync' ? { code: 'ENOSPC' } : undefined);
     let code = 0;
-    log.appendAsLeader(batchOf(), 0).onWritten(error => (code = error?.code ?? 0));
+    onDurable(log, log.appendAsLeader(batchOf(), 0), error => (code = error?.code ?? 0));
     await runtime.settle();
     expect(code).toBe(Errors.KAFKA_STORAGE_ERROR);
     expect(manager.hasOfflineLogDirs).toBe(true);

@@ -7,6 +7,7 @@ import {
   bytesOf,
   closeManager,
   DIRECTORY,
+  onDurable,
   openLog,
   openManager,
   LOG_CONFIG,
@@ -21,27 +22,6 @@ const failing = (operation: string, code: string, writtenBytes?: number) => (don
     : undefined;
 
 describe('durability', () => {
-  it('acknowledges under the fsync policy only what is synced, with one fsync for all that waited', async () => {
-    const { log, runtime } = await openLog({ durability: 'fsync' });
-    const answered: number[] = [];
-    const send = (i: number) => log.appendAsLeader(batchOf(), 0).onWritten(() => answered.push(i));
-    send(0);
-    runtime.turn();
-    // Written, and its fsync on the way: these come together in the next one.
-    for (const i of [1, 2, 3]) {
-      send(i);
-      runtime.turn();
-    }
-    expect([answered, log.logEndOffset, log.stagedEndOffset]).toEqual([[], 0, 4]);
-    await runtime.settle();
-    expect([answered, log.logEndOffset]).toEqual([[0, 1, 2, 3], 4]);
-    // The third is that of the manifest, which records the policy once.
-    expect(runtime.disk.counts.get('sync')).toBe(3);
-    runtime.die();
-    runtime.disk.crash('lose');
-    expect((await readAll((await openLog({}, runtime)).log)).length).toBe(4);
-  });
-
   it('syncs before the answer once flush.messages records are not on disk', async () => {
     const { log, runtime } = await openLog({ flushMessages: 3 });
     let answered = 0;
@@ -106,8 +86,8 @@ describe('durability', () => {
     }
   });
 
-  it('acknowledges the retry of a single record only when the original is on disk', async () => {
-    const { log, runtime } = await openLog({ durability: 'fsync' });
+  it('acknowledges the retry of a single record only when flush.messages has the original on disk', async () => {
+    const { log, runtime } = await openLog({ flushMessages: 1 });
     const send = () => log.appendAsLeader(batchOf({ producerId: 7, producerEpoch: 0, baseSequence: 0 }), 0);
     const answers: unknown[] = [];
     runtime.disk.hangs = path => path.endsWith('.log');
@@ -158,7 +138,7 @@ describe('durability', () => {
     async what => {
       const { manager, log, runtime } = await openLog({ durability: 'fsync', segmentBytes: 200 });
       const answered: number[] = [];
-      for (let i = 0; i < 6; i++) log.appendAsLeader(batchOf(), 0).onWritten(() => answered.push(i));
+      for (let i = 0; i < 6; i++) onDurable(log, log.appendAsLeader(batchOf(), 0), () => answered.push(i));
       runtime.turn();
       expect([log.segments.size > 2, answered]).toEqual([true, []]);
       if (what === 'removed') manager.asyncDelete(TP);
@@ -253,7 +233,9 @@ describe('durability', () => {
       expect(elsewhere.logDirectory).toBe('/other');
       const answers: [string, number | undefined][] = [];
       const send = (name: string, to: typeof log) =>
-        to.appendAsLeader(batchOf(), 0).onWritten(error => answers.push([name, error?.code]));
+        onDurable(to, to.appendAsLeader(batchOf({ valueBytes: 200_000 }), 0), error =>
+          answers.push([name, error?.code]),
+        );
       send('before', log);
       await runtime.settle();
       runtime.disk.fault = (operation, path, _bytes) =>
@@ -439,7 +421,7 @@ describe('durability', () => {
       runtime.disk.fault = failing('sync', 'EIO');
       const errors: (number | undefined)[] = [];
       for (let i = 0; i < 2; i++)
-        log.appendAsLeader(batchOf(), 0).onWritten(error => errors.push(error?.code));
+        onDurable(log, log.appendAsLeader(batchOf(), 0), error => errors.push(error?.code));
       await runtime.settle();
       expect(errors).toEqual([Errors.KAFKA_STORAGE_ERROR, Errors.KAFKA_STORAGE_ERROR]);
       runtime.die();

@@ -5,6 +5,7 @@ import {
 import { silentLogger, type Logger } from '../../../../src/common/base/logger.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import { logConfigOf } from '../../../../src/common/config/topic/topic-config.ts';
+import type { LogAppendInfo, WrittenCallback } from '../../../../src/broker/log/append/log-append-info.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import type { RecordBatchOptions } from '../../../../src/common/record/record-batch-builder.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
@@ -16,6 +17,8 @@ import { MINIMAL_LINES, readConfig } from '../../../support/config-of-text.ts';
 
 export const LOG_CONFIG: LogConfig = {
   ...logConfigOf(readConfig(MINIMAL_LINES).config!, new Map()),
+  // Most tests commit records in the call stack that has written them.
+  durability: 'page-cache',
   segmentBytes: 1024 * 1024,
   flushMessages: Number.MAX_SAFE_INTEGER,
   flushMs: Number.MAX_SAFE_INTEGER,
@@ -104,6 +107,11 @@ export function markerOf(
   return new RecordBatchBuilder({ producerId, producerEpoch, isTransactional: true, isControlBatch: true })
     .append({ timestamp: NOW_MS, key, value })
     .build();
+}
+
+/** Calls `callback` when the append is written and durable, or with the error that prevents it. */
+export function onDurable(log: UnifiedLog, append: LogAppendInfo, callback: WrittenCallback): void {
+  append.onWritten(error => (error === undefined ? log.writes.whenDurable(callback) : callback(error)));
 }
 
 /** All bytes of a read. */

@@ -340,7 +340,7 @@ describe('a change of the leader', () => {
     const lost = cluster.broker(1).append(batch(7), 1);
     const { log } = cluster.broker(1);
     log.writes.writeStaged();
-    expect([log.logEndOffset, log.stagedEndOffset]).toEqual([3, 10]);
+    expect([log.durableEndOffset, log.stagedEndOffset]).toEqual([3, 10]);
     cluster.isLinked = () => true;
     await cluster.elect(2);
     const kept = cluster.broker(2).append(batch(2));

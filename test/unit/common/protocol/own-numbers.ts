@@ -16,7 +16,6 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
   'BrokerHeartbeatResponse.advice': 10_020,
   'BrokerHeartbeatResponse.wantedLogs': 10_022,
   'BrokerRegistrationRequest.intactLogs': 10_030,
-  'BrokerRegistrationRequest.place': 10_031,
   'DefaultPrincipalData.groups': 10_000,
   'DefaultPrincipalData.neededKey': 10_001,
   'DescribeClusterRequest.withMachines': 30_000,
@@ -48,6 +47,7 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
 
 /** The tags that earlier releases send or read, and that no field has now, by their struct. */
 export const RETIRED_TAGS: Readonly<Record<string, readonly number[]>> = {
+  BrokerRegistrationRequest: [10_031],
   FetchRequest: [30_002],
   'FetchRequest.topics.partitions': [30_001, 30_002],
   FetchResponse: [30_000],

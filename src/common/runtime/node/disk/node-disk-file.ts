@@ -20,10 +20,13 @@ export class NodeDiskFile implements DiskFile {
   readonly checkBatches: DiskFile['checkBatches'];
   readonly fd: number;
   private readonly isDurable: boolean;
+  /** An fsync follows each write. */
+  private readonly syncsWrites: boolean;
   /** A second descriptor of this file, with O_DIRECT. `undefined` before its first use; `null` if it is not usable. */
   private direct: NodeDiskFile | null | undefined;
 
-  constructor(path: string, fd: number, isDurable = true) {
+  constructor(path: string, fd: number, isDurable = true, syncsWrites = false) {
+    this.syncsWrites = syncsWrites;
     this.path = path;
     this.fd = fd;
     this.isDurable = isDurable;
@@ -84,6 +87,7 @@ export class NodeDiskFile implements DiskFile {
       at += count;
       rest = afterBytes(rest, count);
     }
+    if (this.syncsWrites) this.syncSync();
   }
 
   async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
@@ -95,6 +99,7 @@ export class NodeDiskFile implements DiskFile {
       at += count;
       rest = afterBytes(rest, count);
     }
+    if (this.syncsWrites) await this.sync();
   }
 
   private writeOnce(chunks: readonly Uint8Array[], position: number): Promise<number> {

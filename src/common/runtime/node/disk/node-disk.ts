@@ -26,7 +26,10 @@ import { outlastRefusals } from '../platform/refusals.ts';
 import { shareLike } from '../platform/shared-entries.ts';
 import { Renamer } from '../platform/renamer.ts';
 
-const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL } = fs.constants;
+const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
+
+/** Elsewhere O_DSYNC is missing, or leaves the data in the drive's cache, so an fsync follows each durable write. */
+const HAS_DURABLE_WRITES = process.platform === 'linux';
 
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   read: O_RDONLY,
@@ -34,6 +37,7 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   create: O_RDWR | O_CREAT | O_EXCL,
   'create-private': O_RDWR | O_CREAT | O_EXCL,
   existing: O_RDWR,
+  durable: O_RDWR | O_CREAT | (HAS_DURABLE_WRITES ? O_DSYNC : 0),
 };
 
 /** The errors of `link` on a file system without hard links. Windows gives EISDIR. */
@@ -59,13 +63,19 @@ export class NodeDisk implements Disk {
   }
 
   openSync(path: string, mode: OpenMode): DiskFile {
-    const fd = spareDescriptors.openSync(() => openNow(path, mode));
-    return new NodeDiskFile(path, fd, this.isDurable);
+    return this.fileOf(
+      path,
+      mode,
+      spareDescriptors.openSync(() => openNow(path, mode)),
+    );
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
-    const fd = await openDescriptor(path, mode);
-    return new NodeDiskFile(path, fd, this.isDurable);
+    return this.fileOf(path, mode, await openDescriptor(path, mode));
+  }
+
+  private fileOf(path: string, mode: OpenMode, fd: number): DiskFile {
+    return new NodeDiskFile(path, fd, this.isDurable, mode === 'durable' && !HAS_DURABLE_WRITES);
   }
 
   lacksDescriptors(): boolean {

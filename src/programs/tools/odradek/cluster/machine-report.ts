@@ -82,7 +82,7 @@ export function reportMachines(context: ToolContext, { directory, json, step, id
   ]);
 }
 
-/** Says what a cluster that depends on one machine can lose, and what its protection costs. */
+/** Says what a cluster that depends on one machine can lose. */
 function oneMachineNotes({ nodes, controllers }: SecuredDirectory): string[] {
   if (controllers.length !== 1) return [];
   const { host, config } = controllers[0]!;
@@ -92,9 +92,8 @@ function oneMachineNotes({ nodes, controllers }: SecuredDirectory): string[] {
     ];
   return [
     'With one machine, clients wait during each restart, and only a backup survives the loss of the disk.',
-    config.string('log.durability') === 'fsync'
-      ? 'log.durability=fsync is set, so a power cut loses no acknowledged record. In return, each write waits until ' +
-        'the disk has synced it, which limits a producer that sends one record at a time.'
-      : 'Without log.durability=fsync, a power cut loses acknowledged records.',
+    ...(config.string('log.durability') === 'page-cache'
+      ? ['With log.durability=page-cache, a power cut loses acknowledged records.']
+      : []),
   ];
 }

@@ -44,7 +44,7 @@ const startHere = command({
       exit(exitCode);
     };
     const logFormat = context.terminal ? 'text' : 'json';
-    const loaded = configOf(context, port, directory);
+    const loaded = configOf(context, port, directory, memory);
     let isRunning = false;
     try {
       const options = { formatIfNew: true, logLevel: 'warn', logFormat } as const;
@@ -84,7 +84,7 @@ function checkEmpty({ runtime: { disk }, workingDirectory }: ToolContext): void 
   );
 }
 
-function configOf(context: ToolContext, port: number, directory: string) {
+function configOf(context: ToolContext, port: number, directory: string, isTemporary: boolean) {
   const clients = `PLAINTEXT://localhost:${port}`;
   const controller = `localhost:${port + 1}`;
   try {
@@ -96,6 +96,7 @@ function configOf(context: ToolContext, port: number, directory: string) {
       'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
       'controller.quorum.bootstrap.servers': controller,
       'log.dirs': directory,
+      ...(isTemporary && { 'log.durability': 'page-cache' }),
     });
     const { workingDirectory, hostName } = context;
     return loadKafkaConfig({ file: undefined, overrides, workingDirectory, hostName });

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
-import { incarnationIdAt } from '../../../../../src/broker/metadata/incarnation-id.ts';
 import { ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
 import { mostCompleteLog } from '../../../../../src/broker/controller/partitions/log-comparison.ts';
 import type { LogEnd } from '../../../../../src/common/protocol/broker-health.ts';
@@ -22,7 +21,7 @@ function log(endOffset: number, starts: Record<number, number> = { 0: 0 }, more:
     epoch: Number(epoch),
     startOffset,
   }));
-  return { endOffset, highWatermark: 0, isCut: false, epochs, ...more };
+  return { endOffset, highWatermark: 0, isCut: false, hasAllConfirmed: false, epochs, ...more };
 }
 
 const CUT = log(5, { 0: 0 }, { isCut: true });
@@ -182,23 +181,16 @@ class Outage {
 }
 
 describe('an election after a crash of all replicas', () => {
-  /** The processes of broker 1 run at `places`. The first has led, and the last tells of `own`. */
-  async function countOf(places: string[], own: Log, others: Record<number, Log>): Promise<number> {
+  /** Broker 1 has led, and tells of `own` after its crash. */
+  async function countOf(own: Log, others: Record<number, Log>): Promise<number> {
     const outage = await Outage.begin();
     const { harness } = outage;
-    const at = (place: string) => ({
-      place,
-      incarnationId: incarnationIdAt(place, harness.registration(1).incarnationId),
-    });
-    await outage.start({ 1: log(9) }, at(places[0]!));
+    await outage.start({ 1: log(9) });
     await outage.start({ 2: log(9), 3: log(9) });
     expect(outage.leader).toBe(1);
     const before = harness.controller.activity.uncleanElections;
-    for (const id of [3, 2]) await outage.stop(id);
-    for (const place of places.slice(1)) {
-      await outage.stop(1);
-      await outage.start({ 1: own }, at(place));
-    }
+    for (const id of [3, 2, 1]) await outage.stop(id);
+    await outage.start({ 1: own });
     await outage.start(others);
     await outage.pass(40);
     expect(outage.leader).toBeGreaterThan(0);
@@ -206,14 +198,17 @@ describe('an election after a crash of all replicas', () => {
   }
   const ALL = { 2: log(9), 3: log(7) };
 
-  it.each<[string, number, string[], Log, Record<number, Log>]>([
-    ['only the process has ended', 0, ['boot 1', 'boot 1'], log(9), ALL],
-    ['the machine has rebooted', 1, ['boot 1', 'boot 2'], log(9), ALL],
-    ['the process has ended again after a reboot', 1, ['boot 1', 'boot 2', 'boot 2'], log(9), ALL],
-    ['the log has lost committed records', 1, ['boot 1', 'boot 1'], CUT, ALL],
-    ['a replica stays away', 1, ['boot 1', 'boot 1'], log(9), { 2: log(9) }],
-  ])('if %s, counts as %i unclean elections', async (_, count, places, own, others) => {
-    expect(await countOf(places, own, others)).toBe(count);
+  const DURABLE = { ...log(9), hasAllConfirmed: true };
+
+  it.each<[string, number, Log, Record<number, Log>]>([
+    ["the last leader's journal shows that it has lost nothing", 0, DURABLE, ALL],
+    ['a follower has more than such a leader', 0, DURABLE, { 2: log(11), 3: log(9) }],
+    ['a replica of such a leader stays away', 0, DURABLE, { 2: log(9) }],
+    ['the last leader has no such evidence, as with the page cache', 1, log(9), ALL],
+    ['only its followers have such evidence', 1, log(9), { 2: DURABLE, 3: DURABLE }],
+    ['the log has lost committed records', 1, { ...CUT, hasAllConfirmed: true }, ALL],
+  ])('if %s, counts as %i unclean elections', async (_, count, own, others) => {
+    expect(await countOf(own, others)).toBe(count);
   });
 });
 

@@ -25,12 +25,13 @@ function loadFrom(cluster: TestCluster, reader: ReplicaPartitionWriter, topic = 
 
 /** Broker 2 is elected, and starts a load, while its disk has not finished with the second of two batches. */
 async function electedWithSlowDisk() {
-  const cluster = new TestCluster([1, 2], { logConfig: { durability: 'fsync' } });
+  const cluster = new TestCluster([1, 2]);
   await cluster.start({ replicas: [1, 2], isr: [1, 2], leader: 1 });
   const broker = cluster.broker(2);
   cluster.broker(1).append(batch());
   await cluster.run(1_000);
-  broker.disk.hangs = path => path.endsWith('.log');
+  const disk = Promise.withResolvers<void>();
+  broker.log.checkpoints.pauseAppends(disk.promise);
   cluster.broker(1).append(batch());
   await cluster.run(1_000);
   await cluster.elect(2, [2]);
@@ -38,8 +39,7 @@ async function electedWithSlowDisk() {
   const load = loadFrom(cluster, new ReplicaPartitionWriter(broker.replicaManager));
   await cluster.run(1_000);
   const release = async () => {
-    broker.disk.hangs = undefined;
-    broker.disk.release();
+    disk.resolve();
     await cluster.run(1_000);
     return await load;
   };

@@ -9,12 +9,12 @@ function conditionWith(lagRounds: number): number {
     logDirectory: '/a',
     isOffline: false,
     isShortOfSpace: false,
-    logEndOffset: 0,
+    durableEndOffset: 0,
     stagedEndOffset: 0,
   };
   for (let round = 1; round <= 30; round++) {
     log.stagedEndOffset = round;
-    log.logEndOffset = Math.max(0, round - lagRounds);
+    log.durableEndOffset = Math.max(0, round - lagRounds);
     watch.endRound([log], round);
   }
   return watch.directories.get('/a')?.stall.condition(30, 0) ?? Condition.HEALTHY;

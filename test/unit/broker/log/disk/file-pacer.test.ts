@@ -91,7 +91,7 @@ describe('write-back', () => {
     const copies = ['c1', 'c2'].map(open);
     for (const copy of copies) copy.writeSync([Buffer.alloc(MIB)], 0);
     open('live').writeSync([Buffer.alloc(8 * MIB)], 0);
-    const waits = copies.map(copy => copy.writeBack());
+    const waits = copies.map(copy => copy.writeBack('backlog'));
     expect((await drain()).map(({ path }) => path[6]).join('')).toBe('lllclllcll');
     await Promise.all(waits);
   });
@@ -102,7 +102,7 @@ describe('write-back', () => {
     lane.changes.onFailure = error => failures.push(error);
     const file = open('a');
     file.writeSync([Buffer.alloc(MIB)], 0);
-    const waiting = file.writeBack();
+    const waiting = file.writeBack('backlog');
     await runtime.settle();
     const error = Object.assign(new Error('EIO'), { code: 'EIO' });
     running[0]!.end(error);

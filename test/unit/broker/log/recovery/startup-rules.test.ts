@@ -14,7 +14,11 @@ const ALL = Object.entries<readonly unknown[]>(INPUTS).reduce<object[]>(
 ) as Situation[];
 
 /** The five rules of RECOVERY.md, written without the table. */
-function expected({ finding, isSynced, role, copies, mayRepair, policy, hasManifest }: Situation): Action {
+function expected(situation: Situation): Action {
+  const { finding, isSynced, isUnconfirmed, role, copies, mayRepair, policy, hasManifest } = situation;
+  const isHole =
+    finding === 'gap' ? hasManifest && policy === 'plain' : /^(badEnd|badRange|shortOfRoll)$/.test(finding);
+  if (isHole && isUnconfirmed && !isSynced && role !== 'metadata') return 'discard';
   const canAsk = role === 'replica' && copies !== 'none';
   const unsynced = canAsk && mayRepair ? 'askCopies' : 'truncate';
   const unlessMetadata = (action: Action): Action => (role === 'metadata' ? 'truncate' : action);
@@ -44,8 +48,8 @@ function expected({ finding, isSynced, role, copies, mayRepair, policy, hasManif
 
 const leadingTo = (action: Action): Situation[] => ALL.filter(each => decide(each) === action);
 
-test('each of the 2,880 situations gets the action of its rule', () => {
-  expect(ALL).toHaveLength(2_880);
+test('each of the 5,760 situations gets the action of its rule', () => {
+  expect(ALL).toHaveLength(5_760);
   expect(ALL.filter(each => decide(each) !== expected(each))).toEqual([]);
 });
 

@@ -106,7 +106,7 @@ describe('loading a configuration', () => {
     expect(config.optionalNumber('log.retention.ms')).toBeNull();
     expect(config.list('group.coordinator.rebalance.protocols')).toEqual(['classic', 'consumer', 'streams']);
     expect(config.double('log.cleaner.min.cleanable.ratio')).toBe(0.5);
-    expect(config.string('log.durability')).toBe('page-cache');
+    expect(config.string('log.durability')).toBe('fsync');
     expect(load(MINIMAL).logDirs).toEqual(['/tmp/kafka-logs']);
   });
 

@@ -53,7 +53,7 @@ describe('the configuration of a log', () => {
       messageTimestampAfterMaxMs: 3600000,
       leaderReplicationThrottledReplicas: [],
       followerReplicationThrottledReplicas: [],
-      durability: 'page-cache',
+      durability: 'fsync',
       compressedBatchValidation: 'full',
       maxDecompressedBatchBytes: 134217728,
       unreadableKeys: [],

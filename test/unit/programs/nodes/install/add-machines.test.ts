@@ -60,7 +60,7 @@ test("a new node gets no other node's key, disk or cordon", async () => {
 test('one machine with two more controllers has the settings of a cluster of three, and no first voters', async () => {
   const here = workstation();
   await here.odradek('cluster init kafka-1 --backup /mnt/backup');
-  await here.odradek(`${INIT} --backup /mnt/backup --override log.durability=fsync -d three`);
+  await here.odradek(`${INIT} --backup /mnt/backup -d three`);
   await expect(here.odradek('cluster add kafka-2 --controllers')).rejects.toThrow('two controllers stop');
   await here.odradek('cluster add kafka-2 kafka-3 --controllers');
   for (const host of ['kafka-1', 'kafka-3']) {

@@ -1,0 +1,217 @@
+import { max64, type Offset } from '../../../common/base/int64.ts';
+import type { Logger } from '../../../common/base/logger.ts';
+import { mapLimited } from '../../../common/base/slots.ts';
+import type { Disk, DiskError } from '../../../common/runtime/runtime.ts';
+import { listDirectory } from '../disk/list-directory.ts';
+import { isNoRoom } from '../disk/log-dir-space.ts';
+import type { LogDirectoryState } from '../disk/log-directory-state.ts';
+import {
+  journalIdOf,
+  journalTokenOf,
+  LOG_SUFFIX,
+  offsetPrefix,
+  parseLogDirectoryName,
+} from '../format/log-file-names.ts';
+import { entriesOf, framesIn, type JournalEntry, type JournalFrame } from './journal-format.ts';
+
+/** Enough to keep a volume busy. */
+const FILES_AT_ONCE = 16;
+
+/** What a journal knows about the records that a log has confirmed to producers, consumers and its leader. */
+export interface ConfirmedEnd {
+  /** The records below this offset were durable. */
+  readonly offset: Offset;
+  /** No later record was confirmed. Only an intact journal shows that. */
+  readonly isExact: boolean;
+}
+
+interface ReplayedDirectory {
+  readonly state: LogDirectoryState;
+  readonly hadCleanShutdown: boolean;
+}
+
+interface Folder {
+  readonly path: string;
+  readonly dir: LogDirectoryState;
+}
+
+/**
+ * Copies the batches in the journals of earlier processes into their segments, and fsyncs them. It creates no file and
+ * writes only what a file had at that place, so it can be repeated after a crash at any point. The logs are found by
+ * their tokens in all log directories, because an operator may have moved a folder.
+ */
+export class JournalReplay {
+  /** By token. */
+  readonly ends = new Map<string, ConfirmedEnd>();
+  /** The folders whose disk has no room for their batches. Their logs must stay unopened. */
+  readonly unfinished = new Set<string>();
+  private readonly disk: Disk;
+  private readonly logger: Logger;
+  private readonly directories: readonly ReplayedDirectory[];
+  /** The paths of the parts of each journal. */
+  private readonly journals: {
+    readonly dir: LogDirectoryState;
+    readonly id: string;
+    readonly paths: string[];
+  }[] = [];
+  private readonly folders = new Map<string, Folder[]>();
+
+  constructor(disk: Disk, logger: Logger, directories: readonly ReplayedDirectory[]) {
+    this.disk = disk;
+    this.logger = logger;
+    this.directories = directories;
+  }
+
+  /** A disk error takes its log directory offline. */
+  async run(): Promise<void> {
+    const { directories, journals } = this;
+    await Promise.all(directories.map(each => this.guarded(each.state, () => this.findJournals(each))));
+    if (journals.length === 0) return;
+    await Promise.all(directories.map(({ state }) => this.guarded(state, () => this.findTokens(state))));
+    // One at a time, because a journal is read into memory.
+    for (const { dir, id, paths } of journals) await this.guarded(dir, () => this.replay(dir, id, paths));
+  }
+
+  /** Removes the journals that {@link run} has replayed. A log that stays unopened needs them at the next start. */
+  async removeJournals(): Promise<void> {
+    if (this.unfinished.size > 0) return;
+    for (const { dir, paths } of this.journals)
+      await this.guarded(dir, () => removeParts(this.disk, dir, paths));
+  }
+
+  private async guarded(dir: LogDirectoryState, work: () => Promise<void>): Promise<void> {
+    if (!dir.isOffline) await work().catch((error: Error) => dir.fail(error));
+  }
+
+  private async findJournals({ state: dir, hadCleanShutdown }: ReplayedDirectory): Promise<void> {
+    // A clean stop has synced all logs. A crash may have interrupted its removal of the journal.
+    if (hadCleanShutdown) return removeJournalsIn(this.disk, dir);
+    for (const [id, paths] of journalsIn(this.disk, dir.path)) this.journals.push({ dir, id, paths });
+  }
+
+  private async findTokens(dir: LogDirectoryState): Promise<void> {
+    const entries = this.disk.readDirectorySync(dir.path).filter(({ name, isDirectory }) => {
+      const kind = isDirectory ? parseLogDirectoryName(name)?.kind : undefined;
+      return kind !== undefined && kind !== 'delete';
+    });
+    await mapLimited(entries, FILES_AT_ONCE, async entry => {
+      const path = `${dir.path}/${entry.name}`;
+      for (const { name } of await listDirectory(this.disk, path)) {
+        const token = journalTokenOf(name);
+        if (token !== undefined) this.folders.set(token, [...(this.folders.get(token) ?? []), { path, dir }]);
+      }
+    });
+  }
+
+  private async replay(dir: LogDirectoryState, id: string, paths: readonly string[]): Promise<void> {
+    const parts = await mapLimited(paths, 2, path => this.read(path));
+    const { frames, lostFrames } = neededFrames(
+      parts.flatMap(part => [...framesIn(part, Buffer.from(id, 'hex'))]),
+    );
+    const isExact = lostFrames === 0;
+    let isInUse = false;
+    const files = new Map<string, { readonly folder: Folder; readonly entries: JournalEntry[] }>();
+    for (const frame of frames) {
+      for (const entry of entriesOf(frame)) {
+        for (const folder of this.folders.get(entry.token) ?? []) {
+          isInUse = true;
+          const offset = max64(entry.endOffset, this.ends.get(entry.token)?.offset ?? 0);
+          this.ends.set(entry.token, { offset, isExact });
+          if (entry.chunks.length === 0) continue;
+          const path = `${folder.path}/${offsetPrefix(entry.baseOffset)}${LOG_SUFFIX}`;
+          files.getOrInsertComputed(path, () => ({ folder, entries: [] })).entries.push(entry);
+        }
+      }
+    }
+    // A crash in the removal of a journal leaves holes too, but no log has a token of that journal.
+    if (!isExact && isInUse) {
+      const message =
+        'a journal is corrupt: logs may lack their newest records, unless other replicas have them';
+      this.logger.error(message, { logDir: dir.path, lostFrames });
+    }
+    await mapLimited([...files], FILES_AT_ONCE, async ([path, { folder, entries }]) => {
+      if (folder.dir.isOffline) return;
+      await this.restore(path, entries, isExact).catch((error: DiskError) => {
+        if (isNoRoom(error)) this.unfinished.add(folder.path);
+        // Retention or a truncation has removed the segment.
+        else if (error.code !== 'ENOENT') folder.dir.fail(error);
+      });
+    });
+    this.logger.info('a journal was replayed', {
+      logDir: dir.path,
+      frames: frames.length,
+      segments: files.size,
+    });
+  }
+
+  private async read(path: string): Promise<Buffer> {
+    const file = await this.disk.open(path, 'read');
+    try {
+      const content = Buffer.allocUnsafeSlow(file.sizeSync());
+      return content.subarray(0, await file.read(content, 0, content.length, 0));
+    } finally {
+      file.closeSync();
+    }
+  }
+
+  /**
+   * A log journals only batches that follow durable ones. So in an intact journal, an entry behind the end of the file
+   * is for a segment that was removed. After lost frames the hole stays, and recovery finds it as corruption.
+   */
+  private async restore(path: string, entries: readonly JournalEntry[], isExact: boolean): Promise<void> {
+    const file = await this.disk.open(path, 'existing');
+    try {
+      for (const { position, chunks } of joined(entries))
+        if (!isExact || position <= file.sizeSync()) await file.write(chunks, position);
+      await file.sync();
+    } finally {
+      file.closeSync();
+    }
+  }
+}
+
+/**
+ * The frames that the newest one calls needed, in order. A frame is written only when the one before it is on disk, so
+ * a missing one is corruption. A torn last frame is simply not among `found`.
+ */
+function neededFrames(found: JournalFrame[]): { frames: JournalFrame[]; lostFrames: number } {
+  const newest = found.sort((a, b) => a.sequence - b.sequence).at(-1);
+  if (newest === undefined) return { frames: [], lostFrames: 0 };
+  const frames = found.filter(({ sequence }) => sequence >= newest.firstNeeded);
+  // A write that found no room may have left a frame whose sequence was used again.
+  const present = new Set(frames.map(({ sequence }) => sequence)).size;
+  return { frames, lostFrames: newest.sequence - newest.firstNeeded + 1 - present };
+}
+
+/** Joins the entries that continue each other, each group for one gathered write. */
+function joined(entries: readonly JournalEntry[]): { position: number; chunks: Buffer[] }[] {
+  const groups: ReturnType<typeof joined> = [];
+  let end = -1;
+  for (const { position, chunks } of entries) {
+    if (position !== end) groups.push({ position, chunks: [] });
+    groups.at(-1)!.chunks.push(...chunks);
+    end = chunks.reduce((sum, chunk) => sum + chunk.length, position);
+  }
+  return groups;
+}
+
+/** The paths of the parts in a log directory, by the id of their journal. Throws `DiskError`. */
+function journalsIn(disk: Disk, logDir: string): Map<string, string[]> {
+  const journals = new Map<string, string[]>();
+  for (const { name } of disk.readDirectorySync(logDir)) {
+    const id = journalIdOf(name);
+    if (id !== undefined) journals.getOrInsert(id, []).push(`${logDir}/${name}`);
+  }
+  return journals;
+}
+
+/** Removes all journals of a log directory whose logs are synced. Rejects with a `DiskError`. */
+export async function removeJournalsIn(disk: Disk, dir: LogDirectoryState): Promise<void> {
+  for (const paths of journalsIn(disk, dir.path).values()) await removeParts(disk, dir, paths);
+}
+
+async function removeParts(disk: Disk, dir: LogDirectoryState, paths: readonly string[]): Promise<void> {
+  await mapLimited(paths, FILES_AT_ONCE, path => disk.removeTree(path));
+  dir.names.onChanged();
+  await dir.names.sync(disk);
+}
