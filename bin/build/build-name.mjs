@@ -1,6 +1,6 @@
 /*
  * Names a build after its commit, in dist/build.json. The name follows the version and a plus sign, as in
- * 0.3.0+1800.g1a2b3c4d: the number of commits up to this one, which orders the packages, and the commit's hash.
+ * 0.4.0+1800.g1a2b3c4d: the number of commits up to this one, which orders the packages, and the commit's hash.
  *
  * The number is 0 where the history is missing: in a shallow clone, and without a repository, where ODRADEK_COMMIT may
  * give the hash. `.changed` follows if the sources differ from the commit.

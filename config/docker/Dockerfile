@@ -1,12 +1,12 @@
 # An image with this version. From the folder of the project:
 #
-#   docker build -f config/docker/Dockerfile --build-arg ODRADEK_COMMIT="$(git rev-parse HEAD)" -t odradek:0.3.0 .
+#   docker build -f config/docker/Dockerfile --build-arg ODRADEK_COMMIT="$(git rev-parse HEAD)" -t odradek:0.4.0 .
 #
 # It takes the variables, files and paths of Apache Kafka's image: see docs/operators/CONTAINERS.md. Without any, it is
 # a single node, and the first start formats an empty volume.
 #
 #   docker run -d --name odradek -p 9092:9092 -v odradek:/var/lib/odradek --stop-timeout 120 \
-#     --memory 2g --ulimit nofile=100000:100000 --log-opt max-size=50m --log-opt max-file=5 odradek:0.3.0
+#     --memory 2g --ulimit nofile=100000:100000 --log-opt max-size=50m --log-opt max-file=5 odradek:0.4.0
 #
 # An empty volume may also be a disk that is not mounted. To refuse it at later starts, add -e ODRADEK_FORMAT=never.
 #

@@ -16,7 +16,7 @@ import { runCommand } from './run-command.ts';
  * topic. Format 7 adds the manifest of each partition. Format 8 adds the keys and markers of restored topics, the binding
  * of a topic to a context of the registry, and cluster ids of any text. Format 9 adds the directories of removed
  * replicas that wait, and the manifest's record of losses. Format 10 adds the roll marks that name their file.
- * Format 11 adds mirrors. Format 12 adds the drains of nodes.
+ * Format 11 adds mirrors. Format 12 adds the drains of nodes. Format 13 adds the start time of a drain.
  */
 export const RELEASES = [
   { commit: 'e4659a3', format: 1 },
@@ -34,6 +34,7 @@ export const RELEASES = [
   { commit: '2f8e3df4', format: 11 },
   { commit: '834a8d88', format: 11 },
   { commit: '2ce9b21c', format: 12 },
+  { commit: '3148c632', format: 13 },
 ] as const;
 
 /** The releases without tiered storage. test/interop/tiered-storage/ checks the later ones. */

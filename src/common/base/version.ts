@@ -8,7 +8,7 @@ const manifest = require.resolve('odradek/package.json');
 /** The three numbers of the version, which the files of a release have in their names. */
 export const RELEASE = (require(manifest) as { version: string }).version;
 
-/** The version of this installation with its commit, such as `0.3.0+1800.g1a2b3c4d`: see bin/build/build-name.mjs. */
+/** The version of this installation with its commit, such as `0.4.0+1800.g1a2b3c4d`: see bin/build/build-name.mjs. */
 export const VERSION = `${RELEASE}+${buildName()}`;
 
 function buildName(): string {

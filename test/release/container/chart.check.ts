@@ -26,8 +26,8 @@ const earlier = await builtRelease('f678fee8');
 const engine = await Engine.start();
 const plane = await ControlPlane.start(engine);
 const kubelet = new Kubelet(engine, plane, {
-  [`${REPOSITORY}:0.3.0`]: [IMAGE],
   [`${REPOSITORY}:0.4.0`]: [IMAGE],
+  [`${REPOSITORY}:0.5.0`]: [IMAGE],
   [`${REPOSITORY}:earlier`]: [`--volume=${earlier}:/opt/odradek:ro`, IMAGE],
 });
 await plane.openNamespace('default');
@@ -186,7 +186,7 @@ describe('a release', () => {
     await upgrade;
     expect(kubelet.stops).toEqual(inTurn(...CONTROLLERS, 'kafka-broker-2', 'kafka-broker-1'));
     const images = (await nodePods()).map(pod => pod.spec.containers[0].image);
-    expect(images).toEqual(Array(6).fill(`${REPOSITORY}:0.4.0`));
+    expect(images).toEqual(Array(6).fill(`${REPOSITORY}:0.5.0`));
     expect(await consume('orders')).toBe('kept\nkept\n');
   });
 

@@ -17,7 +17,7 @@ import {
   startCommand,
 } from '../../support/run-command.ts';
 
-export const IMAGE = 'odradek:0.3.0';
+export const IMAGE = 'odradek:0.4.0';
 /** The commit that the image names in its version. */
 export const COMMIT = 'c0ffee00';
 /** Debian with kcat. */

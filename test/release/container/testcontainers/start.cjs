@@ -6,7 +6,7 @@ async function main(variant) {
   const port = variant === 'sasl' ? 9096 : 9093;
   const kafka =
     variant === 'zookeeper'
-      ? new KafkaContainer('odradek:0.3.0')
+      ? new KafkaContainer('odradek:0.4.0')
       : new KafkaContainer('odradek:8.0.0').withKraft();
   if (variant === 'sasl') {
     kafka.withSaslSslListener({

@@ -5,6 +5,6 @@ import sys
 from testcontainers.kafka import KafkaContainer
 
 is_kraft = sys.argv[1] == "kraft"
-with KafkaContainer("odradek:8.0.0").with_kraft() if is_kraft else KafkaContainer("odradek:0.3.0") as node:
+with KafkaContainer("odradek:8.0.0").with_kraft() if is_kraft else KafkaContainer("odradek:0.4.0") as node:
     print("started", node.get_wrapped_container().id, node.get_bootstrap_server(), flush=True)
     sys.stdin.read()

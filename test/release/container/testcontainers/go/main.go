@@ -17,7 +17,7 @@ func main() {
 	if os.Args[1] == "cluster-id" {
 		options = append(options, kafka.WithClusterID("orders-test"))
 	}
-	node, err := kafka.Run(context.Background(), "odradek:0.3.0", options...)
+	node, err := kafka.Run(context.Background(), "odradek:0.4.0", options...)
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import org.testcontainers.utility.DockerImageName;
 
 /** Starts the image with Testcontainers for Java. testcontainers.check.ts describes the input and the output. */
 public class Main {
-    private static final DockerImageName IMAGE = DockerImageName.parse("odradek:0.3.0");
+    private static final DockerImageName IMAGE = DockerImageName.parse("odradek:0.4.0");
     private static final DockerImageName APACHE = IMAGE.asCompatibleSubstituteFor("apache/kafka");
     private static final DockerImageName CONFLUENT = IMAGE.asCompatibleSubstituteFor("confluentinc/cp-kafka");
 
@@ -19,7 +19,7 @@ public class Main {
                 new KafkaContainer(APACHE).withListener("broker:29092").withNetwork(Network.SHARED),
                 KafkaContainer::getBootstrapServers);
             case "confluent" -> serve(new ConfluentKafkaContainer(CONFLUENT), node -> node.getBootstrapServers());
-            case "legacy" -> serve(legacy("0.3.0"), node -> node.getBootstrapServers());
+            case "legacy" -> serve(legacy("0.4.0"), node -> node.getBootstrapServers());
             case "legacy-kraft" -> serve(legacy("8.0.0").withKraft(), node -> node.getBootstrapServers());
             default -> throw new IllegalArgumentException(args[0]);
         }
