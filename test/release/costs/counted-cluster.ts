@@ -21,6 +21,8 @@ const LOOK_EVERY_MS = 100;
 const PROPERTIES: NodeProperties = {
   'default.replication.factor': '3',
   'min.insync.replicas': '2',
+  // Both builds must make the same promise, and the releases up to 0.3.0 have another default.
+  'log.durability': 'page-cache',
   // A killed node is fenced within the aftermath.
   'broker.session.timeout.ms': '5000',
   // Each node gets one coordinator of each kind, so their random placement changes no count.
