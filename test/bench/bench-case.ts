@@ -1,4 +1,5 @@
 import type { BrokerProcess } from '../support/broker-process.ts';
+import type { Properties } from './modes.ts';
 import type { Setup, WarmBrokers } from './warm-brokers.ts';
 
 /** How long and how much: `full` for figures that count, `quick` to see that everything runs. */
@@ -119,7 +120,8 @@ export interface BenchCase extends CaseInfo {
 
 /** A case of Odradek alone, which starts its brokers itself. */
 export interface PartCase extends CaseInfo {
-  runPart(scale: Scale): Figures | Promise<Figures>;
+  /** `properties` select the mode of the measured brokers. */
+  runPart(scale: Scale, properties: Properties): Figures | Promise<Figures>;
 }
 
 export type AnyBenchCase = WarmCase | BenchCase | PartCase;

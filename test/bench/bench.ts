@@ -1,7 +1,6 @@
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
 import { apacheKafka, SHIPPED_FLAGS } from '../support/apache-kafka.ts';
-import type { BrokerLaunch } from '../support/broker-process.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { projectRoot } from '../support/project.ts';
 import { RELEASES } from '../support/released-odradek.ts';
@@ -9,6 +8,7 @@ import { runCommand } from '../support/run-command.ts';
 import { type AnyBenchCase, FULL, QUICK, say } from './bench-case.ts';
 import { CASES, casesNamed, GROUPS, HEADLINE_CASES } from './cases.ts';
 import { INSTALLATIONS, type Installation, installed, installedRelease } from './installations.ts';
+import { type Contender, inModes, MODE_CHOICES } from './modes.ts';
 import { writeTables } from './performance-page.ts';
 import { type CaseResult, type FigureRow, missesTarget, rowsOf, storeResult, summaryOf } from './results.ts';
 import { Rounds } from './rounds.ts';
@@ -26,6 +26,10 @@ const USAGE = `npm run bench -- [OPTION]...
   --broker NAME      only odradek or only apache-kafka
   --against NAME     apache-kafka, floor, release (the last one) or the hash of a commit; may be repeated. The default
                      is Apache Kafka and the floor
+  --mode NAME        may be repeated; the default is defaults, and with --store both of the others
+                       defaults     Odradek with fsync, and Apache Kafka with the page cache
+                       page-cache   Odradek with log.durability=page-cache, and Apache Kafka's default
+                       fsync        Odradek's default, and Apache Kafka with log.flush.interval.messages=1
   --profile          if a load misses a target, sample one more round of it with perf
   --stalls           run one more round of Odradek, and list the stalls of its event loops; not with --store
   --json             print the results as JSON
@@ -48,6 +52,7 @@ const OPTIONS = {
   quick: { type: 'boolean', default: false },
   broker: { type: 'string' },
   against: { type: 'string', multiple: true },
+  mode: { type: 'string', multiple: true },
   profile: { type: 'boolean', default: false },
   stalls: { type: 'boolean', default: false },
   json: { type: 'boolean', default: false },
@@ -63,6 +68,7 @@ const roundSeconds = Number(values.seconds ?? FULL.roundSeconds);
 const warmUp = values['warm-up'] === undefined ? undefined : { warmUpSecondsMax: Number(values['warm-up']) };
 const installation = values.install as Installation;
 const against = values.against ?? ['apache-kafka', 'floor'];
+const modes = values.mode ?? (values.store ? ['page-cache', 'fsync'] : ['defaults']);
 const commits = against
   .filter(name => name !== 'apache-kafka' && name !== 'floor')
   .map(name => (name === 'release' ? RELEASES.at(-1)!.commit : name));
@@ -82,33 +88,40 @@ function problemOfOptions(): string | undefined {
   if (![undefined, 'odradek', 'apache-kafka'].includes(values.broker))
     return '--broker takes odradek or apache-kafka';
   if (values.broker && values.against) return '--against does not go with --broker';
+  if (!modes.every(mode => Object.hasOwn(MODE_CHOICES, mode)))
+    return `--mode takes one of ${Object.keys(MODE_CHOICES).join(', ')}`;
   // A stored result must be measured as the page describes it.
   if (values.store && (values.quick || values.seconds || values.share || values.broker || values.against))
     return '--store does not go with --quick, --seconds, --share, --broker or --against';
+  if (values.store && !modes.includes('page-cache'))
+    return '--store needs the mode page-cache among its modes';
   if (values.store && values.stalls) return '--store does not go with --stalls';
   return undefined;
 }
 
 /** Fetches and installs the brokers that the cases need. Returns those of each case. */
-async function launchesFor(cases: readonly AnyBenchCase[]): Promise<Map<AnyBenchCase, BrokerLaunch[]>> {
+async function launchesFor(cases: readonly AnyBenchCase[]): Promise<Map<AnyBenchCase, Contender[]>> {
   const hasKafka = against.includes('apache-kafka') && values.broker !== 'odradek';
-  const kafka = hasKafka ? [await apacheKafka('4.4.0', SHIPPED_FLAGS)] : [];
+  const kafka = hasKafka ? inModes(await apacheKafka('4.4.0', SHIPPED_FLAGS), 'apacheKafka', modes) : [];
   if (values.broker === 'apache-kafka')
     return new Map(cases.map(bench => [bench, 'runPart' in bench || bench.rival ? [] : kafka]));
   say(`preparing ${INSTALLATIONS[installation]}`);
   const ours = await installed(installation);
-  const launches = new Map<AnyBenchCase, BrokerLaunch[]>();
+  const launches = new Map<AnyBenchCase, Contender[]>();
   const [commit] = commits;
   for (const bench of cases) {
     const release =
       commit === undefined || 'odradekProperties' in bench
         ? []
         : [await installedRelease(commit, installation)];
-    const skipsKafka = bench.isAboutOdradek && !values.against;
-    const others = bench.rival
-      ? kafka.map(() => ({ ...ours, name: `apache-kafka-${bench.rival}` }))
-      : [...(skipsKafka ? [] : kafka), ...release];
-    launches.set(bench, 'runPart' in bench ? [odradek()] : [...others, ours]);
+    const skipsKafka = bench.rival !== undefined || (bench.isAboutOdradek && !values.against);
+    // A rival works with a broker of Odradek, and so has Odradek's modes.
+    const rival = hasKafka ? [{ ...ours, name: `apache-kafka-${bench.rival}` }] : [];
+    const own = 'runPart' in bench ? [odradek()] : [...(bench.rival ? rival : release), ours];
+    launches.set(bench, [
+      ...(skipsKafka || 'runPart' in bench ? [] : kafka),
+      ...own.flatMap(launch => inModes(launch, 'odradek', modes)),
+    ]);
   }
   return launches;
 }

@@ -1,4 +1,7 @@
-/* The first process of the sandbox of the case `mirror-distance`. Its argument is the name of the scale. */
+/*
+ * The first process of the sandbox of the case `mirror-distance`. Its arguments are the name of the scale, and the
+ * settings of the brokers as JSON.
+ */
 import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FULL_LINK, TwoRegions } from '../support/distance/two-regions.ts';
@@ -11,11 +14,11 @@ const MB = 1e6;
 const LOSSY_LINK = { roundTripMs: 80, loss: 0.0005 };
 const TASKS = 8;
 
-await serveSandbox(async ([scale]): Promise<Figures> => {
+await serveSandbox(async ([scale, properties]): Promise<Figures> => {
   // No copy reaches the end of the backlog in its time.
   const [warmUpMs, measuredMs, backlogBytes] =
     scale === 'full' ? [15_000, 15_000, 800 * MB] : [0, 1_000, 100 * MB];
-  const regions = await TwoRegions.start(backlogBytes);
+  const regions = await TwoRegions.start(backlogBytes, JSON.parse(properties!));
   const deleteMirror = () => regions.inWest('mirror delete east --discard-copies');
   const steadyRate = async (): Promise<number> => {
     const look = () => regions.rateOf(() => sleep(500));

@@ -29,6 +29,7 @@ import {
 import { clientBatches } from './client-batches.ts';
 import { clientOf, mirrorMaker, ownMirror, SOURCE_CLUSTER_ID, TARGET_PROPERTIES } from './copiers.ts';
 import { awaitRecords, checkCopy, type Filling, fill, lagsOf, recordsOf, slowLink } from './mirror-loads.ts';
+import { MODE_PROPERTIES, type Properties } from './modes.ts';
 import { WarmBrokers } from './warm-brokers.ts';
 
 const MB = 1e6;
@@ -37,7 +38,9 @@ const PARTITIONS = 4;
 const DEPTH = 400;
 const BATCH_EVERY_MS = 10;
 
-async function startSource(atEnd: AtEnd, properties: Record<string, string> = {}): Promise<WarmBrokers> {
+/** The source is not measured, so it has the same mode in every run. */
+async function startSource(atEnd: AtEnd, own: Properties = {}): Promise<WarmBrokers> {
+  const properties = { ...MODE_PROPERTIES.odradek['page-cache'], ...own };
   const source = await WarmBrokers.start(odradek(), { nodes: 1, clusterId: SOURCE_CLUSTER_ID, properties });
   atEnd(() => source.dispose());
   return source;
@@ -76,18 +79,17 @@ export const mirrorCopy: WarmCase = {
       atEnd(() => (shared = undefined));
     }
     const { source, old } = shared;
-    const copier =
-      target.name === 'odradek'
-        ? ownMirror(source.port, target.port, atEnd)
-        : await mirrorMaker(
-            `127.0.0.1:${source.port}`,
-            {
-              bootstrap: `127.0.0.1:${target.port}`,
-              folder: target.folder.path,
-              deleteTopics: topics => target.deleteTopics(topics),
-            },
-            atEnd,
-          );
+    const copier = target.name.startsWith('odradek')
+      ? ownMirror(source.port, target.port, atEnd)
+      : await mirrorMaker(
+          `127.0.0.1:${source.port}`,
+          {
+            bootstrap: `127.0.0.1:${target.port}`,
+            folder: target.folder.path,
+            deleteTopics: topics => target.deleteTopics(topics),
+          },
+          atEnd,
+        );
     const client = clientOf(target.port);
     atEnd(() => client.close());
     const copied = (filling: Filling, count = recordsOf(filling)) =>
@@ -155,17 +157,17 @@ export const mirrorMemory: PartCase = {
     'longest turn': { ...cost('ms'), barValue: TURN_MAX_MS },
     'most CPU time of a turn': cost('ms'),
   },
-  async runPart(scale) {
+  async runPart(scale, properties) {
     const closers: (() => unknown)[] = [];
     try {
-      return await copyOverSlowLink(scale, close => closers.unshift(close));
+      return await copyOverSlowLink(scale, properties, close => closers.unshift(close));
     } finally {
       for (const close of closers) await close();
     }
   },
 };
 
-async function copyOverSlowLink(scale: Scale, atEnd: AtEnd): Promise<Figures> {
+async function copyOverSlowLink(scale: Scale, properties: Properties, atEnd: AtEnd): Promise<Figures> {
   const linkPort = await freePort();
   const source = await startSource(atEnd, {
     'advertised.listeners': `PLAINTEXT://127.0.0.1:${linkPort}`,
@@ -182,7 +184,7 @@ async function copyOverSlowLink(scale: Scale, atEnd: AtEnd): Promise<Figures> {
   const metrics = `127.0.0.1:${await freePort()}`;
   const target = await ClusterProcess.createSingle(withLeastMemory(probe.watched(odradek(), false)), {
     workDirectory: `${source.folder.path}/target`,
-    properties: { ...TARGET_PROPERTIES, 'metrics.listener': metrics },
+    properties: { ...TARGET_PROPERTIES, ...properties, 'metrics.listener': metrics },
   });
   atEnd(() => target.kill());
   await target.start();
@@ -219,11 +221,11 @@ export const mirrorDistance: PartCase = {
     'median lag of a live topic meanwhile': cost('ms'),
     'lag p99 of a live topic meanwhile': { ...cost('ms'), barValue: 1000 },
   },
-  async runPart(scale) {
+  async runPart(scale, properties) {
     await Promise.all([installDelayLine(), fetchConnect()]);
     const sandbox = await Sandbox.of<Figures>('test/bench/distant-copies.ts');
     try {
-      return await sandbox.run(scale.name);
+      return await sandbox.run(scale.name, JSON.stringify(properties));
     } finally {
       sandbox.remove();
     }

@@ -98,7 +98,7 @@ function headlineTable(place: Place): string {
     formatNumber(row.apacheKafka![0]),
     formatNumber(row.odradek![0]),
   ]);
-  return markdown(['load', 'figure', 'unit', 'Apache Kafka', 'Odradek'], 3, cells);
+  return markdown(['load', 'figure', 'unit', 'Apache Kafka, page cache', 'Odradek, page cache'], 3, cells);
 }
 
 function headlineConditions(): string {
@@ -113,7 +113,10 @@ function headlineConditions(): string {
 export function charts(): Record<string, string> {
   const searched = storedResult(capacity.name);
   return {
-    [CHART]: barChart('CPU time, start and memory (less is better)', headlines('chart')),
+    [CHART]: barChart(
+      'CPU time, start and memory, both with the page cache (less is better)',
+      headlines('chart'),
+    ),
     ...(searched && { [CAPACITY_CHART]: latencyChart(trialsIn(searched), P99_MS_MAX) }),
   };
 }

@@ -8,13 +8,16 @@ import type { RoundsByBroker } from './rounds.ts';
 /** One file for each case. The tables of the manual are written from these files. */
 export const RESULTS_FOLDER: string = join(projectRoot, 'test/bench/results');
 
-export type Side = 'apacheKafka' | 'release' | 'floor' | 'odradek';
+type Broker = 'apacheKafka' | 'release' | 'odradek';
+
+/** A broker's name alone stands for its mode `page-cache`. The floor never syncs. */
+export type Side = Broker | `${Broker}Fsync` | 'floor';
 
 /** One figure of one side over all rounds. */
 export type Summary = readonly [median: number, lowest?: number, highest?: number];
 
 export type FigureResult = { readonly [Name in Side]?: Summary } & {
-  /** Odradek's median divided by Apache Kafka's, before both were rounded. */
+  /** Odradek's median divided by Apache Kafka's, both with the page cache, before they were rounded. */
   readonly ratio?: number;
 };
 
@@ -42,10 +45,6 @@ export interface Target {
 export interface FigureRow extends FigureInfo, FigureResult {
   readonly case: string;
   readonly figure: string;
-  /** Odradek's median divided by the floor's. */
-  readonly floorRatio: number | undefined;
-  /** Odradek's median divided by the earlier release's. */
-  readonly releaseRatio: number | undefined;
   readonly targets: readonly Target[];
 }
 
@@ -65,14 +64,28 @@ export function storedResult(name: string): CaseResult | undefined {
 }
 
 function sideOf(name: string): Side {
-  if (name.startsWith('apache-kafka')) return 'apacheKafka';
-  return name.startsWith('odradek-') ? 'release' : (name as Side);
+  if (name === 'floor') return name;
+  const ofOdradek = name.startsWith('odradek-') ? 'release' : 'odradek';
+  const broker = name.startsWith('apache-kafka') ? 'apacheKafka' : ofOdradek;
+  return name.endsWith('+fsync') ? `${broker}Fsync` : broker;
 }
 
 const rounded = (value: number): number => (value >= 1000 ? Math.round(value) : Number(value.toPrecision(4)));
 
 const ratioOf = (ours: number | undefined, theirs: number | undefined): number | undefined =>
   ours === undefined || !theirs ? undefined : rounded(ours / theirs);
+
+/** The median of one side divided by that of another. Undefined if the result lacks one of them. */
+export function ratioIn(result: FigureResult, ours: Side, theirs: Side): number | undefined {
+  if (ours === 'odradek' && theirs === 'apacheKafka') return result.ratio;
+  return ratioOf(result[ours]?.[0], result[theirs]?.[0]);
+}
+
+/** The side that the targets judge: Odradek with the page cache, unless it has run only with fsync. */
+export function judgedSide(results: readonly FigureResult[]): Side {
+  const has = (side: Side) => results.some(result => result[side]);
+  return has('odradekFsync') && !has('odradek') ? 'odradekFsync' : 'odradek';
+}
 
 /** Sums up the rounds. A side has no summary of a figure for which one of its rounds has no number. */
 export function summaryOf(bench: AnyBenchCase, rounds: RoundsByBroker): CaseResult['figures'] {
@@ -101,10 +114,10 @@ export function missesTarget({ needsOneBar, targets }: FigureRow): boolean {
 
 /** One row for each figure of the case, also if the result lacks the figure. */
 export function rowsOf(bench: AnyBenchCase, { figures }: Pick<CaseResult, 'figures'>): FigureRow[] {
+  const ours = judgedSide(Object.values(figures));
   return Object.entries(bench.figures).map(([figure, info]) => {
     const result = figures[figure] ?? {};
-    const floorRatio = ratioOf(result.odradek?.[0], result.floor?.[0]);
-    const releaseRatio = ratioOf(result.odradek?.[0], result.release?.[0]);
+    const kafkaRatio = ratioIn(result, ours, result.apacheKafka ? 'apacheKafka' : 'apacheKafkaFsync');
     const target = (bar: number | undefined, unit: string, value: number | undefined): Target[] => {
       if (bar === undefined) return [];
       const isMore = info.better === 'more';
@@ -112,10 +125,10 @@ export function rowsOf(bench: AnyBenchCase, { figures }: Pick<CaseResult, 'figur
       return [{ bar: `${isMore ? '≥' : '≤'} ${bar} ${unit}`, met }];
     };
     const targets = [
-      ...target(info.barRatio, `× ${bench.rival ?? 'Apache Kafka'}`, result.ratio),
-      ...target(info.barFloor, '× the floor', floorRatio),
-      ...target(info.barValue, info.unit, result.odradek?.[0]),
+      ...target(info.barRatio, `× ${bench.rival ?? 'Apache Kafka'}`, kafkaRatio),
+      ...target(info.barFloor, '× the floor', ratioIn(result, ours, 'floor')),
+      ...target(info.barValue, info.unit, result[ours]?.[0]),
     ];
-    return { case: bench.name, figure, ...info, ...result, floorRatio, releaseRatio, targets };
+    return { case: bench.name, figure, ...info, ...result, targets };
   });
 }

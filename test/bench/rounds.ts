@@ -1,5 +1,4 @@
 import { tmpdir } from 'node:os';
-import type { BrokerLaunch } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess } from '../support/cluster-process.ts';
 import { writeBack } from '../support/write-back.ts';
@@ -13,12 +12,13 @@ import {
   type WarmCase,
   type WarmRound,
 } from './bench-case.ts';
+import type { Contender } from './modes.ts';
 import { profileOf } from './profile.ts';
 import { stallsOf, withStallProbe } from './stalls.ts';
 import { type Setup, WarmBrokers } from './warm-brokers.ts';
 import { warmUp } from './warm-up.ts';
 
-/** The figures of each round, by the name of the broker. */
+/** The figures of each round, by the name of the contender. */
 export type RoundsByBroker = Record<string, Figures[]>;
 
 /** Runs the rounds of cases. The brokers and the floor take turns, and the order changes from round to round. */
@@ -45,12 +45,14 @@ export class Rounds {
     return bench.isSustained ? Math.ceil(this.count / 3) : this.count;
   }
 
-  async run(bench: AnyBenchCase, launches: readonly BrokerLaunch[]): Promise<RoundsByBroker> {
+  async run(bench: AnyBenchCase, launches: readonly Contender[]): Promise<RoundsByBroker> {
     if ('prepare' in bench) return this.runWarm(bench, launches);
     await this.close();
-    const roundOf = (launch: BrokerLaunch) => async () => {
+    const roundOf = (launch: Contender) => async () => {
       await writeBack(tmpdir());
-      return 'runPart' in bench ? bench.runPart(this.scale) : runOnNewBroker(launch, bench, this.scale);
+      return 'runPart' in bench
+        ? bench.runPart(this.scale, launch.properties)
+        : runOnNewBroker(launch, bench, this.scale);
     };
     return this.alternate(
       bench,
@@ -65,7 +67,7 @@ export class Rounds {
     this.warm.clear();
   }
 
-  private async runWarm(bench: WarmCase, launches: readonly BrokerLaunch[]): Promise<RoundsByBroker> {
+  private async runWarm(bench: WarmCase, launches: readonly Contender[]): Promise<RoundsByBroker> {
     if (bench.setup !== this.setup) await this.close();
     this.setup = bench.setup;
     const closers: (() => unknown)[] = [];
@@ -73,19 +75,22 @@ export class Rounds {
     let result: RoundsByBroker;
     try {
       const rounds: [string, WarmRound][] = [];
-      let ours: [WarmBrokers, WarmRound] | undefined;
+      const ours: [WarmBrokers, WarmRound][] = [];
       for (const launch of launches) {
         const brokers = await this.brokersOf(bench, launch);
         const round = counted(await bench.prepare(brokers, this.scale, atEnd), brokers);
         if (this.scale.name === 'full') await warmUp(bench, brokers, round, this.scale);
         rounds.push([launch.name, round]);
-        if (launch.name === 'odradek') ours = [brokers, round];
+        if (launch.isOurs) ours.push([brokers, round]);
       }
       if (this.hasFloor && bench.prepareFloor)
         rounds.push(['floor', await bench.prepareFloor(this.scale, atEnd)]);
       result = await this.alternate(bench, rounds);
-      if (ours && this.needsProfile?.(bench, result)) this.profiles.set(bench, await profileOf(...ours));
-      if (ours && this.listsStalls) say(await stallsOf(...ours));
+      // The targets judge the last of Odradek's modes.
+      const judged = ours.at(-1);
+      if (judged && this.needsProfile?.(bench, result)) this.profiles.set(bench, await profileOf(...judged));
+      if (this.listsStalls)
+        for (const [brokers, round] of ours) say(`${brokers.name}:\n${await stallsOf(brokers, round)}`);
     } finally {
       for (const close of closers) await close();
     }
@@ -93,14 +98,11 @@ export class Rounds {
     return result;
   }
 
-  private async brokersOf(
-    { setup, odradekProperties }: WarmCase,
-    launch: BrokerLaunch,
-  ): Promise<WarmBrokers> {
-    const own = launch.name === 'odradek' ? odradekProperties : undefined;
+  private async brokersOf({ setup, odradekProperties }: WarmCase, launch: Contender): Promise<WarmBrokers> {
+    const own = launch.isOurs ? odradekProperties : undefined;
     const key = JSON.stringify([launch.name, own]);
-    const properties = { ...setup.properties, ...own };
-    const probed = this.listsStalls && launch.name === 'odradek' ? withStallProbe(launch) : launch;
+    const properties = { ...setup.properties, ...launch.properties, ...own };
+    const probed = this.listsStalls && launch.isOurs ? withStallProbe(launch) : launch;
     if (!this.warm.has(key)) this.warm.set(key, await WarmBrokers.start(probed, { ...setup, properties }));
     return this.warm.get(key)!;
   }
@@ -131,12 +133,12 @@ function counted(round: WarmRound, brokers: WarmBrokers): WarmRound {
   };
 }
 
-async function runOnNewBroker(launch: BrokerLaunch, bench: BenchCase, scale: Scale): Promise<Figures> {
+async function runOnNewBroker(launch: Contender, bench: BenchCase, scale: Scale): Promise<Figures> {
   const folder = temporaryFolder(`bench-${bench.name}`);
-  const turns = launch.name === 'odradek' && bench.looksAtTurns ? new LoopProbe(folder.path) : undefined;
+  const turns = launch.isOurs && bench.looksAtTurns ? new LoopProbe(folder.path) : undefined;
   const broker = await ClusterProcess.createSingle(turns?.watched(launch, false) ?? launch, {
     workDirectory: folder.path,
-    properties: bench.properties ?? {},
+    properties: { ...bench.properties, ...launch.properties },
   });
   const longestTurnOf = async (load: () => Promise<unknown>): Promise<number> =>
     turns ? (await turns.measure(broker, load)).longestStallMs : load().then(() => Number.NaN);

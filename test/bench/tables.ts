@@ -1,6 +1,14 @@
 import type { AnyBenchCase } from './bench-case.ts';
 import { INSTALLATIONS } from './installations.ts';
-import { type CaseResult, type FigureRow, rowsOf, type Summary } from './results.ts';
+import {
+  type CaseResult,
+  type FigureRow,
+  judgedSide,
+  ratioIn,
+  rowsOf,
+  type Side,
+  type Summary,
+} from './results.ts';
 
 /** Results as text, for the terminal and for the manual. */
 
@@ -23,23 +31,39 @@ function withSpread(summary: Summary | undefined): string {
 /** A cell is `-` if its row has no value for the column. */
 type Column = readonly [head: string, cellOf: (row: FigureRow) => string];
 
-function isWorse({ better, ratio = 1 }: FigureRow): boolean {
-  return better === 'more' ? ratio < 1 : better === 'less' && ratio > 1;
+const sideColumn = (head: string, side: Side): Column => [head, row => withSpread(row[side])];
+
+/** A ratio to Apache Kafka is marked if it is worse than 1. */
+function ratioColumn(head: string, ours: Side, theirs: Side): Column {
+  const cellOf = (row: FigureRow): string => {
+    const ratio = ratioIn(row, ours, theirs);
+    if (ratio === undefined) return '-';
+    const isWorse = row.better === 'more' ? ratio < 1 : row.better === 'less' && ratio > 1;
+    return `${ratio.toFixed(2)}${isWorse && theirs.startsWith('apacheKafka') ? ' (worse)' : ''}`;
+  };
+  return [head, cellOf];
 }
 
 const COLUMNS: readonly Column[] = [
-  ['Apache Kafka', row => withSpread(row.apacheKafka)],
-  ['release', row => withSpread(row.release)],
-  ['floor', row => withSpread(row.floor)],
-  ['Odradek', row => withSpread(row.odradek)],
-  [
-    '× Apache Kafka',
-    row => (row.ratio === undefined ? '-' : `${row.ratio.toFixed(2)}${isWorse(row) ? ' (worse)' : ''}`),
-  ],
-  ['× the release', row => row.releaseRatio?.toFixed(2) ?? '-'],
-  ['× the floor', row => row.floorRatio?.toFixed(2) ?? '-'],
+  sideColumn('Apache Kafka, page cache', 'apacheKafka'),
+  sideColumn('Apache Kafka, fsync', 'apacheKafkaFsync'),
+  sideColumn('release, page cache', 'release'),
+  sideColumn('release, fsync', 'releaseFsync'),
+  sideColumn('floor', 'floor'),
+  sideColumn('Odradek, page cache', 'odradek'),
+  sideColumn('Odradek, fsync', 'odradekFsync'),
+  ratioColumn('× Apache Kafka, page cache', 'odradek', 'apacheKafka'),
+  ratioColumn('× Apache Kafka, fsync', 'odradekFsync', 'apacheKafkaFsync'),
+  ratioColumn('fsync × Apache Kafka with page cache', 'odradekFsync', 'apacheKafka'),
+  ratioColumn('fsync × own page cache', 'odradekFsync', 'odradek'),
+  ratioColumn('× the release, page cache', 'odradek', 'release'),
+  ratioColumn('× the release, fsync', 'odradekFsync', 'releaseFsync'),
+  ratioColumn('× the floor, page cache', 'odradek', 'floor'),
+  ratioColumn('× the floor, fsync', 'odradekFsync', 'floor'),
 ];
 
+const targetHeadOf = (rows: readonly FigureRow[]): string =>
+  judgedSide(rows) === 'odradek' ? 'target, page cache' : 'target, fsync';
 const headsOf = (columns: readonly Column[], measured: Measured | undefined): string[] =>
   columns.map(([head]) => head.replace('Apache Kafka', kafka => measured?.bench.rival ?? kafka));
 const cellsOf = (columns: readonly Column[], row: FigureRow): string[] =>
@@ -56,7 +80,7 @@ export function terminalTable(measured: Measured): string {
   const rows = rowsOf(measured.bench, measured.result);
   const columns = filledColumns(rows);
   const table = [
-    ['', ...headsOf(columns, measured), 'target'],
+    ['', ...headsOf(columns, measured), targetHeadOf(rows)],
     ...rows.map(row => [`${row.figure} (${row.unit})`, ...cellsOf(columns, row), targetsOf(row)]),
   ];
   const pad = (cell: string, column: number) => {
@@ -91,7 +115,7 @@ export function figureTable(all: readonly Measured[]): string {
       targetsOf(row),
     ]),
   );
-  return `${markdown(['case', 'figure', ...headsOf(columns, all[0]), 'target'], 2, rows)}\n\n${conditions(all)}`;
+  return `${markdown(['case', 'figure', ...headsOf(columns, all[0]), targetHeadOf(all.flatMap(rowsIn))], 2, rows)}\n\n${conditions(all)}`;
 }
 
 /** One line for each commit, machine and number of rounds, with its cases. */

@@ -88,11 +88,11 @@ function checkCase(name: string, what: string, configs: Record<string, string>, 
       'CPU with the check': cost('µs/request'),
       'more CPU': { unit: '%', better: 'less', barValue },
     },
-    async runPart(scale) {
+    async runPart(scale, properties) {
       const sides: { brokers: WarmBrokers; admin: SchemaClient; configs: Record<string, string> }[] = [];
       try {
         for (const each of [{}, configs]) {
-          const brokers = await WarmBrokers.start(odradek(), ONE_BROKER);
+          const brokers = await WarmBrokers.start(odradek(), { ...ONE_BROKER, properties });
           const admin = new SchemaClient([{ host: '127.0.0.1', port: brokers.port }]);
           sides.push({ brokers, admin, configs: each });
           await admin.createSchemasTopic();

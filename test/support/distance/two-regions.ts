@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createTopic } from '../cluster-process-admin.ts';
 import type { ClusterProcess } from '../cluster-process.ts';
-import { ONE_REPLICA } from '../node-properties.ts';
+import { type NodeProperties, ONE_REPLICA } from '../node-properties.ts';
 import { until } from '../until.ts';
 import { type Distance, FarHosts, HOME } from './far-hosts.ts';
 import { fill, Trickle } from './loads.ts';
@@ -26,11 +26,11 @@ export class TwoRegions {
     this.west = west;
   }
 
-  /** Fills `big` before the regions get their distance. */
-  static async start(backlogBytes: number): Promise<TwoRegions> {
+  /** Fills `big` before the regions get their distance. Both brokers get the settings `common`. */
+  static async start(backlogBytes: number, common: NodeProperties = {}): Promise<TwoRegions> {
     const hosts = await FarHosts.create(3);
-    const east = await hosts.startCluster([EAST], { baseProperties: ONE_REPLICA });
-    const properties = { 'odradek.mirror.directory': tmpdir() };
+    const east = await hosts.startCluster([EAST], { baseProperties: ONE_REPLICA, properties: common });
+    const properties = { ...common, 'odradek.mirror.directory': tmpdir() };
     const west = await hosts.startCluster([WEST], { baseProperties: ONE_REPLICA, properties });
     writeFileSync(join(tmpdir(), 'east.properties'), `bootstrap.servers=${east.bootstrap}\n`);
     await createTopic(east, { name: 'live', partitions: 1, replicationFactor: 1 });
