@@ -241,7 +241,7 @@ export function* electionProblems(survey: Survey): Iterable<Problem> {
       'unclean-election',
       `Controller ${nodeId} has elected a leader that may lack records, ${durationText(Number(ageMs))} ago`,
       'Acknowledged records may be lost.',
-      `If the former leader is still down, copy the partition's folder from it before it starts. This entry ends after ten minutes. To find the partition, run on ${host}: sudo journalctl -u odradek -p warning`,
+      `If the former leader is still down, copy the partition's folder from it before it starts, or after a power cut its whole log directory. This entry ends after ten minutes. To find the partition, run on ${host}: sudo journalctl -u odradek -p warning`,
     );
   }
 }
