@@ -234,6 +234,19 @@ class Directory {
   }
 }
 
+/** Keeps the classes of objects, and which of them are the same. */
+function deepCopy<Value>(value: Value, copies: Map<unknown, unknown>): Value {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Buffer.isBuffer(value)) return Buffer.from(value) as Value;
+  if (Array.isArray(value)) return value.map(each => deepCopy(each, copies)) as Value;
+  if (value instanceof Map) return new Map(deepCopy([...value], copies)) as Value;
+  if (!copies.has(value)) {
+    const fields = Object.fromEntries(deepCopy(Object.entries(value), copies));
+    copies.set(value, Object.setPrototypeOf(fields, Object.getPrototypeOf(value)));
+  }
+  return copies.get(value) as Value;
+}
+
 export type DiskOperation =
   | 'open'
   | 'read'
@@ -307,7 +320,7 @@ export class MemoryDisk implements Disk {
   readonly hanging: string[] = [];
   private released: (() => void)[] = [];
 
-  private readonly root = new Directory();
+  private root = new Directory();
   private locks = new Set<string>();
   private crashes = 0;
 
@@ -599,6 +612,13 @@ export class MemoryDisk implements Disk {
   /** Bytes change by themselves, in the page cache and on the platter: nobody has written them. */
   corrupt(path: string, position: number, bytes: Uint8Array): void {
     this.file(path).corrupt(position, bytes);
+  }
+
+  /** A disk with the same page cache and the same platter, which can crash while this one goes on. */
+  fork(): MemoryDisk {
+    const copy = new MemoryDisk();
+    copy.root = deepCopy(this.root, new Map());
+    return copy;
   }
 
   /** A disk with the same content, all of it durable. */

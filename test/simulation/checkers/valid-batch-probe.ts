@@ -56,7 +56,11 @@ export class ValidBatchProbe {
     this.beforeStartup = undefined;
     this.isDurable = false;
     if (beforeStartup === undefined) return;
-    for (const log of logManager.allLogs) this.compare(log, beforeStartup, Infinity, 'startup');
+    for (const log of logManager.allLogs) {
+      // A start discards what follows a torn write that was never confirmed. R3 and R4 show whether that is true.
+      const isTornEndKnown = log.completeness.hasAllConfirmed;
+      this.compare(log, beforeStartup, isTornEndKnown ? log.logEndOffset : Infinity, 'startup');
+    }
   }
 
   private checkRepairs(logManager: BrokerLogManager): void {

@@ -4,7 +4,7 @@ import { CompactionCheck } from '../../../src/programs/restore/cut/compaction-ch
 import { OwnSegments } from '../../../src/programs/restore/source/own-segments.ts';
 import { Lineage } from '../../../src/broker/tiered/lineage.ts';
 import { type Inner, patch } from '../../support/patch.ts';
-import { all, type Mutant } from './mutant.ts';
+import { all, type Mutant } from '../../support/mutant.ts';
 
 /** Defects of the backup and the restore. Only seeds with `--backup` can find them. */
 export const backupMutants: readonly Mutant[] = [

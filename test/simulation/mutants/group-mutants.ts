@@ -4,7 +4,7 @@ import { ConsumerGroup } from '../../../src/broker/coordinator/group/consumer/co
 import { OffsetManager } from '../../../src/broker/coordinator/group/offsets/offset-manager.ts';
 import { CoordinatorRuntime } from '../../../src/broker/coordinator/runtime/coordinator-runtime.ts';
 import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from './mutant.ts';
+import type { Mutant } from '../../support/mutant.ts';
 
 /** Changes the records that a commit writes. */
 const patchCommit = (change: (records: Inner[]) => Inner[]) =>

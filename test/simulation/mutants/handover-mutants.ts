@@ -3,7 +3,7 @@ import { PartitionChangeBuilder } from '../../../src/broker/controller/partition
 import { FollowerReplication } from '../../../src/broker/raft/core/follower-replication.ts';
 import { Symptom } from '../../../src/broker/healing/health/symptom.ts';
 import { type Inner, patch } from '../../support/patch.ts';
-import { type Mutant, patchGetter } from './mutant.ts';
+import { type Mutant, patchGetter } from '../../support/mutant.ts';
 
 /** Defects of handovers, and of a voter with a full disk. */
 export const handoverMutants: readonly Mutant[] = [

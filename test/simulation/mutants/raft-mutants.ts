@@ -8,7 +8,7 @@ import { RaftCore } from '../../../src/broker/raft/core/raft-core.ts';
 import { RaftReplica } from '../../../src/broker/raft/core/raft-replica.ts';
 import { KafkaMetadataLog } from '../../../src/broker/quorum/kafka-metadata-log.ts';
 import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from './mutant.ts';
+import type { Mutant } from '../../support/mutant.ts';
 
 /** Defects of the metadata quorum. */
 export const raftMutants: readonly Mutant[] = [

@@ -7,7 +7,7 @@ import { PartitionIsr } from '../../../src/broker/replication/partition/partitio
 import { PartitionWaits } from '../../../src/broker/replication/partition/partition-waits.ts';
 import { ReplicaFetcher } from '../../../src/broker/replication/follower/replica-fetcher.ts';
 import { type Inner, patch } from '../../support/patch.ts';
-import { type Mutant, patchGetter } from './mutant.ts';
+import { type Mutant, patchGetter } from '../../support/mutant.ts';
 
 /** Defects of replication. */
 export const replicationMutants: readonly Mutant[] = [

@@ -4,7 +4,7 @@ import { InFlightRequests } from '../../../src/broker/server/network/in-flight-r
 import { ConnectionLimits } from '../../../src/broker/server/network/connection-limits.ts';
 import { RequestFence } from '../../../src/broker/server/handlers/request-fence.ts';
 import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from './mutant.ts';
+import type { Mutant } from '../../support/mutant.ts';
 
 /** Defects of connections, of the lanes of disks, of the roles of nodes and of their limits. */
 export const serverMutants: readonly Mutant[] = [

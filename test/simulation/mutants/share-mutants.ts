@@ -3,7 +3,7 @@ import { KeyChains } from '../../../src/broker/share-delivery/key-chains.ts';
 import { RecordState } from '../../../src/broker/share-delivery/record-state.ts';
 import { ShareStateWriter } from '../../../src/broker/share-delivery/share-state-writer.ts';
 import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from './mutant.ts';
+import type { Mutant } from '../../support/mutant.ts';
 
 /** Defects of share groups. */
 export const shareMutants: readonly Mutant[] = [

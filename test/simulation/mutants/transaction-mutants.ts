@@ -9,7 +9,7 @@ import { Errors, KafkaError } from '../../../src/common/protocol/errors.ts';
 import { Partition } from '../../../src/broker/replication/partition/partition.ts';
 import { TransactionMarkerChannel } from '../../../src/broker/channels/coordinators/transaction-marker-channel.ts';
 import { type Inner, patch } from '../../support/patch.ts';
-import { type Mutant, patchGetter } from './mutant.ts';
+import { type Mutant, patchGetter } from '../../support/mutant.ts';
 
 /** Defects of transactions, in their coordinator, in the logs and in groups. */
 export const transactionMutants: readonly Mutant[] = [

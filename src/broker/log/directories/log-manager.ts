@@ -32,7 +32,8 @@ import {
 } from '../format/log-file-names.ts';
 import { loadLog } from '../recovery/log-loader.ts';
 import { DirectoryJournal, type JournalLimits, journalLimitsOf } from '../journal/directory-journal.ts';
-import { JournalReplay, removeJournalsIn } from '../journal/journal-replay.ts';
+import { removeJournalsIn } from '../journal/journal-files.ts';
+import { JournalReplay } from '../journal/journal-replay.ts';
 import { LogRegistry } from './log-registry.ts';
 import { LogWriter, type WriteMode } from '../disk/log-writer.ts';
 import { writeTopicId } from '../format/partition-metadata-file.ts';
@@ -273,7 +274,11 @@ export class LogManager {
   /** Loads all logs, recovers them if necessary, and starts the periodic tasks that delete no records. */
   async startup(): Promise<void> {
     this.lockDirectories();
-    const replay = new JournalReplay(this.disk, this.logger, this.directories.online);
+    const replay = new JournalReplay(
+      this.disk,
+      this.logger,
+      this.directories.online.map(({ state }) => state),
+    );
     await replay.run();
     await Promise.all(this.directories.online.map(directory => this.loadDirectory(directory, replay)));
     await replay.removeJournals();

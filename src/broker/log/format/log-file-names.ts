@@ -64,14 +64,17 @@ export function parseRollMarkName(name: string): number | undefined {
   return bytes === undefined ? undefined : Number(bytes);
 }
 
+/** Replaces the number of one part of a journal that is being removed. */
+export const SPENT_PART = 'spent';
+
 /** The name of one file of a log directory's journal. */
-export function journalPartName(journalId: string, number: number): string {
+export function journalPartName(journalId: string, number: number | typeof SPENT_PART): string {
   return `journal-${journalId}-${number}`;
 }
 
 /** The journal's id in the name of one of its parts; `undefined` for any other name. */
 export function journalIdOf(name: string): string | undefined {
-  return /^journal-([0-9a-f]{16})-\d+$/.exec(name)?.[1];
+  return /^journal-([0-9a-f]{16})-(\d+|spent)$/.exec(name)?.[1];
 }
 
 /**

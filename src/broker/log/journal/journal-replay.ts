@@ -5,13 +5,8 @@ import type { Disk, DiskError } from '../../../common/runtime/runtime.ts';
 import { listDirectory } from '../disk/list-directory.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
-import {
-  journalIdOf,
-  journalTokenOf,
-  LOG_SUFFIX,
-  offsetPrefix,
-  parseLogDirectoryName,
-} from '../format/log-file-names.ts';
+import { journalTokenOf, LOG_SUFFIX, offsetPrefix, parseLogDirectoryName } from '../format/log-file-names.ts';
+import { isSpent, journalsIn, removeJournal } from './journal-files.ts';
 import { entriesOf, framesIn, type JournalEntry, type JournalFrame } from './journal-format.ts';
 
 /** Enough to keep a volume busy. */
@@ -23,11 +18,6 @@ export interface ConfirmedEnd {
   readonly offset: Offset;
   /** No later record was confirmed. Only an intact journal shows that. */
   readonly isExact: boolean;
-}
-
-interface ReplayedDirectory {
-  readonly state: LogDirectoryState;
-  readonly hadCleanShutdown: boolean;
 }
 
 interface Folder {
@@ -47,7 +37,7 @@ export class JournalReplay {
   readonly unfinished = new Set<string>();
   private readonly disk: Disk;
   private readonly logger: Logger;
-  private readonly directories: readonly ReplayedDirectory[];
+  private readonly directories: readonly LogDirectoryState[];
   /** The paths of the parts of each journal. */
   private readonly journals: {
     readonly dir: LogDirectoryState;
@@ -56,7 +46,7 @@ export class JournalReplay {
   }[] = [];
   private readonly folders = new Map<string, Folder[]>();
 
-  constructor(disk: Disk, logger: Logger, directories: readonly ReplayedDirectory[]) {
+  constructor(disk: Disk, logger: Logger, directories: readonly LogDirectoryState[]) {
     this.disk = disk;
     this.logger = logger;
     this.directories = directories;
@@ -65,9 +55,9 @@ export class JournalReplay {
   /** A disk error takes its log directory offline. */
   async run(): Promise<void> {
     const { directories, journals } = this;
-    await Promise.all(directories.map(each => this.guarded(each.state, () => this.findJournals(each))));
+    await Promise.all(directories.map(dir => this.guarded(dir, () => this.findJournals(dir))));
     if (journals.length === 0) return;
-    await Promise.all(directories.map(({ state }) => this.guarded(state, () => this.findTokens(state))));
+    await Promise.all(directories.map(dir => this.guarded(dir, () => this.findTokens(dir))));
     // One at a time, because a journal is read into memory.
     for (const { dir, id, paths } of journals) await this.guarded(dir, () => this.replay(dir, id, paths));
   }
@@ -75,18 +65,19 @@ export class JournalReplay {
   /** Removes the journals that {@link run} has replayed. A log that stays unopened needs them at the next start. */
   async removeJournals(): Promise<void> {
     if (this.unfinished.size > 0) return;
-    for (const { dir, paths } of this.journals)
-      await this.guarded(dir, () => removeParts(this.disk, dir, paths));
+    for (const { dir, id, paths } of this.journals)
+      await this.guarded(dir, () => removeJournal(this.disk, dir, id, paths));
   }
 
   private async guarded(dir: LogDirectoryState, work: () => Promise<void>): Promise<void> {
     if (!dir.isOffline) await work().catch((error: Error) => dir.fail(error));
   }
 
-  private async findJournals({ state: dir, hadCleanShutdown }: ReplayedDirectory): Promise<void> {
-    // A clean stop has synced all logs. A crash may have interrupted its removal of the journal.
-    if (hadCleanShutdown) return removeJournalsIn(this.disk, dir);
-    for (const [id, paths] of journalsIn(this.disk, dir.path)) this.journals.push({ dir, id, paths });
+  private async findJournals(dir: LogDirectoryState): Promise<void> {
+    for (const [id, paths] of journalsIn(this.disk, dir.path)) {
+      if (isSpent(paths)) await removeJournal(this.disk, dir, id, paths);
+      else this.journals.push({ dir, id, paths });
+    }
   }
 
   private async findTokens(dir: LogDirectoryState): Promise<void> {
@@ -109,12 +100,10 @@ export class JournalReplay {
       parts.flatMap(part => [...framesIn(part, Buffer.from(id, 'hex'))]),
     );
     const isExact = lostFrames === 0;
-    let isInUse = false;
     const files = new Map<string, { readonly folder: Folder; readonly entries: JournalEntry[] }>();
     for (const frame of frames) {
       for (const entry of entriesOf(frame)) {
         for (const folder of this.folders.get(entry.token) ?? []) {
-          isInUse = true;
           const offset = max64(entry.endOffset, this.ends.get(entry.token)?.offset ?? 0);
           this.ends.set(entry.token, { offset, isExact });
           if (entry.chunks.length === 0) continue;
@@ -123,8 +112,7 @@ export class JournalReplay {
         }
       }
     }
-    // A crash in the removal of a journal leaves holes too, but no log has a token of that journal.
-    if (!isExact && isInUse) {
+    if (!isExact) {
       const message =
         'a journal is corrupt: logs may lack their newest records, unless other replicas have them';
       this.logger.error(message, { logDir: dir.path, lostFrames });
@@ -193,25 +181,4 @@ function joined(entries: readonly JournalEntry[]): { position: number; chunks: B
     end = chunks.reduce((sum, chunk) => sum + chunk.length, position);
   }
   return groups;
-}
-
-/** The paths of the parts in a log directory, by the id of their journal. Throws `DiskError`. */
-function journalsIn(disk: Disk, logDir: string): Map<string, string[]> {
-  const journals = new Map<string, string[]>();
-  for (const { name } of disk.readDirectorySync(logDir)) {
-    const id = journalIdOf(name);
-    if (id !== undefined) journals.getOrInsert(id, []).push(`${logDir}/${name}`);
-  }
-  return journals;
-}
-
-/** Removes all journals of a log directory whose logs are synced. Rejects with a `DiskError`. */
-export async function removeJournalsIn(disk: Disk, dir: LogDirectoryState): Promise<void> {
-  for (const paths of journalsIn(disk, dir.path).values()) await removeParts(disk, dir, paths);
-}
-
-async function removeParts(disk: Disk, dir: LogDirectoryState, paths: readonly string[]): Promise<void> {
-  await mapLimited(paths, FILES_AT_ONCE, path => disk.removeTree(path));
-  dir.names.onChanged();
-  await dir.names.sync(disk);
 }

@@ -84,13 +84,9 @@ const HOLES: Finding[] = ['badRange', 'shortOfRoll'];
 /** The first row that matches decides. */
 export const STARTUP_RULES: readonly Row[] = [
   [1, { finding: ['badEnd', ...HOLES, 'strayBytes', 'gap'], role: ['metadata'] }, 'truncate'],
+  [1, { finding: ['badEnd', ...HOLES, 'strayBytes'], isUnconfirmed: [true] }, 'discard'],
+  [1, { finding: ['gap'], isUnconfirmed: [true], policy: ['plain'], hasManifest: [true] }, 'discard'],
   [2, { finding: ['badEnd', 'badRange'], isSynced: [true] }, 'repair'],
-  [1, { finding: ['badEnd', ...HOLES], isSynced: [false], isUnconfirmed: [true] }, 'discard'],
-  [
-    1,
-    { finding: ['gap'], isSynced: [false], isUnconfirmed: [true], policy: ['plain'], hasManifest: [true] },
-    'discard',
-  ],
   [2, { finding: ['strayBytes'] }, 'repair'],
   // Compaction may have shortened a synced segment.
   [4, { finding: ['shortOfRoll'], isSynced: [true] }, 'adopt'],

@@ -17,8 +17,10 @@ const ALL = Object.entries<readonly unknown[]>(INPUTS).reduce<object[]>(
 function expected(situation: Situation): Action {
   const { finding, isSynced, isUnconfirmed, role, copies, mayRepair, policy, hasManifest } = situation;
   const isHole =
-    finding === 'gap' ? hasManifest && policy === 'plain' : /^(badEnd|badRange|shortOfRoll)$/.test(finding);
-  if (isHole && isUnconfirmed && !isSynced && role !== 'metadata') return 'discard';
+    finding === 'gap'
+      ? hasManifest && policy === 'plain'
+      : /^(badEnd|badRange|shortOfRoll|strayBytes)$/.test(finding);
+  if (isHole && isUnconfirmed && role !== 'metadata') return 'discard';
   const canAsk = role === 'replica' && copies !== 'none';
   const unsynced = canAsk && mayRepair ? 'askCopies' : 'truncate';
   const unlessMetadata = (action: Action): Action => (role === 'metadata' ? 'truncate' : action);

@@ -1,15 +1,15 @@
-import { AppendSyncs } from '../../../src/broker/log/append/append-syncs.ts';
-import { DirectoryJournal } from '../../../src/broker/log/journal/directory-journal.ts';
-import { JournalParts } from '../../../src/broker/log/journal/journal-parts.ts';
-import { JournalReplay } from '../../../src/broker/log/journal/journal-replay.ts';
-import { LocalLog } from '../../../src/broker/log/local-log.ts';
-import { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
-import { ReplicaFetcher } from '../../../src/broker/replication/follower/replica-fetcher.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import { all, type Mutant, patchGetter } from './mutant.ts';
+import { AppendSyncs } from '../../src/broker/log/append/append-syncs.ts';
+import { DirectoryJournal } from '../../src/broker/log/journal/directory-journal.ts';
+import { JournalParts } from '../../src/broker/log/journal/journal-parts.ts';
+import { JournalReplay } from '../../src/broker/log/journal/journal-replay.ts';
+import { LocalLog } from '../../src/broker/log/local-log.ts';
+import { ReplicaFetcher } from '../../src/broker/replication/follower/replica-fetcher.ts';
+import { Partition } from '../../src/broker/replication/partition/partition.ts';
+import { type Inner, patch } from './patch.ts';
+import type { Mutant } from './mutant.ts';
 
-const LOSS = ['R3', 'R4', 'S4', 'lost-write', 'false-corruption', 'power-cut'];
-const REVIVAL = ['R1', 'S2', 'S4', 'S10', 'S15', 'S16', 'false-corruption', 'power-cut'];
+const LOSS = ['R3', 'R4', 'S4', 'S6', 'lost-write', 'false-corruption'];
+const REVIVAL = ['R1', 'S2', 'S4', 'S10', 'S15', 'S16', 'false-corruption'];
 
 /** Runs `work` with a defect that ends when `work` returns. */
 function during<Value>(undo: () => void, work: () => Value): Value {
@@ -174,29 +174,17 @@ export const journalMutants: readonly Mutant[] = [
     description: "The high watermark does not wait for the leader's own sync.",
     caughtBy: LOSS,
     apply: () =>
-      all(
-        patchGetter(
-          UnifiedLog,
-          'durableEndOffset',
-          () =>
-            function (this: Inner) {
-              return this.logEndOffset;
-            },
-        ),
-        patch(
-          UnifiedLog,
-          'updateHighWatermark',
-          original =>
-            function (this: Inner, offset: Inner) {
-              const { local } = this;
-              const { durableEndOffset } = local;
-              local.durableEndOffset = local.logEndOffset;
-              return during(
-                () => Object.assign(local, { durableEndOffset }),
-                () => original.call(this, offset),
-              );
-            },
-        ),
+      patch(
+        Partition,
+        'maybeIncrementHighWatermark',
+        original =>
+          function (this: Inner) {
+            const log = this.log?.local ?? {};
+            const { durableEndOffset } = log;
+            log.durableEndOffset = log.logEndOffset;
+            original.call(this);
+            log.durableEndOffset = durableEndOffset;
+          },
       ),
   },
   {

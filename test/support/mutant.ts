@@ -1,4 +1,4 @@
-import type { Inner } from '../../support/patch.ts';
+import type { Inner } from './patch.ts';
 
 /** A deliberate defect of production code, to learn whether the checkers would see one like it. */
 export interface Mutant {
