@@ -74,6 +74,7 @@ export function takeOver(log: UnifiedLog, from: UnifiedLog): void {
   }
   log.completeness.isHighWatermarkExact = from.completeness.isHighWatermarkExact;
   log.completeness.lacksCommittedRecords = from.completeness.lacksCommittedRecords;
+  log.completeness.hasAllConfirmed = from.completeness.hasAllConfirmed;
   log.updateHighWatermark(from.highWatermark);
   if (from.readers.readLimit !== undefined) log.readers.readLimit?.takeOver(from.readers.readLimit);
 }

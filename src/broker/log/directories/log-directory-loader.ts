@@ -9,6 +9,7 @@ import { parseLogDirectoryName } from '../format/log-file-names.ts';
 import type { JournalReplay } from '../journal/journal-replay.ts';
 import type { LoadOptions } from '../recovery/load-options.ts';
 import { type LoadedLog, loadLogInTurns } from '../recovery/log-loader.ts';
+import { reportHealing } from '../segment/deletion-report.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { LogPreloader } from './log-preloader.ts';
 import { settleReplacements } from './replacement-logs.ts';
@@ -146,12 +147,31 @@ export async function loadLogDirectory(
     const lowered = log.checkpoints.manifest.truncateTo(log.logEndOffset);
     if (lowered !== undefined) log.checkpoints.pauseAppends(lowered);
   }
+  if (!directory.hadCleanShutdown) reportPossibleLoss(environment, loaded);
   logger.info('logs loaded', {
     logDir: directory.path,
     logs: loaded.length,
     cleanShutdown: directory.hadCleanShutdown,
     ms: Math.round(runtime.clock.monotonicMs() - startedMs),
   });
+}
+
+/** The controller reports the elections of partitions that may have lost records, unless they have only one replica. */
+function reportPossibleLoss(environment: UnifiedLogEnvironment, logs: readonly UnifiedLog[]): void {
+  const [first, ...others] = logs.filter(
+    ({ config, topicPartition, isFuture, completeness }) =>
+      config.durability === 'page-cache' &&
+      config.flushMessages > 1 &&
+      !isFuture &&
+      !completeness.hasAllConfirmed &&
+      environment.corruption?.isOnlyReplica(topicPartition) === true,
+  );
+  if (first === undefined) return;
+  const message =
+    'the broker did not stop cleanly and has log.durability=page-cache: partitions with one replica may lack their ' +
+    'newest records';
+  const evidence = { ...first.topicPartition, otherPartitions: others.length, logDir: first.logDirectory };
+  reportHealing(environment, 'damage', message, evidence);
 }
 
 /** Returns the function to call before each segment of a recovery. It logs how far a long recovery has come. */

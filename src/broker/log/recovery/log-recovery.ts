@@ -71,7 +71,7 @@ export class LogRecovery {
   /** See `LoadedLog.replayedOffset`. `nextOffset` is the end of the recovered log. */
   replayedOffset(nextOffset: Offset): Offset | undefined {
     const { confirmed } = this;
-    const isSound = this.suspects.size === 0 && this.segments.all.every(each => each.corruption.length === 0);
+    const isSound = this.segments.all.every(each => each.corruption.length === 0);
     const hasAll = confirmed?.isExact === true && nextOffset >= this.syncedOffset;
     return hasAll && isSound && !this.hasTruncated ? confirmed.offset : undefined;
   }
