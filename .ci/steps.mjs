@@ -262,6 +262,17 @@ const FULL = [
     ...checks({ paths: ['test/faults/volumes/'] }),
   },
   {
+    name: 'power-cuts',
+    summary: 'power cuts of one node and of all, under load on ext4 and XFS',
+    limitMinutes: 15,
+    cores: 2,
+    gigabytes: 2,
+    needsRoot: `${INSTALLS}, and ${MOUNTS}`,
+    isSearched: true,
+    concerns: [...CORE, ...programs('diagnosis'), ...tests('faults/power-cuts')],
+    ...checks({ paths: ['test/faults/power-cuts/'] }),
+  },
+  {
     name: 'runbooks',
     summary: 'the runbooks of docs/operators/OPERATIONS.md, repairs, and full load without a fault',
     limitMinutes: 20,

@@ -41,11 +41,12 @@ export const WIDE = [
   {
     name: 'kills',
     summary:
-      'each kind of failure under traffic, starts after crashes, and requests of ten times the usual size',
+      'each kind of failure under traffic, starts after crashes, power cuts, and requests of ten times the usual size',
     needsRoot: `${INSTALLS}, and ${MOUNTS}`,
     paths: [
       ...inFolder('faults/killed-brokers', 'failover'),
       ...inFolder('faults/broken-files', 'recovery'),
+      ...inFolder('faults/power-cuts', 'power-cuts'),
       ...inFolder('faults/overload', 'ten-times'),
     ],
     env: { QUICK: '1', PARTITIONS: '300' },

@@ -7,7 +7,7 @@ import { STABLE_NODE } from './support/stable-node.ts';
 
 /** The checks that measure time, memory or failures under load. Each has the machine to itself. */
 const ALONE = [
-  'test/faults/{broken-files,copied-machines,disks-and-networks,distance,killed-brokers,old-clusters,overload,volumes}/**/*.check.ts',
+  'test/faults/{broken-files,copied-machines,disks-and-networks,distance,killed-brokers,old-clusters,overload,power-cuts,volumes}/**/*.check.ts',
   'test/interop/{kerberos,migration,mirror,streams-and-connect,take-over}/**/*.check.ts',
   'test/release/{container,platforms}/**/*.check.ts',
   'test/interop/clients/{bank,delayed-topic,keyed-history,many-partitions,quotas}.check.ts',
