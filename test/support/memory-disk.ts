@@ -302,7 +302,7 @@ export class MemoryDisk implements Disk {
   private boots = 0;
   /** Whether files check batches themselves and offer ranges for sockets, as on Linux with the addon. */
   sendsFiles = false;
-  readonly parallelOperations = 4;
+  parallelOperations = 4;
   /** Asked before each operation; a fault makes it throw. */
   fault: ((operation: DiskOperation, path: string, bytes: number) => Fault | undefined) | undefined;
   nowMs: () => number = () => 0;

@@ -121,11 +121,17 @@ export class Judge {
     return problems;
   }
 
-  /** No bytes are set aside, and no replica is a stray. */
+  /**
+   * No bytes are set aside, and no replica is a stray. A cut at the end of a reassignment may leave the removed replica
+   * as a spare one, which expires without an alert.
+   */
   files(): string[] {
     const logDirs = this.site.nodes.flatMap(node => node.logDirs);
     const patterns = logDirs.flatMap(logDir => [`${logDir}/*-stray`, `${logDir}/**/{aside,lost}-*`]);
-    return about('set aside', globSync(patterns));
+    return about(
+      'set aside',
+      globSync(patterns).filter(path => !path.endsWith('spare-stray')),
+    );
   }
 
   /** The cluster needs no operator. */

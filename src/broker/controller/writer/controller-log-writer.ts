@@ -266,10 +266,13 @@ export class ControllerLogWriter {
     const old = topic?.partitions[partition];
     if (topic === undefined || old === undefined || (data.replicas ?? old.replicas).length < 2) return;
     // A partition may still be recovering from an earlier election, and then the record does not repeat that state.
-    const wasRecovering = old.leaderRecoveryState === LeaderRecoveryState.RECOVERING;
+    // A change that ends the recovery may also add its new leader to the ISR.
+    const { RECOVERING, RECOVERED } = LeaderRecoveryState;
+    const isStillRecovering =
+      old.leaderRecoveryState === RECOVERING && data.leaderRecoveryState !== RECOVERED;
     const isUnclean =
-      data.leaderRecoveryState === LeaderRecoveryState.RECOVERING ||
-      (wasRecovering && ![...old.isr, ...old.elr].includes(leader));
+      data.leaderRecoveryState === RECOVERING ||
+      (isStillRecovering && ![...old.isr, ...old.elr].includes(leader));
     if (leader < 0 || !isUnclean) return;
     if (this.hooks.losesNothing(before, { topicId, partition, leaderEpoch: old.leaderEpoch }, leader)) return;
     const message = 'elected a leader that may lack records: those that only others have are lost';

@@ -108,6 +108,7 @@ export class JournalParts {
       throw Object.assign(new Error(`ENOSPC: no room for ${path}`), { code: 'ENOSPC' });
     try {
       await this.fillWithZeros(path, bytes);
+      dir.space?.onWritten(bytes);
     } catch (error) {
       if (isNoRoom(error)) await disk.removeTree(path);
       throw error;

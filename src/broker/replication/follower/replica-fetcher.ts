@@ -133,8 +133,8 @@ export class ReplicaFetcher {
    * the last epoch do not match, and truncation is unsafe.
    */
   add(partition: FetcherPartition): void {
-    // A response for the former log may be dropped, and the session would not repeat its high watermark.
-    this.needsFullFetch ||= this.forgotten.get(keyOf(partition))?.leaderEpoch === partition.leaderEpoch;
+    // A response for the former log or epoch may be dropped, and the session would not repeat its high watermark.
+    this.needsFullFetch ||= this.forgotten.has(keyOf(partition));
     this.partitions.set(keyOf(partition), partition);
     partition.status = 'waiting';
     partition.log.writes.writeStaged();

@@ -351,6 +351,23 @@ describe('a change of the leader', () => {
     expect(cluster.broker(1).log.epochEntries).toEqual(cluster.broker(2).log.epochEntries);
   });
 
+  it('learns the high watermark of an answer whose sync has ended in the next epoch of the same leader', async () => {
+    const cluster = new TestCluster([1, 2], { logConfig: { durability: 'fsync', minInsyncReplicas: 1 } });
+    await cluster.start({ replicas: [1, 2], isr: [1] });
+    const follower = cluster.broker(2);
+    cluster.isLinked = () => false;
+    cluster.broker(1).append(batch(3));
+    await cluster.run(60_000);
+    follower.disk.hangs = path => path.endsWith('.log');
+    cluster.isLinked = () => true;
+    for (let ms = 0; ms < 60_000 && follower.log.logEndOffset === 0; ms += 10) await cluster.run(10);
+    expect([cluster.broker(1).log.highWatermark, follower.log.durableEndOffset]).toEqual([3, 0]);
+    await cluster.elect(1, [1]);
+    follower.disk.release();
+    await cluster.run(5_000);
+    expect(follower.log.highWatermark).toBe(3);
+  });
+
   it('leaves a leader alone that denies what it has given, rather than fetch it again without end', async () => {
     const logger = new MemoryLogger();
     const cluster = new TestCluster([1, 2], { logger });

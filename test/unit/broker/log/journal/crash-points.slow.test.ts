@@ -1,12 +1,18 @@
-import { expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { journalMutants } from '../../../../support/journal-mutants.ts';
 import type { CrashMode, MemoryDisk } from '../../../../support/memory-disk.ts';
-import { seeds } from '../../../../support/seed.ts';
+import { SEED, seeds } from '../../../../support/seed.ts';
 import { SimRandom } from '../../../../support/sim-random.ts';
-import { type CrashPoint, CrashScript, problemsAtStart } from './crash-script.ts';
+import {
+  type CrashPoint,
+  CrashScript,
+  drawPlan,
+  type Plan,
+  planOf,
+  problemsAtStart,
+} from './crash-script.ts';
 
-const SCRIPTS = Number(process.env['SCRIPTS'] ?? 3);
-const STEPS = 120;
+const SCRIPTS = Number(process.env['SCRIPTS'] ?? 1);
 
 function crashed(disk: MemoryDisk, mode: CrashMode): MemoryDisk {
   const copy = disk.fork();
@@ -22,10 +28,10 @@ async function problemAt(point: CrashPoint, random: SimRandom): Promise<string |
   const mode = random.pick<CrashMode>(['keep', 'lose', random.next, random.next]);
   const first = crashed(point.disk, mode);
   let [second, count] = [undefined as MemoryDisk | undefined, 0];
-  const onPoint = (disk: MemoryDisk): void => {
-    if (random.below(++count) === 0) second = disk.fork();
+  const onPoint = (): void => {
+    if (random.below(++count) === 0) second = first.fork();
   };
-  const problems = await problemsAtStart(first, point, { onPoint });
+  const problems = await problemsAtStart(first, point, onPoint);
   const again = crashed(
     random.chance(0.7) ? (second ?? first) : first,
     random.pick<CrashMode>(['lose', random.next]),
@@ -35,9 +41,13 @@ async function problemAt(point: CrashPoint, random: SimRandom): Promise<string |
   return problems[0] && `${typeof mode === 'string' ? mode : 'torn'} before ${point.before}: ${problems[0]}`;
 }
 
-/** Crashes at every point of the script with this seed. */
-async function firstProblemOf(seed: number, done = new Set<string>()): Promise<string | undefined> {
-  const script = await CrashScript.run(seed, STEPS);
+/** Crashes at every point of a script. Adds the steps that have had an effect to `done`. */
+async function firstProblemOf(
+  plan: Plan,
+  seed: number,
+  done = new Set<string>(),
+): Promise<string | undefined> {
+  const script = await CrashScript.run(plan, seed);
   for (const step of script.done) done.add(step);
   if (script.complaints.length > 0) return script.complaints[0];
   const random = new SimRandom(seed);
@@ -48,24 +58,46 @@ async function firstProblemOf(seed: number, done = new Set<string>()): Promise<s
   return undefined;
 }
 
-test('no crash loses a confirmed record or revives a removed one, also if the start crashes (S4, S16)', async () => {
-  const done = new Set<string>();
-  for (const seed of seeds(SCRIPTS)) expect(await firstProblemOf(seed, done)).toBeUndefined();
-  const steps = ['truncation', 'emptying', 'deletion', 'move', 'retention', 'compaction'];
-  expect(steps.filter(step => !done.has(step))).toEqual([]);
-}, 900_000);
+const PLANS = {
+  appends: planOf('purged', 'plain', 'small 3 large small 2 large 2 small wait 3 small'),
+  reuse: planOf('reused', 'plain', 'small 2 wait stall small 21 wait small 5'),
+  truncation: planOf('kept', 'plain', 'small 6 wait truncate small 2 wait small 3 truncate large small'),
+  compaction: planOf('kept', 'compacted', 'small 2 wait small 5 wait roll small wait 2 small'),
+  emptying: planOf('kept', 'plain', 'small 4 wait empty small 3 wait empty small 2'),
+  deletion: planOf('kept', 'plain', 'small 4 wait recreate small 2 wait recreate small 2'),
+  move: planOf('kept', 'plain', 'small 4 move small 3 truncate small move small 2'),
+  retention: planOf('kept', 'plain', 'small 4 roll small 2 delete small wait 2'),
+};
+
+describe('no crash loses a confirmed record or revives a removed one, also if the start crashes (S4, S16)', () => {
+  test.each(Object.entries(PLANS))('around %s', async (name, plan) => {
+    const done = new Set(['appends', 'reuse']);
+    expect(await firstProblemOf(plan, SEED, done)).toBeUndefined();
+    expect(done).toContain(name);
+  });
+
+  test.each(seeds(SCRIPTS))('in the random script %i', async seed => {
+    expect(await firstProblemOf(drawPlan(seed), seed)).toBeUndefined();
+  });
+});
 
 // The defects of replication need a cluster.
-test.each(journalMutants.filter(({ name }) => !/^(leader|follower)-/.test(name)))(
-  'the mutant $name is caught',
-  async mutant => {
-    const undo = mutant.apply();
-    try {
-      let problem: string | undefined;
-      for (let seed = 1; seed <= 12 && problem === undefined; seed++) problem = await firstProblemOf(seed);
-      expect(problem).toMatch(/is lost|was removed|corrupt|wrong checksum/);
-    } finally {
-      undo();
-    }
-  },
-);
+test.each<[string, keyof typeof PLANS]>([
+  ['frame-not-awaited', 'appends'],
+  ['fsync-left-out', 'appends'],
+  ['names-not-synced', 'appends'],
+  ['mark-left-out', 'appends'],
+  ['replay-left-out', 'appends'],
+  ['replay-not-synced', 'appends'],
+  ['parts-reused-early', 'reuse'],
+  ['needed-parts-freed', 'reuse'],
+  ['truncation-not-fenced', 'truncation'],
+  ['truncation-before-fence', 'truncation'],
+  ['closed-segment-not-fenced', 'compaction'],
+])('the mutant %s is caught around %s', async (name, plan) => {
+  onTestFinished(journalMutants.find(each => each.name === name)!.apply());
+  let problem: string | undefined;
+  for (let seed = 1; seed <= 20 && problem === undefined; seed++)
+    problem = await firstProblemOf(PLANS[plan], seed);
+  expect(problem).toMatch(/is lost|was removed|corrupt|wrong checksum|does not know/);
+});

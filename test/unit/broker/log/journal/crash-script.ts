@@ -2,6 +2,7 @@ import { appendCopied, copyRestNow } from '../../../../../src/broker/log/directo
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { randomUuid, type Uuid } from '../../../../../src/common/base/uuid.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
+import { localLogOf } from '../../../../support/local-log-of.ts';
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
 import { SimRandom } from '../../../../support/sim-random.ts';
 import { CLEANER_CONFIG, keyedBatch, readKeyed } from '../cleaner/cleaner-fixture.ts';
@@ -12,7 +13,7 @@ const LOG_DIRS = ['/a', '/b'];
 const TOPICS = ['plain', 'other', 'compacted'];
 const CONFIG: LogConfig = {
   ...DURABLE,
-  segmentBytes: 3_000,
+  segmentBytes: 6_000,
   indexIntervalBytes: 200,
   fileDeleteDelayMs: 1_000,
 };
@@ -22,6 +23,41 @@ const OPTIONS = {
   configOf: (topic: string) => (topic === 'compacted' ? COMPACTED : CONFIG),
   cleanerConfig: () => CLEANER_CONFIG,
 };
+
+/** A journal that is reused all the time, one that is purged often, and one that keeps all its entries. */
+const JOURNALS = { reused: { partBytes: 600, parts: 8 }, purged: {}, kept: { parts: 64, keepMs: 600_000 } };
+const WEIGHTS = {
+  small: 60,
+  large: 8,
+  roll: 7,
+  truncate: 8,
+  empty: 2,
+  recreate: 3,
+  move: 2,
+  delete: 4,
+  wait: 6,
+  stall: 1,
+};
+
+type Action = keyof typeof WEIGHTS;
+
+export interface Plan {
+  readonly journal: keyof typeof JOURNALS;
+  readonly steps: readonly string[];
+}
+
+/** `words` has an action for each step, and a number repeats the action before it. */
+export function planOf(journal: Plan['journal'], topic: string, words: string): Plan {
+  const actions = words.replace(/(\w+) (\d+)/g, (_, action, count) => `${action} `.repeat(count)).split(/ +/);
+  return { journal, steps: actions.filter(Boolean).map(action => `${action} ${topic}`) };
+}
+
+export function drawPlan(seed: number): Plan {
+  const random = new SimRandom(seed, 'plan');
+  const actions = Object.entries(WEIGHTS).flatMap(([action, weight]) => Array<string>(weight).fill(action));
+  const steps = Array.from({ length: 100 }, () => `${random.pick(actions)} ${random.pick(TOPICS)}`);
+  return { journal: random.pick(['reused', 'purged', 'kept'] as const), steps };
+}
 
 /** What one partition may have after a crash at some moment, and what it must have. */
 interface Expectation {
@@ -33,6 +69,8 @@ interface Expectation {
   readonly doomed: ReadonlySet<string>;
   readonly startOffset: number;
   readonly confirmedOffset: number;
+  /** An earlier log may come back in place of this one, with its own evidence. */
+  readonly hasPredecessor: boolean;
 }
 
 /** The disk before one of its operations, with its page cache. */
@@ -52,7 +90,7 @@ interface Replica {
 }
 
 /**
- * Random work on three logs in two log directories, whose disk operations end in a random order. It keeps a copy of the
+ * Work on three logs in two log directories, whose disk operations end in a random order. It keeps a copy of the
  * disk from before each operation that changes it.
  */
 export class CrashScript {
@@ -63,6 +101,8 @@ export class CrashScript {
   private readonly process: Awaited<ReturnType<typeof startDurable>>;
   private readonly replicas: Replica[];
   private written = 0;
+  /** No operation on a segment ends, until {@link finishOperations}. */
+  private isStalled = false;
 
   private constructor(random: SimRandom, process: CrashScript['process']) {
     this.random = random;
@@ -80,17 +120,20 @@ export class CrashScript {
     });
   }
 
-  static async run(seed: number, steps: number): Promise<CrashScript> {
+  /** Each step is an action and a topic. The seed decides the sizes of records, and when disk operations end. */
+  static async run({ steps, journal }: Plan, seed: number): Promise<CrashScript> {
     const random = new SimRandom(seed);
-    const journalLimits = { ...SMALL_JOURNAL, parts: random.pick([2, 4, 16]) };
-    const process = await startDurable(new MemoryDisk(), { ...OPTIONS, journalLimits }, CONFIG, seed);
+    const journalLimits = { ...SMALL_JOURNAL, ...JOURNALS[journal] };
+    // With the usual four threads, each log directory would run one operation at a time.
+    const disk = Object.assign(new MemoryDisk(), { parallelOperations: 16 });
+    const process = await startDurable(disk, { ...OPTIONS, journalLimits }, CONFIG, seed);
     process.manager.startCleanup();
     const script = new CrashScript(random, process);
     process.disk.fault = (operation, path) => {
       if (operation !== 'read' && operation !== 'list') script.notePoint(`${operation} ${path}`);
       return undefined;
     };
-    for (let step = 0; step < steps; step++) await script.step();
+    for (const step of steps) await script.step(step);
     process.disk.release();
     await closeManager(process);
     script.notePoint('the next start');
@@ -116,28 +159,40 @@ export class CrashScript {
       doomed: new Set(doomed),
       startOffset: Number(log.logStartOffset),
       confirmedOffset: Number(log.durableEndOffset),
+      hasPredecessor: doomed.size > 0 || this.done.has('move'),
     }));
     this.points.push({ disk: this.process.disk.fork(), before, expectations });
   }
 
-  private async step(): Promise<void> {
+  /** Some disk operations stay in flight for several steps. */
+  private async step(text: string): Promise<void> {
     const { random } = this;
     const { disk, runtime } = this.process;
-    const replica = random.pick(this.replicas);
-    const choice = random.below(100);
-    if (choice < 62) this.append(replica, 20);
-    else if (choice < 70) this.append(replica, SMALL_JOURNAL.appendBytes);
-    else if (choice < 75) replica.log.roll();
-    else if (choice < 83) this.truncate(replica);
-    else if (choice < 85) this.empty(replica);
-    else if (choice < 88) this.recreate(replica);
-    else if (choice < 90) await this.move(replica);
-    else if (choice < 93) this.deleteRecords(replica);
-    else this.passTime();
-    // Some operations stay in flight for several steps.
-    if (random.chance(0.7)) disk.release();
-    disk.hangs = () => random.chance(0.15);
+    const [action, topic] = text.split(' ') as [Action, string];
+    const replica = this.replicas.find(each => each.topic === topic)!;
+    const actions: Record<Action, () => unknown> = {
+      small: () => this.append(replica, 20),
+      large: () => this.append(replica, SMALL_JOURNAL.appendBytes),
+      roll: () => replica.log.roll(),
+      truncate: () => this.truncate(replica),
+      empty: () => this.empty(replica),
+      recreate: () => this.recreate(replica),
+      move: () => this.move(replica),
+      delete: () => this.deleteRecords(replica),
+      wait: () => this.passTime(),
+      stall: () => (this.isStalled = true),
+    };
+    await actions[action]();
+    if (!this.isStalled && random.chance(0.5)) disk.release();
+    const share = this.isStalled ? { ofLogs: 1, ofOthers: 0 } : { ofLogs: 0.4, ofOthers: 0.08 };
+    disk.hangs = path => random.chance(path.endsWith('.log') ? share.ofLogs : share.ofOthers);
     await runtime.settle();
+  }
+
+  private async finishOperations(): Promise<void> {
+    this.isStalled = false;
+    this.process.disk.release();
+    await this.process.runtime.settle();
   }
 
   private append({ log, epoch, values }: Replica, bytes: number): void {
@@ -206,16 +261,16 @@ export class CrashScript {
   }
 
   private async move(replica: Replica): Promise<void> {
-    const { disk, runtime, manager } = this.process;
+    const { runtime, manager } = this.process;
     const current = replica.log;
-    disk.release();
-    await runtime.settle();
+    await this.finishOperations();
     if (replica.topic === 'compacted' || current.logStartOffset > 0) return;
     const future = manager.futures.create(current, LOG_DIRS.find(path => path !== current.logDirectory)!);
     while (future.logEndOffset < current.logEndOffset) {
       const records = await bytesOf(current.read(future.logEndOffset, 500, 'logEnd', true));
       await Promise.all([appendCopied(current, future, [records]), runtime.settle()]);
     }
+    this.done.add('move');
     this.append(replica, 20);
     current.writes.finishAppends();
     if (!copyRestNow(current, future)) throw new Error('the last records are not in memory');
@@ -224,44 +279,39 @@ export class CrashScript {
       log.completeness.enrol();
     });
     await runtime.settle();
-    this.done.add('move');
   }
 
-  private deleteRecords({ log, topic }: Replica): void {
+  private async deleteRecords({ log, topic }: Replica): Promise<void> {
     if (topic === 'compacted') return;
-    log.updateHighWatermark(Number(log.durableEndOffset) - 2);
+    await this.finishOperations();
+    log.updateHighWatermark(Number(log.durableEndOffset) - 1);
     log.maybeIncrementLogStartOffset(log.highWatermark, 'DeleteRecords');
     if (log.deleteOldSegments() > 0) this.done.add('retention');
   }
 
-  /** Lets the cleaner and the journal's checkpoints run. */
-  private passTime(): void {
+  /** Lets the cleaner and the journal's checkpoints run. With operations in flight, the disk would count as slow. */
+  private async passTime(): Promise<void> {
+    await this.finishOperations();
     const { log } = this.replicas.at(-1)!;
     log.updateHighWatermark(log.durableEndOffset);
+    await this.process.runtime.pass(1_000);
     if (log.cleanerCheckpoint !== undefined) this.done.add('compaction');
-    // With operations in flight, the disk would count as slow.
-    this.process.disk.release();
-    this.process.runtime.advance(1_000);
   }
 }
 
-/**
- * Starts on `disk`, and describes what is wrong. `onPoint` gets the disk before each change that the start makes, and
- * `onLog` each log that has the expected topic id.
- */
+/** Starts on `disk`, and describes what is wrong. `onPoint` is called before each change that the start makes. */
 export async function problemsAtStart(
   disk: MemoryDisk,
   { expectations }: CrashPoint,
-  { onPoint, onLog }: { onPoint?: (disk: MemoryDisk) => void; onLog?: (log: UnifiedLog) => void } = {},
+  onPoint?: () => void,
 ): Promise<string[]> {
-  disk.fault = operation => void (operation === 'read' || operation === 'list' || onPoint?.(disk));
+  disk.fault = operation => void (operation === 'read' || operation === 'list' || onPoint?.());
   const { manager, complaints } = await startDurable(disk, OPTIONS, CONFIG);
   manager.setDuplicatesAside(topic => expectations.find(each => each.topic === topic)?.topicId);
   const problems = complaints().filter(message => /journal|offline|cannot be loaded/.test(message));
   for (const expectation of expectations) {
     const log = manager.getLog({ topic: expectation.topic, partition: 0 });
     const isOwn = log?.topicId === expectation.topicId;
-    if (isOwn) onLog?.(log);
     const found = await problemsOf(isOwn ? log : undefined, expectation).catch((error: Error) => [
       error.message,
     ]);
@@ -279,6 +329,12 @@ async function problemsOf(log: UnifiedLog | undefined, expectation: Expectation)
   const found = new Map(
     (log ? await readKeyed(log) : []).map(({ offset, value }) => [Number(offset), value!]),
   );
+  const known =
+    log?.completeness.hasAllConfirmed && !expectation.hasPredecessor
+      ? Reflect.get(localLogOf(log), 'replayedOffset')
+      : Infinity;
+  if (known < confirmedOffset && values.has(confirmedOffset - 1))
+    return [`the journal does not know that ${known} is confirmed`];
   const confirmed = [...values].filter(([offset]) => offset >= startOffset && offset < confirmedOffset);
   const needed =
     topic === 'compacted' ? new Map(confirmed.map(each => [each[1][0], each])).values() : confirmed;

@@ -284,11 +284,14 @@ describe('a start after a power cut', () => {
   test.each([
     ['page-cache', [expect.stringContaining('may lack their newest records')]],
     ['fsync', []],
-  ] as const)('of an only replica with %s reports a possible loss, if there is one', async (durability, reports) => {
-    const given = [{ isOnlyReplica: () => true }, { ...DURABLE, durability }] as const;
-    const { crashed } = await withLogs(3, undefined, ...given);
-    expect((await restart(crashed('keep'), ...given)).complaints()).toEqual(reports);
-  });
+  ] as const)(
+    'of an only replica with %s reports a possible loss, if there is one',
+    async (durability, reports) => {
+      const given = [{ isOnlyReplica: () => true }, { ...DURABLE, durability }] as const;
+      const { crashed } = await withLogs(3, undefined, ...given);
+      expect((await restart(crashed('keep'), ...given)).complaints()).toEqual(reports);
+    },
+  );
 
   test('keeps the journal for a log whose disk has no room for its records, and serves the others', async () => {
     const { write, crashed } = await withLogs(2);

@@ -11,6 +11,7 @@ import {
   LOG_CONFIG,
   LOG_DIR,
   markerOf,
+  onDurable,
   openLog,
   readAll,
   TP,
@@ -347,18 +348,19 @@ describe('recovery', () => {
       const opened = await openLog(config);
       let acked = 0;
       for (let i = 0; i < 25; i++) {
-        opened.log.appendAsLeader(idempotent(i, { valueBytes: 50 + (i % 7) * 30 }), 0).onWritten(error => {
+        const append = opened.log.appendAsLeader(idempotent(i, { valueBytes: 50 + (i % 7) * 30 }), 0);
+        onDurable(opened.log, append, error => {
           if (error === undefined) acked = (i + 1) * 2;
         });
         if (random() < 0.5) opened.runtime.turn();
         if (random() < 0.3) await opened.runtime.settle();
       }
-      expect(opened.log.logEndOffset).toBe(acked);
+      expect(opened.log.durableEndOffset).toBe(acked);
       // An fsync that is on its way may still come back to the process that is dead by then.
       const ackedAtCrash = acked;
       opened.runtime.die();
       opened.runtime.disk.crash(seed % 3 === 0 ? 'lose' : random);
-      const { log } = await openLog(config, new ManualRuntime({ disk: opened.runtime.disk.clone() }));
+      const { log } = await openLog(config, new ManualRuntime({ disk: opened.runtime.disk.clone(), seed }));
       expect(Number(log.logEndOffset), `seed ${seed}`).toBeGreaterThanOrEqual(ackedAtCrash);
       const records = await readAll(log);
       expect(records.map(record => record.offset)).toEqual(

@@ -126,7 +126,7 @@ describe('AlterReplicaLogDirs', () => {
       if (broker.log !== before || sent === 600) return;
       sent++;
       const entry = { topicPartition: TP, records: batch(1, 100) };
-      broker.replicaManager.appendRecords([entry], 1, 1_000, { origin: 'client' }, ([result]) => {
+      broker.replicaManager.appendRecords([entry], -1, 1_000, { origin: 'client' }, ([result]) => {
         codes.push(result!.errorCode);
         cluster.clock.timers.soon(write);
       });

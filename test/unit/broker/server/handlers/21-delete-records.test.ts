@@ -11,6 +11,7 @@ describe('DeleteRecords', () => {
     const asked: unknown[] = [];
     const services = {
       replicaManager: {
+        partition: () => undefined,
         deleteRecords(
           entries: readonly DeleteRecordsEntry[],
           timeoutMs: number,
@@ -63,6 +64,7 @@ describe('DeleteRecords', () => {
   test('a request without topics is answered without any', async () => {
     const services = {
       replicaManager: {
+        partition: () => undefined,
         deleteRecords: (_entries: unknown, _timeoutMs: number, onComplete: (r: unknown) => void) =>
           onComplete([]),
       },
