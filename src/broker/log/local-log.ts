@@ -269,7 +269,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   }
 
   onDurable(): void {
-    this.manifest.onAppended(this.mustSync(1));
+    this.manifest.onAppended(this.mustSync(1), this.isEnrolled);
     this.listener?.onDurableEndOffsetAdvanced?.();
   }
 

@@ -137,10 +137,11 @@ export class LogManifest {
     void this.write();
   }
 
-  onAppended(syncsAppends: boolean): void {
+  /** A journal shows more than this fact does, so with `isJournaled` it can wait for the next write of the file. */
+  onAppended(syncsAppends: boolean, isJournaled = false): void {
     if (syncsAppends === this.syncsAppends) return;
     this.syncsAppends = syncsAppends;
-    void this.write();
+    if (!isJournaled) void this.write();
   }
 
   /** Stores the log start offset in the partition's folder, because its checkpoint stays behind if the folder moves. */
