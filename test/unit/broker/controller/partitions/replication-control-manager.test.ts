@@ -288,6 +288,25 @@ describe('an election of a leader that may lack records', () => {
     const warnings = logger.entries.filter(({ message }) => message.includes('may lack records'));
     expect(warnings.map(({ fields }) => fields)).toEqual([{ topic: 'pair', partition: 0, leader: 1 }]);
   });
+
+  it('is not seen in a change that ends the recovery and a reassignment at once', async () => {
+    const logger = new MemoryLogger();
+    const harness = await ControllerHarness.started([1, 2, 3], { logger });
+    await withReplicas(harness, 't', [[1]]);
+    await harness.controller.processBrokerHeartbeat(heartbeat(1, epochOf(harness, 1), { wantFence: true }));
+    await harness.join(1);
+    await harness.controller.alterPartitionReassignments(reassignmentRequest('t', 0, [2, 3]));
+    const { leaderEpoch, partitionEpoch, leaderRecoveryState } = partitionOf(harness, 't');
+    expect(leaderRecoveryState).toBe(1);
+    const newIsr = [1, 2, 3];
+    const newIsrWithEpochs = newIsr.map(brokerId => ({ brokerId, brokerEpoch: epochOf(harness, brokerId) }));
+    const change = { leaderEpoch, partitionEpoch, newIsr, newIsrWithEpochs, leaderRecoveryState: 0 };
+    const topicId = harness.controller.image().topics.topic('t')!.id;
+    const topics = [{ topicName: '', topicId, partitions: [{ partitionIndex: 0, ...change }] }];
+    await harness.controller.alterPartition({ brokerId: 1, brokerEpoch: epochOf(harness, 1), topics }, 3);
+    expect(partitionOf(harness, 't')).toMatchObject({ leader: 2, replicas: [2, 3], leaderRecoveryState: 0 });
+    expect(logger.entries.filter(({ message }) => message.includes('may lack records'))).toEqual([]);
+  });
 });
 
 describe('assignReplicasToDirs', () => {
