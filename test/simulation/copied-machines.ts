@@ -125,10 +125,18 @@ class CopiedMachines {
   }
 
   private switchOff(): void {
-    if (this.copy === undefined) return;
-    this.world.note(`${this.copy.process.name} is switched off`);
-    this.copy.losePower();
+    const { world, copy } = this;
+    if (copy === undefined) return;
+    world.note(`${copy.process.name} is switched off`);
+    // An original that has started beside its registered copy stays refused. The manual says to restart it.
+    const original = world.nodes.find(({ id }) => id === copy.id)!;
+    if (copy.isRegistered && original.process.isAlive && !original.isUp) this.restart(original);
+    copy.losePower();
     this.copy = undefined;
+  }
+
+  private restart(node: ClusterNode): void {
+    node.process.schedule(node.process.incarnation, 0, 'stop', () => node.stop());
   }
 
   private judge(node: ClusterNode): void {
@@ -158,8 +166,7 @@ class CopiedMachines {
       if (world.options.faults.size === 0) {
         const message = `${node.process.name} was replaced while it sent heartbeats`;
         world.violation({ invariant: 'R16', message });
-      } else if (this.copy?.id !== node.id)
-        node.process.schedule(node.process.incarnation, 0, 'stop', () => node.stop());
+      } else if (this.copy?.id !== node.id) this.restart(node);
     }
   }
 }

@@ -32,7 +32,8 @@ function without(records: Buffer, isRemoved: (batch: RecordBatch) => boolean) {
 
 describe('a source that has lost its last records', () => {
   async function loseTail() {
-    const { east, west } = await TrialSite.startBoth();
+    const source = { properties: { 'log.durability': 'page-cache' } };
+    const { east, west } = await TrialSite.startBoth({ source });
     await east.write(['a']);
     await east.finish(east.leaderOf().server!.services!.replicaManager.partition(TOPIC, 0)!.log!.flush());
     for (const value of ['b', 'c']) await east.write([value]);
