@@ -9,7 +9,7 @@ import { drawOptions, type WorldOptions } from './world-options.ts';
 
 const FIRST = Number(process.env['SEED'] ?? 7);
 const SEEDS = Array.from({ length: Number(process.env['SEEDS'] ?? 6) }, (_, index) => FIRST + index);
-/** Each cut comes when the cluster has been whole for some time, so that the logs have their tokens. */
+/** A cut comes when the cluster has been whole for some time, or earlier, as soon as a topic has been created. */
 const CALM_MS = 1_500;
 
 function optionsOf(seed: number): WorldOptions {
@@ -24,7 +24,17 @@ function optionsOf(seed: number): WorldOptions {
 /** Cuts the power of all nodes at once, again and again, while the usual clients work. */
 function cutPower(world: World, seen: { cuts: number; troubles: Set<string> }): void {
   const random = world.randomFor('power cuts');
+  const topicIds = new Set<string>();
   let dueMs: number | undefined;
+  const cut = (): void => {
+    if (world.phase !== 'safety' || dueMs === undefined) return;
+    dueMs = undefined;
+    seen.cuts++;
+    for (const node of world.nodes) {
+      world.losePower(node);
+      world.scheduler.after(random.between(50, 500), 'restart', () => world.start(node));
+    }
+  };
   world.onPeriod(20, () => {
     for (const node of world.nodes) {
       const activity = node.server?.controllerServices?.controller.activity;
@@ -33,10 +43,13 @@ function cutPower(world: World, seen: { cuts: number; troubles: Set<string> }): 
     }
     if (world.phase !== 'safety' || world.lack() !== undefined) return;
     dueMs ??= world.nowMs + CALM_MS + random.next() * 1_000;
-    if (world.nowMs < dueMs) return;
-    dueMs = undefined;
-    seen.cuts++;
-    for (const node of world.nodes) world.losePower(node);
+    if (world.nowMs >= dueMs) cut();
+  });
+  world.onTick(() => {
+    const known = topicIds.size;
+    for (const { id } of world.activeController()?.server?.metadata()?.topics.topics() ?? [])
+      topicIds.add(id);
+    if (topicIds.size > known && dueMs !== undefined) world.scheduler.after(0, 'power cut', cut);
   });
   world.onNodeChange((node, change) => {
     if (change !== 'powerLost') return;
@@ -62,7 +75,7 @@ test.each(SEEDS)(
   async seed => {
     const { violations, cuts, troubles } = await outcomeOf(seed);
     expect([violations, troubles]).toEqual([[], []]);
-    expect(cuts).toBeGreaterThan(0);
+    expect(cuts).toBeGreaterThan(1);
   },
 );
 

@@ -189,6 +189,11 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.syncs.enrol();
   }
 
+  /** See {@link AppendSyncs.removeToken}. */
+  removeToken(): void {
+    this.syncs.removeToken();
+  }
+
   get isEnrolled(): boolean {
     return this.syncs.isEnrolled;
   }

@@ -30,6 +30,7 @@ export type LogCompleteness = Pick<
   | 'lacksCommittedRecords'
   | 'hasAllConfirmed'
   | 'enrol'
+  | 'removeToken'
   | 'isEnrolled'
   | 'hasLostTopicId'
   | 'lossEpochs'

@@ -14,6 +14,7 @@ export function logEndsOf(
   wanted: readonly WantedLog[],
   topics: TopicsImage,
   logOf: (topic: string, partition: number) => UnifiedLog | undefined,
+  areEmptyLogsComplete: boolean,
 ): LogEnd[] {
   return wanted.flatMap((each): LogEnd[] => {
     const topic = topics.topicById(each.topicId);
@@ -21,7 +22,9 @@ export function logEndsOf(
     const log = logOf(topic.name, each.partition);
     if (log === undefined || log.isOffline) return [{ ...each, ...OFFLINE }];
     const { stagedEndOffset: endOffset, highWatermark } = log;
-    const { lacksCommittedRecords: isCut, hasAllConfirmed } = log.completeness;
+    const isCut = log.completeness.lacksCommittedRecords;
+    // The log of a new partition has no token yet, or even no folder.
+    const hasAllConfirmed = log.completeness.hasAllConfirmed || (endOffset === 0 && areEmptyLogsComplete);
     // A leader notes its epoch before it has a record of it.
     const epochs = log.epochEntries.filter(({ startOffset }) => startOffset < endOffset).slice(-EPOCHS_MAX);
     return [{ ...each, endOffset, highWatermark, isCut, epochs, hasAllConfirmed }];

@@ -222,7 +222,7 @@ export class AppendSyncs implements JournaledLog {
   }
 
   private pathOf({ token }: JournalMember): string {
-    return `${this.log.directory}/${journalTokenName(token.toString('hex'))}`;
+    return `${this.log.directory}/${journalTokenName(token.toString('hex'), this.journal!.directoryId)}`;
   }
 
   /** The files must have all batches that were journaled under these tokens. */
@@ -308,8 +308,13 @@ export class AppendSyncs implements JournaledLog {
     this.wake(() => true, error);
   }
 
-  /** Call it when the log is closed. Its token stays in the folder until a start removes it. */
+  /** Call it when the log is closed. Its token stays in the folder. */
   release(): void {
     this.journal?.leaveAll(this);
+  }
+
+  /** Call it when the clean stop of the closed log is on disk. Throws `DiskError`. */
+  removeToken(): void {
+    if (this.member !== undefined) this.log.environment.disk.removeFileSync(this.pathOf(this.member));
   }
 }

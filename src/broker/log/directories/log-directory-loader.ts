@@ -6,7 +6,6 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { readScrubState } from './scrub-checkpoint.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { parseLogDirectoryName } from '../format/log-file-names.ts';
-import type { JournalReplay } from '../journal/journal-replay.ts';
 import type { LoadOptions } from '../recovery/load-options.ts';
 import { type LoadedLog, loadLogInTurns } from '../recovery/log-loader.ts';
 import { reportHealing } from '../segment/deletion-report.ts';
@@ -40,13 +39,15 @@ export interface LoadedLogs {
   onProgress(progress: LoadProgress): void;
 }
 
+export type Replayed = Pick<LoadOptions, 'confirmedEnds' | 'directoryIds'>;
+
 /** Opens the logs of a log directory, and recovers those that need it. */
 export async function loadLogDirectory(
   environment: UnifiedLogEnvironment,
   directory: LogDirectory,
   configOf: (topic: string) => LogConfig,
   found: LoadedLogs,
-  replay: Pick<JournalReplay, 'ends' | 'unfinished'>,
+  replayed: Replayed,
 ): Promise<void> {
   const { disk, logger, runtime } = environment;
   const startedMs = runtime.clock.monotonicMs();
@@ -104,10 +105,10 @@ export async function loadLogDirectory(
         recoveredBytes += segment.writtenBytes;
         found.onProgress({ ...progress, recoveredBytes });
       },
-      confirmedEnds: replay.ends,
+      ...replayed,
       suspects: suspects.filter(({ log }) => log === entry.name),
     };
-    const content = await loadIfSupported(environment, options, found, replay.unfinished.has(path));
+    const content = await loadIfSupported(environment, options, found);
     if (content === undefined) {
       directory.preserve(topicPartition, offsets, lossEpochs.get(key) ?? []);
       continue;
@@ -193,13 +194,7 @@ async function loadIfSupported(
   environment: UnifiedLogEnvironment,
   options: LoadOptions,
   found: LoadedLogs,
-  awaitsReplay: boolean,
 ): Promise<LoadedLog | undefined> {
-  if (awaitsReplay) {
-    const reason = `${options.directory} has no room for its newest records: free some space, and restart the broker`;
-    found.onRefused(options.topicPartition, new KafkaError(Errors.KAFKA_STORAGE_ERROR, reason));
-    return undefined;
-  }
   if (options.config.remoteStorageEnable && !environment.hasTier) {
     // Loading would cut the leader epochs to the local segments and raise the log start offset. Apache Kafka would then
     // delete the remote segments.

@@ -22,7 +22,7 @@ import {
 } from './log-dir-description.ts';
 import { type CheckpointKind, LogDirectories, type LogDirectoriesOptions } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
-import { type LoadProgress, loadLogDirectory } from './log-directory-loader.ts';
+import { type LoadProgress, loadLogDirectory, type Replayed } from './log-directory-loader.ts';
 import {
   deleteDirectoryName,
   isAtOrBelow,
@@ -155,6 +155,8 @@ export class LogManager {
   private started = false;
   /** How far {@link startup} has come, by log directory. */
   readonly loadProgress = new Map<string, LoadProgress>();
+  /** The journals have shown that the last crash took no confirmed record. So an empty log has never confirmed one. */
+  hasAllConfirmed = false;
   protected cleansUp = false;
   protected stopped = false;
 
@@ -232,7 +234,10 @@ export class LogManager {
     const limits =
       options.journalLimits ?? journalLimitsOf(runtime.memory, options.defaultConfig.fileDeleteDelayMs);
     for (const { path, state } of this.directories.all)
-      this.journals.set(path, new DirectoryJournal(runtime, this.disk, state, limits));
+      this.journals.set(
+        path,
+        new DirectoryJournal(runtime, this.disk, state, this.directoryIdOf(path) ?? '', limits),
+      );
   }
 
   /** See {@link UnifiedLogEnvironment.attach}. */
@@ -271,8 +276,11 @@ export class LogManager {
     this.directories.lock();
   }
 
-  /** Loads all logs, recovers them if necessary, and starts the periodic tasks that delete no records. */
-  async startup(): Promise<void> {
+  /**
+   * Loads all logs, recovers them if necessary, and starts the periodic tasks that delete no records. `formerIds`: those
+   * of the log directories that the previous process had.
+   */
+  async startup(formerIds: readonly Uuid[] = []): Promise<void> {
     this.lockDirectories();
     const replay = new JournalReplay(
       this.disk,
@@ -280,14 +288,28 @@ export class LogManager {
       this.directories.online.map(({ state }) => state),
     );
     await replay.run();
-    await Promise.all(this.directories.online.map(directory => this.loadDirectory(directory, replay)));
+    const directoryIds = this.directories.online.map(({ path }) => this.directoryIdOf(path) ?? '');
+    const replayed = { confirmedEnds: replay.ends, directoryIds };
+    await Promise.all(this.directories.online.map(directory => this.loadDirectory(directory, replayed)));
+    if (formerIds.every(id => directoryIds.includes(id))) await this.continueJournals(replay);
     await replay.removeJournals();
     this.started = true;
     if (this.environment.writer.mode !== 'synchronous') this.directories.allowDeferring();
     this.schedulePeriodicWork();
   }
 
-  private async loadDirectory(directory: LogDirectory, replay: JournalReplay): Promise<void> {
+  /** Hands on the evidence that all confirmed records were durable, unless a crash may have taken some. */
+  private async continueJournals(replay: JournalReplay): Promise<void> {
+    const { all } = this.directories;
+    this.hasAllConfirmed = all.every(({ state }) => replay.isUnbroken(state));
+    const lacksNothing = ({ state, hadCleanShutdown, partitions }: LogDirectory): boolean =>
+      replay.isUnbroken(state) || (!state.isOffline && (hadCleanShutdown || partitions === 0));
+    if (!all.every(lacksNothing)) return;
+    const declare = async ({ path }: LogDirectory) => this.journals.get(path)?.declareUnbroken();
+    await Promise.all(all.map(each => this.directories.guardedAside(each, () => declare(each))));
+  }
+
+  private async loadDirectory(directory: LogDirectory, replayed: Replayed): Promise<void> {
     this.pendingDeletions.push(new PendingDeletions(this.disk, directory.state));
     this.keptIn(directory).load();
     try {
@@ -303,7 +325,7 @@ export class LogManager {
           onDeleted: path =>
             void this.removeLater(path, this.options.defaultConfig.fileDeleteDelayMs, directory),
         },
-        replay,
+        replayed,
       );
       // Recovery may have truncated a log below its recovery point on disk. Write the lower one before new records
       // are appended, or a later start would take unsynced records for synced ones.
@@ -831,7 +853,9 @@ export class LogManager {
       await directory.state.names.sync(this.environment.disk);
       await directory.writeCheckpoints();
       await directory.writeCleanShutdownMarker(brokerEpoch, this.registry.checkpointedIn(directory.path));
-      if (directory.hasStoppedCleanly) await removeJournalsIn(this.disk, directory.state);
+      if (!directory.hasStoppedCleanly) return;
+      for (const log of this.registry.allIn(directory.path)) log.completeness.removeToken();
+      await removeJournalsIn(this.disk, directory.state);
     });
   }
 }

@@ -66,28 +66,35 @@ export function parseRollMarkName(name: string): number | undefined {
 
 /** Replaces the number of one part of a journal that is being removed. */
 export const SPENT_PART = 'spent';
+/** Replaces the number of an empty part. It says that the broker has confirmed only durable records, also earlier. */
+export const UNBROKEN_PART = 'unbroken';
 
 /** The name of one file of a log directory's journal. */
-export function journalPartName(journalId: string, number: number | typeof SPENT_PART): string {
+export function journalPartName(
+  journalId: string,
+  number: number | typeof SPENT_PART | typeof UNBROKEN_PART,
+): string {
   return `journal-${journalId}-${number}`;
 }
 
 /** The journal's id in the name of one of its parts; `undefined` for any other name. */
 export function journalIdOf(name: string): string | undefined {
-  return /^journal-([0-9a-f]{16})-(\d+|spent)$/.exec(name)?.[1];
+  return /^journal-([0-9a-f]{16})-(\d+|spent|unbroken)$/.exec(name)?.[1];
 }
 
 /**
  * An empty file in a partition's folder, without which the journal's entries with this token are not replayed. Because
  * of the suffix, a broker that does not know the journal removes the file before it can change the log.
+ * `directoryId` is that of the journal's log directory.
  */
-export function journalTokenName(token: string): string {
-  return `.journal-${token}${DELETED_SUFFIX}`;
+export function journalTokenName(token: string, directoryId: string): string {
+  return `.journal-${token}-${directoryId}${DELETED_SUFFIX}`;
 }
 
-/** The token in the name of such a file; `undefined` for any other name. */
-export function journalTokenOf(name: string): string | undefined {
-  return /^\.journal-([0-9a-f]{16})\.deleted$/.exec(name)?.[1];
+/** Parses the name of such a file; `undefined` for any other name. */
+export function parseJournalTokenName(name: string): { token: string; directoryId: string } | undefined {
+  const [, token, directoryId] = /^\.journal-([0-9a-f]{16})-([\w-]*)\.deleted$/.exec(name) ?? [];
+  return token === undefined ? undefined : { token, directoryId: directoryId! };
 }
 
 export function logDirectoryName({ topic, partition }: TopicPartition): string {

@@ -3,6 +3,7 @@ import type { MemoryBudget } from '../../../common/runtime/memory-budget.ts';
 import type { Disk, Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
+import { journalPartName, UNBROKEN_PART } from '../format/log-file-names.ts';
 import { JournalBatch, type WaitingEntry } from './journal-batch.ts';
 import { FRAME_HEADER_BYTES, frameHeader, ID_BYTES, type JournaledBatches } from './journal-format.ts';
 import { JournalParts } from './journal-parts.ts';
@@ -67,6 +68,7 @@ export interface JournalMember {
 export class DirectoryJournal {
   limits: JournalLimits;
   readonly id: Buffer;
+  readonly directoryId: string;
   private readonly runtime: Runtime;
   private readonly disk: Disk;
   private readonly dir: LogDirectoryState;
@@ -88,10 +90,17 @@ export class DirectoryJournal {
   private retryMs: number | undefined;
   private isClosed = false;
 
-  constructor(runtime: Runtime, disk: Disk, dir: LogDirectoryState, limits: JournalLimits) {
+  constructor(
+    runtime: Runtime,
+    disk: Disk,
+    dir: LogDirectoryState,
+    directoryId: string,
+    limits: JournalLimits,
+  ) {
     this.runtime = runtime;
     this.disk = disk;
     this.dir = dir;
+    this.directoryId = directoryId;
     this.limits = limits;
     this.id = runtime.random.bytes(ID_BYTES);
     this.parts = new JournalParts(disk, dir, this.id.toString('hex'), () => this.limits.partBytes);
@@ -102,6 +111,14 @@ export class DirectoryJournal {
     if (this.retryMs !== undefined && this.runtime.clock.monotonicMs() >= this.retryMs)
       this.retryMs = undefined;
     return this.retryMs === undefined && !this.isClosed && !this.dir.isOffline;
+  }
+
+  /** Tells the next start that no record has been confirmed before it was durable. Rejects with a `DiskError`. */
+  async declareUnbroken(): Promise<void> {
+    const path = `${this.dir.path}/${journalPartName(this.id.toString('hex'), UNBROKEN_PART)}`;
+    this.disk.openSync(path, 'write').closeSync();
+    this.dir.names.onChanged();
+    await this.dir.names.sync(this.disk);
   }
 
   /** Gives `log` a new token. Each checkpoint repeats the token's end offset, until {@link leave}. */

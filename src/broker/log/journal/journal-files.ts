@@ -12,6 +12,12 @@ export function journalsIn(disk: Disk, logDir: string): Map<string, string[]> {
   return journals;
 }
 
+/** The most bytes that the replay of the journals in a log directory adds to the logs. Throws `DiskError`. */
+export function journalBytesIn(disk: Disk, logDir: string): number {
+  const paths = [...journalsIn(disk, logDir).values()].flat();
+  return paths.reduce((sum, path) => sum + (disk.statSync(path)?.size ?? 0), 0);
+}
+
 const isSpentPart = (path: string): boolean => path.endsWith(SPENT_PART);
 
 /** Whether a crash has interrupted the removal of the journal with these parts. */

@@ -24,7 +24,7 @@ interface Part {
  * The files of one journal. A part is filled with zeros and fsynced before its first use. So a frame changes no
  * metadata of the file system, and its write is one operation of the volume.
  *
- *     new ──▶ free ──▶ active ──▶ closed ──release──▶ free ──purge──▶ removed
+ *     new ──▶ free ──▶ active ──▶ closed ──release──▶ free ──purge──▶ removed, or erased
  */
 export class JournalParts {
   private readonly disk: Disk;
@@ -83,8 +83,10 @@ export class JournalParts {
     part.hasRecords ||= hasRecords;
     await this.file!.write([header, entries, padding], this.position);
     this.position = end;
-    // A quiet journal needs no spare part. Without room for one, the frame that needs it gets the error.
-    if (end > part.bytes / 4 && this.free.length < SPARE_PARTS && this.creating === undefined)
+    // Records can leave only when a checkpoint has a part to go on in, also if the disk is full by then.
+    const spares = end > part.bytes / 4 ? SPARE_PARTS : Number(hasRecords);
+    // Without room for a spare part, the frame that needs it gets the error.
+    if (this.free.length < spares && this.creating === undefined)
       this.create().catch(error => isNoRoom(error) || this.dir.storageError(error));
   }
 
@@ -93,8 +95,8 @@ export class JournalParts {
     if (this.free.length === 0) await this.create();
   }
 
-  private create(): Promise<void> {
-    this.creating ??= this.createNow().finally(() => {
+  private create(work = () => this.createNow()): Promise<void> {
+    this.creating ??= work().finally(() => {
       this.creating = undefined;
     });
     return this.creating;
@@ -106,25 +108,25 @@ export class JournalParts {
     const path = `${dir.path}/${journalPartName(this.journalId, this.created++)}`;
     if ((await disk.space(dir.path)).usableBytes * FREE_SPACE_SHARE < bytes)
       throw Object.assign(new Error(`ENOSPC: no room for ${path}`), { code: 'ENOSPC' });
-    try {
-      await this.fillWithZeros(path, bytes);
-      dir.space?.onWritten(bytes);
-    } catch (error) {
-      if (isNoRoom(error)) await disk.removeTree(path);
-      throw error;
-    }
+    await this.fillWithZeros(path, bytes);
+    dir.space?.onWritten(bytes);
     dir.names.onChanged();
     await dir.names.sync(disk);
     this.free.unshift({ path, bytes, hasRecords: false, sequence: 0 });
   }
 
+  /** Removes the file if the disk has no room. */
   private async fillWithZeros(path: string, bytes: number): Promise<void> {
-    const file = await this.disk.open(path, 'durable');
+    let file: DiskFile | undefined;
     try {
+      file = await this.disk.open(path, 'durable');
       for (let position = 0; position < bytes; position += ZEROS.length)
         await file.write([ZEROS.subarray(0, bytes - position)], position);
+    } catch (error) {
+      if (isNoRoom(error)) await this.disk.removeTree(path);
+      throw error;
     } finally {
-      file.closeSync();
+      file?.closeSync();
     }
   }
 
@@ -134,11 +136,20 @@ export class JournalParts {
     this.free.push(...this.used.splice(0, count));
   }
 
-  /** Removes the free parts that have batches. Rejects with a `DiskError`. */
+  /** Removes the free parts that have batches. The last free one is filled with zeros instead. Rejects with a `DiskError`. */
   async purge(): Promise<void> {
     const spent = this.free.filter(part => part.hasRecords);
     this.free = this.free.filter(part => !part.hasRecords);
-    for (const { path } of spent) await this.disk.removeTree(path);
+    const kept = this.free.length === 0 && this.creating === undefined ? spent.pop() : undefined;
+    await Promise.all([
+      kept && this.create(() => this.erase(kept)),
+      ...spent.map(({ path }) => this.disk.removeTree(path)),
+    ]);
+  }
+
+  private async erase(part: Part): Promise<void> {
+    await this.fillWithZeros(part.path, part.bytes);
+    this.free.unshift({ ...part, hasRecords: false });
   }
 
   /** Resolves when no file is open or being created. */

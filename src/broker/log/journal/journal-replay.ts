@@ -5,7 +5,13 @@ import type { Disk, DiskError } from '../../../common/runtime/runtime.ts';
 import { listDirectory } from '../disk/list-directory.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
-import { journalTokenOf, LOG_SUFFIX, offsetPrefix, parseLogDirectoryName } from '../format/log-file-names.ts';
+import {
+  LOG_SUFFIX,
+  offsetPrefix,
+  parseJournalTokenName,
+  parseLogDirectoryName,
+  UNBROKEN_PART,
+} from '../format/log-file-names.ts';
 import { isSpent, journalsIn, removeJournal } from './journal-files.ts';
 import { entriesOf, framesIn, type JournalEntry, type JournalFrame } from './journal-format.ts';
 
@@ -33,8 +39,6 @@ interface Folder {
 export class JournalReplay {
   /** By token. */
   readonly ends = new Map<string, ConfirmedEnd>();
-  /** The folders whose disk has no room for their batches. Their logs must stay unopened. */
-  readonly unfinished = new Set<string>();
   private readonly disk: Disk;
   private readonly logger: Logger;
   private readonly directories: readonly LogDirectoryState[];
@@ -45,6 +49,8 @@ export class JournalReplay {
     readonly paths: string[];
   }[] = [];
   private readonly folders = new Map<string, Folder[]>();
+  private noRoom: DiskError | undefined;
+  private readonly corrupt = new Set<LogDirectoryState>();
 
   constructor(disk: Disk, logger: Logger, directories: readonly LogDirectoryState[]) {
     this.disk = disk;
@@ -52,7 +58,7 @@ export class JournalReplay {
     this.directories = directories;
   }
 
-  /** A disk error takes its log directory offline. */
+  /** Rejects if a disk has no room for the batches. Any other disk error takes its log directory offline. */
   async run(): Promise<void> {
     const { directories, journals } = this;
     await Promise.all(directories.map(dir => this.guarded(dir, () => this.findJournals(dir))));
@@ -62,15 +68,24 @@ export class JournalReplay {
     for (const { dir, id, paths } of journals) await this.guarded(dir, () => this.replay(dir, id, paths));
   }
 
-  /** Removes the journals that {@link run} has replayed. A log that stays unopened needs them at the next start. */
+  /** Whether the logs of `dir` have all records that they have confirmed, also those without a token. */
+  isUnbroken(dir: LogDirectoryState): boolean {
+    const paths = this.journals.flatMap(each => (each.dir === dir ? each.paths : []));
+    return paths.some(path => path.endsWith(UNBROKEN_PART)) && !this.corrupt.has(dir) && !dir.isOffline;
+  }
+
+  /** Removes the journals that {@link run} has replayed. */
   async removeJournals(): Promise<void> {
-    if (this.unfinished.size > 0) return;
     for (const { dir, id, paths } of this.journals)
       await this.guarded(dir, () => removeJournal(this.disk, dir, id, paths));
   }
 
   private async guarded(dir: LogDirectoryState, work: () => Promise<void>): Promise<void> {
-    if (!dir.isOffline) await work().catch((error: Error) => dir.fail(error));
+    if (dir.isOffline) return;
+    await work().catch((error: Error) => {
+      if (error === this.noRoom) throw error;
+      dir.fail(error);
+    });
   }
 
   private async findJournals(dir: LogDirectoryState): Promise<void> {
@@ -88,7 +103,7 @@ export class JournalReplay {
     await mapLimited(entries, FILES_AT_ONCE, async entry => {
       const path = `${dir.path}/${entry.name}`;
       for (const { name } of await listDirectory(this.disk, path)) {
-        const token = journalTokenOf(name);
+        const token = parseJournalTokenName(name)?.token;
         if (token !== undefined) this.folders.set(token, [...(this.folders.get(token) ?? []), { path, dir }]);
       }
     });
@@ -113,6 +128,7 @@ export class JournalReplay {
       }
     }
     if (!isExact) {
+      this.corrupt.add(dir);
       const message =
         'a journal is corrupt: logs may lack their newest records, unless other replicas have them';
       this.logger.error(message, { logDir: dir.path, lostFrames });
@@ -120,11 +136,12 @@ export class JournalReplay {
     await mapLimited([...files], FILES_AT_ONCE, async ([path, { folder, entries }]) => {
       if (folder.dir.isOffline) return;
       await this.restore(path, entries, isExact).catch((error: DiskError) => {
-        if (isNoRoom(error)) this.unfinished.add(folder.path);
+        if (isNoRoom(error)) this.noRoom = error;
         // Retention or a truncation has removed the segment.
         else if (error.code !== 'ENOENT') folder.dir.fail(error);
       });
     });
+    if (this.noRoom !== undefined) throw this.noRoom;
     this.logger.info('a journal was replayed', {
       logDir: dir.path,
       frames: frames.length,

@@ -38,6 +38,8 @@ export interface LoadOptions {
   readonly coveredOffset?: Offset | undefined;
   /** The result of the journals' replay, by token. */
   readonly confirmedEnds?: ReadonlyMap<string, ConfirmedEnd>;
+  /** The ids of the log directories whose journals were replayed. */
+  readonly directoryIds?: readonly string[];
   /** Called before each segment that is recovered. */
   readonly onRecovery?: (segment: LogSegment) => void;
   /** The directory was just created and is empty. */

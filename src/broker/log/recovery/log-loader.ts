@@ -6,6 +6,7 @@ import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { add64, compare64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { CorruptCheckpointError } from '../disk/checkpoint-file.ts';
+import { requireJournal } from './missing-journal.ts';
 import { keepProtected, protectedStart } from './earlier-protection.ts';
 import { isIntactFrom } from './intact-end.ts';
 import { isSetAside } from './set-aside-tail.ts';
@@ -14,7 +15,7 @@ import type { LogEnvironment } from '../state/log-environment.ts';
 import {
   CLEANED_SUFFIX,
   DELETED_SUFFIX,
-  journalTokenOf,
+  parseJournalTokenName,
   LEADER_EPOCH_CHECKPOINT,
   LOG_SUFFIX,
   MANIFEST,
@@ -110,12 +111,13 @@ class LogLoader {
     this.protectedStart = protectedStart(options, facts);
     const logStartOffset = this.protectedStart ?? (options.logStartOffset || (facts?.startOffset ?? 0));
     this.options = { ...options, logStartOffset };
-    this.tokenNames = [...this.names].filter(name => journalTokenOf(name) !== undefined);
+    this.tokenNames = [...this.names].filter(name => parseJournalTokenName(name) !== undefined);
     for (const name of this.tokenNames) this.names.delete(name);
     const confirmed = this.tokenNames
-      .flatMap(name => options.confirmedEnds?.get(journalTokenOf(name)!) ?? [])
+      .flatMap(name => options.confirmedEnds?.get(parseJournalTokenName(name)!.token) ?? [])
       .sort((a, b) => compare64(a.offset, b.offset))
       .at(-1);
+    if (confirmed === undefined) requireJournal(environment, options, this.tokenNames);
     this.recovery = new LogRecovery(environment, this.options, this.segments, facts, confirmed);
     const hasEpochs = this.names.has(LEADER_EPOCH_CHECKPOINT);
     this.epochs = new LeaderEpochFileCache(environment.disk, this.pathOf(LEADER_EPOCH_CHECKPOINT), hasEpochs);

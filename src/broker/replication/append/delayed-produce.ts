@@ -61,8 +61,8 @@ export interface ProduceCallbacks {
 
 /**
  * The asynchronous half of an append to several partitions. It waits until each is written and, with acks=all, covered
- * by the high watermark, then calls back once. Only waiting for other replicas needs a timer: a write finishes or fails
- * in the same event loop turn. With acks=1 the guard may hold a result back, and limits that wait itself.
+ * by the high watermark, then calls back once. Only the wait for other replicas has a time limit. With acks=1 the guard
+ * may hold a result back, and limits that wait itself.
  */
 export class DelayedProduce {
   private readonly timers: Timers;
@@ -71,7 +71,7 @@ export class DelayedProduce {
   private readonly timeoutMs: number;
   private readonly results: PartitionAppendResult[] = [];
   private readonly callbacks: ProduceCallbacks;
-  private readonly waiting: boolean[] = [];
+  private readonly waiting: (Partition | undefined)[] = [];
   private unwritten = 0;
   /** The pending waits, plus one until {@link seal}, so that the first partition cannot complete the request. */
   private pending = 1;
@@ -99,7 +99,7 @@ export class DelayedProduce {
 
   begin(index: number, partition: Partition, info: LogAppendInfo): void {
     this.results[index] = appended(info);
-    this.waiting[index] = true;
+    this.waiting[index] = partition;
     this.unwritten++;
     info.onWritten(error => {
       if (--this.unwritten === 0) this.callbacks.onWritten?.();
@@ -149,12 +149,17 @@ export class DelayedProduce {
       `the records were not replicated within ${this.timeoutMs} ms`,
     );
     this.timer = undefined;
-    for (let index = 0; index < this.waiting.length; index++) this.complete(index, error);
+    this.waiting.forEach((partition, index) => {
+      // As in Apache Kafka, the timeout limits only the wait for other replicas. Some clients send 0.
+      const ownLog = partition?.registration.isr.length === 1 ? partition.log : undefined;
+      if (ownLog === undefined) this.complete(index, error);
+      else ownLog.writes.whenDurable(() => this.complete(index, error));
+    });
   }
 
   private complete(index: number, error: KafkaError | undefined): void {
     if (!this.waiting[index]) return;
-    this.waiting[index] = false;
+    this.waiting[index] = undefined;
     if (error === undefined) this.seal();
     else this.fail(index, error);
   }

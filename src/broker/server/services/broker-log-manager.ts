@@ -50,8 +50,8 @@ export class BrokerLogManager extends LogManager {
     } else attachDelay(log);
   }
 
-  override async startup(): Promise<void> {
-    await super.startup();
+  override async startup(formerIds?: readonly string[]): Promise<void> {
+    await super.startup(formerIds);
     const { environment, registry, scrubConfig } = this;
     if (scrubConfig === undefined || this.stopped) return;
     for (const { state, path } of this.directories.online) {

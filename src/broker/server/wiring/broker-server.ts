@@ -323,7 +323,7 @@ export class BrokerServer {
   private async loadLogs(): Promise<void> {
     const { logManager } = this;
     const { runtime, logger, nodeId, staticConfig } = this.context;
-    await logManager.startup();
+    await logManager.startup(this.metadata().cluster.broker(nodeId)?.directories);
     const directories = new Set([staticConfig.metadataLogDir, ...logManager.onlineLogDirs]);
     const lastStop = readCleanStop(runtime.disk, logger, directories);
     this.found = new FoundLogs(logManager, lastStop, this.metadata(), nodeId);

@@ -5,6 +5,7 @@ import { VERSION } from '../../../common/base/version.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { Policies } from '../../controller/policies.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { journalBytesIn } from '../../log/journal/journal-files.ts';
 import { isNoRoom } from '../../log/disk/log-dir-space.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
@@ -288,17 +289,19 @@ export class KafkaRaftServer {
   private explained(error: unknown): unknown {
     if (!isNoRoom(error)) return error;
     const { metadataLogDir, logDirs } = this.config;
+    let journalBytes = 0;
     const directories = [...new Set([metadataLogDir, ...logDirs])].map(directory => {
       try {
+        journalBytes += journalBytesIn(this.runtime.disk, directory);
         return `${directory} (${this.runtime.disk.spaceSync(directory).usableBytes} bytes are free)`;
       } catch {
         return directory;
       }
     });
     const text =
-      `a disk is full, and a start has to write some small files: ${directories.join(', ')}. Free 10 MB there, of what ` +
-      'is not the data of this node, and start again: it then deletes the records whose retention is over. ' +
-      `(${(error as Error).message})`;
+      `a disk is full, and a start has to write some files: ${directories.join(', ')}. ` +
+      `Free ${10 + Math.ceil(journalBytes / 1e6)} MB there, of what is not the data of this node, and start again: ` +
+      `it then deletes the records whose retention is over. (${(error as Error).message})`;
     return new KafkaError(Errors.KAFKA_STORAGE_ERROR, text);
   }
 

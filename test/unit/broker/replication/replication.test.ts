@@ -635,6 +635,19 @@ describe('the number of fetchers', () => {
   });
 });
 
+it('the timeout of a write does not limit the sync of an only replica', async () => {
+  const cluster = new TestCluster([1], { logConfig: { durability: 'fsync', minInsyncReplicas: 1 } });
+  await cluster.start({ replicas: [1] });
+  const broker = cluster.broker(1);
+  broker.disk.hangs = path => path.endsWith('.log');
+  const append = broker.append(batch());
+  await cluster.run(31_000);
+  expect(append.result).toBeUndefined();
+  broker.disk.release();
+  await cluster.run(10);
+  expect(append.result).toMatchObject({ errorCode: Errors.NONE });
+});
+
 describe('a disk that fails', () => {
   it('ends the fetching of its partitions, and a leader answers for it', async () => {
     const cluster = new TestCluster([1, 2]);

@@ -59,10 +59,15 @@ export class HealingFeature implements BrokerFeature {
         },
       },
       logEnds: wanted =>
-        logEndsOf(wanted, metadata().topics, (topic, index) => {
-          const partition = replicas().partition(topic, index);
-          return partition?.isOffline === false ? partition.log : undefined;
-        }),
+        logEndsOf(
+          wanted,
+          metadata().topics,
+          (topic, index) => {
+            const partition = replicas().partition(topic, index);
+            return partition?.isOffline === false ? partition.log : undefined;
+          },
+          parts().services.logManager.hasAllConfirmed,
+        ),
     };
   }
 

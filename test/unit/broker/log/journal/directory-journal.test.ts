@@ -51,12 +51,13 @@ describe('appends', () => {
     const { logs, write, watch, crashed } = await withLogs(12, undefined, {
       journalLimits: { ...SMALL_JOURNAL, partBytes: 65_536 },
     });
-    const seen = watch();
     await write('second');
+    const seen = watch();
+    await write('third');
     expect(seen.filter(each => each.startsWith('sync'))).toEqual(['sync journal']);
-    expect(logs.map(log => log.durableEndOffset)).toEqual(logs.map(() => 2));
+    expect(logs.map(log => log.durableEndOffset)).toEqual(logs.map(() => 3));
     const { manager } = await restart(crashed());
-    expect(Array.from(manager.allLogs, log => log.logEndOffset)).toEqual(logs.map(() => 2));
+    expect(Array.from(manager.allLogs, log => log.logEndOffset)).toEqual(logs.map(() => 3));
   });
 
   test('that are large sync their own file, and are written once', async () => {
@@ -143,6 +144,19 @@ describe('the journal', () => {
     expect(seen.filter(each => each.endsWith('journal'))).toEqual([]);
   });
 
+  test('gives up its records again and again on a disk that has no room for a new part', async () => {
+    const { disk, runtime, write } = await withLogs();
+    await write('second');
+    const known = partsOn(disk);
+    disk.fault = (_, path) => (isPart(path) && !known.includes(path) ? { code: 'ENOSPC' } : undefined);
+    for (const text of ['secret', 'private', 'hidden']) {
+      await write(text);
+      expect(hasText(disk, text)).toBe(true);
+      await runtime.pass(SMALL_JOURNAL.keepMs);
+      expect(hasText(disk, text)).toBe(false);
+    }
+  });
+
   test('gives up old records under a steady load too', async () => {
     const { disk, runtime, write } = await withLogs();
     await write('secret');
@@ -162,7 +176,7 @@ describe('the journal', () => {
     const process = await withLogs();
     await process.write('second');
     await closeManager(process);
-    expect(partsOn(process.disk)).toEqual([]);
+    expect(process.disk.paths().filter(path => path.includes('journal-'))).toEqual([]);
     expect(await (await restart(process.crashed())).texts()).toEqual(['first', 'second']);
   });
 
@@ -293,25 +307,66 @@ describe('a start after a power cut', () => {
     },
   );
 
-  test('keeps the journal for a log whose disk has no room for its records, and serves the others', async () => {
+  test('fails without room for the records, and the next one has them all', async () => {
     const { write, crashed } = await withLogs(2);
     await write('second');
     const found = crashed();
     found.fault = (operation, path) =>
       operation === 'write' && path === SEGMENT ? { code: 'ENOSPC' } : undefined;
-    const full = await restart(found);
-    expect(() => full.manager.getOrCreateLog(TP)).toThrow('free some space, and restart the broker');
-    const other = full.manager.getLog({ ...TP, partition: 1 })!;
-    other.truncateTo(1);
-    other.appendAsLeader(batchOf({ text: 'new' }), 1);
-    await closeManager(full);
+    await expect(restart(found)).rejects.toMatchObject({ code: 'ENOSPC' });
     found.crash('lose');
-    const { manager, texts } = await restart(found.fork());
-    expect(await texts()).toEqual(['first', 'second']);
-    expect((await readAll(manager.getLog({ ...TP, partition: 1 })!)).map(({ text }) => text)).toEqual([
-      'first',
-      'new',
-    ]);
+    expect(await (await restart(found.fork())).texts()).toEqual(['first', 'second']);
+  });
+
+  describe('with a folder whose log directory is gone', () => {
+    const OTHER = { logDirs: ['/other'], directoryIds: new Map([['/other', 'other']]) };
+    const ONLY = { ...OTHER, isOnlyReplica: () => true };
+
+    async function moved(hasStoppedCleanly = false) {
+      const process = await withLogs(1, undefined, { directoryIds: new Map([['/data', 'data']]) });
+      await process.write('second');
+      if (hasStoppedCleanly) await closeManager(process);
+      const found = process.crashed(hasStoppedCleanly ? 'keep' : 'lose');
+      found.makeDirectorySync('/other');
+      found.renameSync(DIRECTORY, '/other/orders-0');
+      return found;
+    }
+
+    test('serves no only replica until its journal is copied', async () => {
+      const found = await moved();
+      const errors: string[] = [];
+      await restart(found.fork(), { ...ONLY, onLogDirFailure: (_, error) => errors.push(error.message) });
+      expect(errors).toEqual([expect.stringMatching(/journal-\* from .*directory.id=data to \/other/)]);
+      for (const path of partsOn(found)) found.renameSync(path, path.replace('/data', '/other'));
+      expect(await (await restart(found, ONLY)).texts()).toEqual(['first', 'second']);
+    });
+
+    test('serves an only replica whose token the operator has removed', async () => {
+      const found = await moved();
+      for (const path of found.paths()) if (path.endsWith('-data.deleted')) found.removeFileSync(path);
+      expect(await (await restart(found, ONLY)).texts()).toEqual(['first']);
+    });
+
+    test('opens a replica that has copies, and does not take it for complete', async () => {
+      const { log } = await restart(await moved(), OTHER);
+      expect([log.logEndOffset, log.completeness.hasAllConfirmed]).toEqual([1, false]);
+    });
+
+    test('needs no journal after a clean stop', async () => {
+      expect(await (await restart(await moved(true), ONLY)).texts()).toEqual(['first', 'second']);
+    });
+  });
+
+  test.each([
+    [[DURABLE], true],
+    [[DURABLE, DURABLE], true],
+    [[LOG_CONFIG], false],
+    [[DURABLE, LOG_CONFIG], false],
+    [[LOG_CONFIG, DURABLE], false],
+  ])('knows whether logs without a token lack nothing (%#)', async (configs, expected) => {
+    let disk: MemoryDisk | undefined;
+    for (const config of configs) disk = (await withLogs(1, disk, {}, config)).crashed('keep');
+    expect((await restart(disk)).manager.hasAllConfirmed).toBe(expected);
   });
 
   test('knows after another power cut, too, that an idle log lacks nothing', async () => {

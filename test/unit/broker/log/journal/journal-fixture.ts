@@ -28,6 +28,6 @@ export async function startDurable(
 }
 
 export const partsOn = (disk: MemoryDisk): string[] =>
-  disk.paths().filter(path => /\/journal-[^/]*$/.test(path));
+  disk.paths().filter(path => /\/journal-[^/]*\d$/.test(path));
 export const setAsideOn = (disk: MemoryDisk): string[] =>
   disk.paths().filter(path => path.endsWith('.bytes'));
