@@ -145,8 +145,10 @@ export async function loadLogDirectory(
   while (unsynced.length > 0) await Promise.all(unsynced.splice(0, FLUSHES_AT_ONCE).map(log => log.flush()));
   // A flush waits for held appends, so on a full disk an earlier hold would keep the broker from starting.
   for (const log of loaded) {
-    const lowered = log.checkpoints.manifest.truncateTo(log.logEndOffset);
-    if (lowered !== undefined) log.checkpoints.pauseAppends(lowered);
+    const { manifest } = log.checkpoints;
+    const ended = syncsAppends(log) ? undefined : manifest.endSyncedAppends();
+    for (const stored of [ended, manifest.truncateTo(log.logEndOffset)])
+      if (stored !== undefined) log.checkpoints.pauseAppends(stored);
   }
   if (!directory.hadCleanShutdown) reportPossibleLoss(environment, loaded);
   logger.info('logs loaded', {
@@ -157,15 +159,18 @@ export async function loadLogDirectory(
   });
 }
 
+function syncsAppends({ config }: UnifiedLog): boolean {
+  return config.durability === 'fsync' || config.flushMessages <= 1;
+}
+
 /** The controller reports the elections of partitions that may have lost records, unless they have only one replica. */
 function reportPossibleLoss(environment: UnifiedLogEnvironment, logs: readonly UnifiedLog[]): void {
   const [first, ...others] = logs.filter(
-    ({ config, topicPartition, isFuture, completeness }) =>
-      config.durability === 'page-cache' &&
-      config.flushMessages > 1 &&
-      !isFuture &&
-      !completeness.hasAllConfirmed &&
-      environment.corruption?.isOnlyReplica(topicPartition) === true,
+    log =>
+      !syncsAppends(log) &&
+      !log.isFuture &&
+      !log.completeness.hasAllConfirmed &&
+      environment.corruption?.isOnlyReplica(log.topicPartition) === true,
   );
   if (first === undefined) return;
   const message =

@@ -1,5 +1,4 @@
 import { dirname } from 'node:path';
-import { MetaPropertiesError } from '../directories/meta-properties.ts';
 import { journalTokenName, parseJournalTokenName } from '../format/log-file-names.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 import type { LoadOptions } from './load-options.ts';
@@ -18,7 +17,7 @@ export function requireJournal(
     .find(id => directoryIds?.includes(id) === false);
   if (missing === undefined || isFuture || corruption?.isOnlyReplica(topicPartition) !== true) return;
   const logDir = dirname(directory);
-  throw new MetaPropertiesError(
+  throw new Error(
     `${directory} comes from a log directory that was not stopped cleanly, so its newest records may be only in that ` +
       `directory's journal. Copy the files journal-* from the directory with directory.id=${missing} to ${logDir}, ` +
       `and start again. To go on without those records, run: rm ${logDir}/*/${journalTokenName('*', missing)}`,

@@ -144,6 +144,13 @@ export class LogManifest {
     if (!isJournaled) void this.write();
   }
 
+  /** Call it at the start of a log whose appends will not be synced. They must wait for the result. */
+  endSyncedAppends(): Promise<void> | undefined {
+    if (!this.syncsAppends) return undefined;
+    this.syncsAppends = false;
+    return this.log.untilStored(() => this.write());
+  }
+
   /** Stores the log start offset in the partition's folder, because its checkpoint stays behind if the folder moves. */
   async recordStart(): Promise<boolean> {
     const { logStartOffset, segments } = this.log;

@@ -108,6 +108,20 @@ describe('appends', () => {
   });
 });
 
+test('after a change to page-cache, no append is written while the manifest calls all of them synced', async () => {
+  const process = await withLogs();
+  await closeManager(process);
+  const found = process.crashed();
+  found.hangs = path => path.includes('.manifest');
+  const { log, runtime } = await restart(found, {}, LOG_CONFIG);
+  log.appendAsLeader(batchOf(), 0);
+  await runtime.settle();
+  expect(log.logEndOffset).toBe(1);
+  found.release();
+  await runtime.settle();
+  expect(log.logEndOffset).toBe(2);
+});
+
 describe('the journal', () => {
   test('keeps to its size, however much passes through it', async () => {
     const { disk, log, write, crashed } = await withLogs(3);
