@@ -42,7 +42,7 @@ export function applyFaults(
   node: NodeFolder,
   partitions: readonly DrawnPartition[],
   { early, late }: Snapshots,
-  wasKilled: boolean,
+  { ending, isDurable }: Plan,
   random: SimRandom,
 ): Case[] {
   const [lost, old] = node.logDirectories as [string, string];
@@ -63,7 +63,8 @@ export function applyFaults(
       early: early.get(name)!,
       late: late.get(name)!,
       foreign,
-      wasKilled,
+      wasKilled: ending === 'kill',
+      isDurable: isDurable === true,
       random,
     });
     writeFiles(folder, before, files);
@@ -96,8 +97,10 @@ export function applyFaults(
 }
 
 /** The faults and states that the plan allows, and that no partition has. */
-export function missedFaults(cases: readonly Case[], { writers, ending }: Plan): string[] {
-  const possible = FILE_FAULTS.filter(({ kind }) => kind !== 'crash' || ending === 'kill')
+export function missedFaults(cases: readonly Case[], { writers, ending, isDurable }: Plan): string[] {
+  const possible = FILE_FAULTS.filter(
+    ({ kind }) => kind !== 'crash' || (ending === 'kill' && isDurable !== true),
+  )
     .map(({ name }) => name)
     .filter(name => name !== 'own files removed' || writers[2] === 'odradek');
   return [MOVED, CHECKPOINTS_LOST, OLD_CHECKPOINTS, OVERLAP, GAPS, ...possible].filter(

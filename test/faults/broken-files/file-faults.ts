@@ -18,6 +18,7 @@ export interface Scene {
   /** A segment of another partition. */
   readonly foreign: Buffer;
   readonly wasKilled: boolean;
+  readonly isDurable: boolean;
   readonly random: SimRandom;
 }
 
@@ -182,13 +183,13 @@ function removeSegments({ files, random }: Scene, choose: (all: string[]) => str
 
 /** Changes the last segment from a position that no fsync has covered. */
 function tear(
-  { files, late, random, wasKilled }: Scene,
+  { files, late, random, wasKilled, isDurable }: Scene,
   change: (bytes: Buffer, at: number) => Buffer,
 ): void {
   const name = segmentsOf(files).at(-1)!;
   const bytes = Buffer.from(files.get(name)!);
   const synced = late.get(name)?.length ?? 0;
-  if (!wasKilled || synced >= bytes.length) return;
+  if (!wasKilled || isDurable || synced >= bytes.length) return;
   const at = random.between(synced, bytes.length - 1);
   files.set(name, change(bytes, Math.max(synced, at - (at % SECTOR_BYTES))));
 }

@@ -21,7 +21,7 @@ import { type Plan, TOPICS, writeHistory } from './write-history.ts';
  *
  *   SEED=12 PARTITIONS=400 KEEP=1 npm run check -- test/faults/broken-files -t crash   # one node; its files stay
  *
- * Real brokers fill four single nodes with plain, compacted, once-compacted and transactional partitions. Apache Kafka is
+ * Real brokers fill five single nodes with plain, compacted, once-compacted and transactional partitions. Apache Kafka is
  * one of the writers on two of them. Most partitions then get one or two faults of file-faults.ts, some move to another
  * log directory, and two of the four log directories lose their checkpoints or get old ones. Apache Kafka starts on a
  * copy. Odradek must meet these rules after its startup, a pass of the scrubber, two kills and a clean restart:
@@ -60,7 +60,8 @@ const REPAIR_MS = 2_000;
 const OURS = 'odradek';
 const [ONE_ENDING, OTHER_ENDING] = SEED % 2 === 0 ? (['stop', 'kill'] as const) : (['kill', 'stop'] as const);
 const PLANS: Readonly<Record<string, Plan>> = {
-  'a clean stop': { writers: [OURS, OURS, OURS], ending: 'stop' },
+  'a clean stop': { writers: [OURS, OURS, OURS], ending: 'stop', isDurable: true },
+  'a crash with a journal': { writers: [OURS, OURS, OURS], ending: 'kill', isDurable: true },
   'a crash': { writers: [OURS, OURS, OURS], ending: 'kill' },
   'Apache Kafka in between': { writers: [OURS, KAFKA, OURS], ending: OTHER_ENDING },
   'Apache Kafka as the last writer': { writers: [OURS, OURS, KAFKA], ending: ONE_ENDING },
@@ -88,7 +89,7 @@ test.each(Object.entries(PLANS))(
         ),
     );
     const snapshots = await writeHistory(ours, partitions, plan);
-    const cases = applyFaults(ours, partitions, snapshots, plan.ending === 'kill', random);
+    const cases = applyFaults(ours, partitions, snapshots, plan, random);
     if (PARTITIONS >= PARTITIONS_FOR_ALL_FAULTS)
       expect(missedFaults(cases, plan), 'faults without effect').toEqual([]);
     const epochs = cases.flatMap(({ written }) => written.map(batch => batch.partitionLeaderEpoch));

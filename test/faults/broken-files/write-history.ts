@@ -27,6 +27,8 @@ const CLEANER_ON = { 'min.cleanable.dirty.ratio': '0' };
 export interface Plan {
   readonly writers: readonly [TargetName, TargetName, TargetName];
   readonly ending: 'stop' | 'kill';
+  /** Whether Odradek, as the last writer, syncs each write. No fault can tear those bytes then. */
+  readonly isDurable?: boolean;
 }
 
 /** The files of each partition by its name, and the checkpoints of each log directory by its path. */
@@ -45,7 +47,7 @@ export const isCheckpoint = (name: string): boolean => name.endsWith('-checkpoin
 export async function writeHistory(
   node: NodeFolder,
   partitions: readonly DrawnPartition[],
-  { writers, ending }: Plan,
+  { writers, ending, isDurable }: Plan,
 ): Promise<Snapshots> {
   const snapshot = (): Snapshot =>
     new Map([
@@ -77,7 +79,7 @@ export async function writeHistory(
   await node.end('stop');
   const late = snapshot();
 
-  client = await node.start(writers[2]);
+  client = await node.start(writers[2], isDurable === true ? {} : { 'log.durability': 'page-cache' });
   await write(client, partitions, 7);
   await sleep(2 * CHECKPOINT_MS);
   // Half of the logs end above their checkpointed high watermark.
