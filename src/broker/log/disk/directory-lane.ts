@@ -32,12 +32,12 @@ const RECOVERY_MAX_MS = 10_000;
 export class DirectoryLane {
   readonly changes: DeferredChanges;
   readonly readAllowance: ReadAllowance;
+  readonly bulk = new BulkQueue();
   /** The bytes of all writes that {@link writeNow} and {@link write} have finished. */
   writtenBytes = 0;
   private readonly clock: Clock;
   private readonly timers: Timers;
   private readonly slots: FairSlots;
-  private readonly bulk = new BulkQueue();
   private readonly logDir: string;
   /** `null` if the directory has none; `undefined` before the first use of a file. */
   private paging: Paging | null | undefined;

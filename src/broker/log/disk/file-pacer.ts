@@ -2,7 +2,7 @@ import type { DiskFile, Paging } from '../../../common/runtime/runtime.ts';
 import type { BulkKind } from './bulk-queue.ts';
 import type { DirectoryLane } from './directory-lane.ts';
 
-/** A file is written back whenever it has grown by this much, and in transfers of this size. */
+/** A file is written back whenever it has grown by this much. */
 export const WRITE_BACK_BYTES = 1024 * 1024;
 /** A write-back ends at a multiple of this, so that the next append does not change a page that is being written. */
 const BORDER_BYTES = 64 * 1024;
@@ -63,8 +63,7 @@ export class FilePacer {
     const end = this.writtenEnd - (this.writtenEnd % BORDER_BYTES);
     if (end <= this.dirtyFrom) return this.writingBack;
     const transfers = [this.writingBack];
-    for (let position = this.dirtyFrom; position < end; position += WRITE_BACK_BYTES) {
-      const length = Math.min(WRITE_BACK_BYTES, end - position);
+    for (const [position, length] of this.transfersOf(kind, this.dirtyFrom, end)) {
       const transfer = async (): Promise<void> => {
         const descriptor = file.descriptorNow;
         if (descriptor && this.syncs === syncs) await paging.writeBack(descriptor, position, length);
@@ -102,12 +101,25 @@ export class FilePacer {
     return needed.length === 0 ? undefined : Promise.all(needed);
   }
 
+  /** Splits a range so that the queue runs two transfers at a time, and the volume is not idle between them. */
+  private *transfersOf(
+    kind: BulkKind,
+    start: number,
+    end: number,
+  ): Generator<[position: number, length: number]> {
+    const step = this.lane.bulk.limitOf(kind) / 2;
+    for (let position = start; position < end; position += step)
+      yield [position, Math.min(step, end - position)];
+  }
+
   private load(start: number): Promise<void> {
-    const { file, paging } = this;
-    const transfer = async (): Promise<void> => {
-      if (file.descriptorNow) await paging.load(file.descriptorNow, start, PIECE_BYTES);
-    };
-    const loaded = this.lane.runBulk('backlog', PIECE_BYTES, transfer).then(() => {
+    const { file, lane, paging } = this;
+    const transfers = this.transfersOf('backlog', start, start + PIECE_BYTES).map(([position, length]) =>
+      lane.runBulk('backlog', length, async () => {
+        if (file.descriptorNow) await paging.load(file.descriptorNow, position, length);
+      }),
+    );
+    const loaded = Promise.all(transfers).then(() => {
       this.loading.delete(start);
     });
     this.loading.set(start, loaded);

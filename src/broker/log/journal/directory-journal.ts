@@ -85,6 +85,7 @@ export class DirectoryJournal {
   /** The next frame must begin a part. */
   private mustBeginPart = false;
   private checkpointing: Promise<void> | undefined;
+  /** Set while the journal has records. */
   private purgeTimer: Timer | undefined;
   /** Monotonic clock, ms. `undefined` while the disk has room. */
   private retryMs: number | undefined;
@@ -104,6 +105,7 @@ export class DirectoryJournal {
     this.limits = limits;
     this.id = runtime.random.bytes(ID_BYTES);
     this.parts = new JournalParts(disk, dir, this.id.toString('hex'), () => this.limits.partBytes);
+    dir.lane.bulk.hasSyncs = () => this.purgeTimer !== undefined;
   }
 
   /** Whether the journal takes marks. Otherwise logs must do without it. */

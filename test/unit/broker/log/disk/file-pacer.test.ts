@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { BULK_BYTES_MAX } from '../../../../../src/broker/log/disk/bulk-queue.ts';
+import { BACKLOG_BYTES_BESIDE_SYNCS, BULK_BYTES_MAX } from '../../../../../src/broker/log/disk/bulk-queue.ts';
 import { DirectoryLanes } from '../../../../../src/broker/log/disk/directory-lanes.ts';
 import type { FileInLane } from '../../../../../src/broker/log/disk/file-in-lane.ts';
 import { PIECE_BYTES } from '../../../../../src/broker/log/disk/file-pacer.ts';
@@ -57,6 +57,17 @@ function volume() {
 
 const rangesOf = (transfers: readonly Transfer[]) =>
   transfers.map(({ position, length }) => [position / MIB, length / MIB]);
+
+test('beside syncs, a backlog keeps less in flight, in two transfers', async () => {
+  const { runtime, running, lane, open, drain } = volume();
+  lane.bulk.hasSyncs = () => true;
+  const file = open('copy');
+  file.writeSync([Buffer.alloc(MIB)], 0);
+  void file.writeBack('backlog');
+  await runtime.settle();
+  expect(running.map(({ length }) => 2 * length)).toEqual(Array(2).fill(BACKLOG_BYTES_BESIDE_SYNCS));
+  expect(rangesOf(await drain()).at(-1)).toEqual([0.75, 0.25]);
+});
 
 describe('write-back', () => {
   test('covers each written byte once, except for the end of the file', async () => {
