@@ -17,9 +17,9 @@ export interface DiskListing {
 const METADATA_LOG = '__cluster_metadata-0';
 /* These lists do not come from the broker's code, so that a new kind of file that stays must be entered here. */
 const FILE_OF_DISK =
-  /^(meta\.properties|bootstrap\.checkpoint|used-log-dirs|\.lock(\..+)?|\.kafka_cleanshutdown|journal-\w+-\d+|[a-z-]+-checkpoint)$/;
+  /^(meta\.properties|bootstrap\.checkpoint|used-log-dirs|\.lock(\..+)?|\.kafka_cleanshutdown|journal-\w+-(\d+|unbroken)|[a-z-]+-checkpoint)$/;
 const FILE_OF_REPLICA =
-  /^(\d{20}\.(log|index|timeindex|txnindex|snapshot)|partition\.metadata|\.(manifest|journal-\w+)\.deleted|[a-z-]+-checkpoint)$/;
+  /^(\d{20}\.(log|index|timeindex|txnindex|snapshot)|partition\.metadata|\.(manifest|journal-[\w-]+)\.deleted|[a-z-]+-checkpoint)$/;
 /** A crash can leave the next content of a manifest or a checkpoint. It has no records, and the next write uses it again. */
 const NEXT_CONTENT = /(?<=\.manifest\.deleted|-checkpoint)\.next$/;
 
@@ -39,6 +39,9 @@ export function unusedPaths(
       if (!replicas.has(name) && name !== METADATA_LOG)
         problems.push(`broker ${broker} does not use the directory ${root}/${name}`);
     }
+    const tokens = files.filter(({ path }) => path.includes('/.journal-'));
+    for (const [name, found] of Map.groupBy(tokens, ({ path }) => path.split('/')[0]!))
+      if (found.length > 1) problems.push(`broker ${broker} has ${found.length} tokens in ${root}/${name}`);
     for (const { path } of files) {
       const [first, ...rest] = path.replace(NEXT_CONTENT, '').split('/') as [string, ...string[]];
       const isUnused =
