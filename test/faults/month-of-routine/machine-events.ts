@@ -10,7 +10,7 @@ import { runTool } from '../../support/tool-runner.ts';
 import { lastSeen } from '../../support/until.ts';
 import { CHORES } from './chores.ts';
 import { deletedBytes } from '../../support/leftovers.ts';
-import { activeSizes, loseUnsyncedBytes } from './power-loss.ts';
+import { loseUnsyncedBytes } from './power-loss.ts';
 import { type Scene, shuffled } from './scene.ts';
 import { directoriesIn, NEW_BROKER, type Fleet, VOTERS } from './fleet.ts';
 
@@ -53,10 +53,9 @@ export const MACHINE_EVENTS = {
     crashes: true,
     losesData: true,
     async strike({ fleet, random, note }, id) {
-      const before = activeSizes(fleet.disksOf(id));
       await sleep(2_000);
       await fleet.processOf(id).kill();
-      for (const change of loseUnsyncedBytes(fleet.disksOf(id), before, random)) note(change);
+      for (const change of loseUnsyncedBytes(fleet.disksOf(id), random)) note(change);
       await sleep(random.below(2_000));
       await fleet.start(id);
     },

@@ -1,44 +1,27 @@
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MANIFEST, RECOVERY_POINT_CHECKPOINT } from '../../../src/broker/log/format/log-file-names.ts';
-import { parseFacts } from '../../../src/broker/log/state/log-manifest.ts';
-import { batchesOf } from '../../../src/common/record/record-batch.ts';
+import {
+  journalIdOf,
+  LOG_SUFFIX,
+  offsetPrefix,
+  parseJournalTokenName,
+} from '../../../src/broker/log/format/log-file-names.ts';
+import { entriesOf, framesIn, type JournalEntry } from '../../../src/broker/log/journal/journal-format.ts';
+import { neededFrames } from '../../../src/broker/log/journal/journal-replay.ts';
 import type { SimRandom } from '../../support/sim-random.ts';
-import { checkpointEntries, segmentFiles } from '../../support/log-directory-files.ts';
-import { directoriesIn, readIfThere } from './fleet.ts';
+import { directoriesIn } from './fleet.ts';
 
 const SECTOR_BYTES = 512;
 
-interface ActiveSegment {
-  readonly path: string;
-  /** The broker has not recorded an fsync of the records from this offset on. */
-  readonly unsyncedOffset: number;
-}
-
-/** The present size of the active segment of each replica, by path. */
-export function activeSizes(disks: readonly string[]): Map<string, number> {
-  return new Map(
-    activeSegments(disks).map(({ path }) => [path, statSync(path, { throwIfNoEntry: false })?.size ?? 0]),
-  );
-}
-
 /**
- * Does to the disks of a killed broker what a power loss may do, and describes each change. A broker fsyncs a segment
- * when it rolls, and at a startup. So only bytes of active segments are changed, which were appended after
- * {@link activeSizes} returned `before`, and which are above the recovery point and the manifest's synced offset.
+ * Does to the disks of a killed broker what a power loss may do, and describes each change. It changes only bytes that
+ * the journal has, or that lie behind its last entry.
  */
-export function loseUnsyncedBytes(
-  disks: readonly string[],
-  before: ReadonlyMap<string, number>,
-  random: SimRandom,
-): string[] {
-  return activeSegments(disks).flatMap(({ path, unsyncedOffset }) => {
-    const bytes = readFileSync(path);
-    const first = [...batchesOf(bytes)].find(
-      ({ position, baseOffset }) => position >= (before.get(path) ?? 0) && baseOffset >= unsyncedOffset,
-    );
-    if (first === undefined) return [];
-    const at = random.between(first.position, bytes.length - 1);
+export function loseUnsyncedBytes(disks: readonly string[], random: SimRandom): string[] {
+  return disks.flatMap(journaledTails).flatMap(({ path, position }) => {
+    const bytes = existsSync(path) ? readFileSync(path) : Buffer.alloc(0);
+    if (position >= bytes.length) return [];
+    const at = random.between(position, bytes.length - 1);
     const sectorEnd = Math.min(bytes.length, (Math.floor(at / SECTOR_BYTES) + 1) * SECTOR_BYTES);
     const kind = random.pick(['cut', 'zeros to the end', 'zeros in one sector'] as const);
     if (kind === 'cut') writeFileSync(path, bytes.subarray(0, at));
@@ -47,21 +30,31 @@ export function loseUnsyncedBytes(
   });
 }
 
-function activeSegments(disks: readonly string[]): ActiveSegment[] {
-  return disks.flatMap(disk => {
-    const recoveryPoints = checkpointEntries(readIfThere(join(disk, RECOVERY_POINT_CHECKPOINT)));
-    return directoriesIn(disk).flatMap(name => {
-      const [, topic, partition] = /^([^.]+)-(\d+)$/.exec(name) ?? [];
-      if (topic === undefined || topic === '__cluster_metadata') return [];
-      const segment = segmentFiles(disk, topic, Number(partition)).at(-1);
-      if (segment === undefined) return [];
-      const recoveryPoint = recoveryPoints.find(line => line.startsWith(`${topic} ${partition} `));
-      const facts = parseFacts(readIfThere(join(disk, name, MANIFEST)));
-      const unsyncedOffset = Math.max(
-        Number(recoveryPoint?.split(' ')[2] ?? 0),
-        Number(facts?.syncedOffset ?? 0),
-      );
-      return [{ path: join(disk, name, segment), unsyncedOffset }];
-    });
+/** The places from which no fsync of a segment has confirmed a record. */
+function journaledTails(disk: string): { path: string; position: number }[] {
+  const frames = readdirSync(disk).flatMap(name => {
+    const id = journalIdOf(name);
+    return id === undefined ? [] : [...framesIn(readFileSync(join(disk, name)), Buffer.from(id, 'hex'))];
   });
+  const entries = neededFrames(frames).frames.flatMap(frame => [...entriesOf(frame)]);
+  const byToken = Map.groupBy(entries, ({ token }) => token);
+  return directoriesIn(disk).flatMap(folder => {
+    const [token, ...others] = readdirSync(join(disk, folder)).flatMap(
+      name => parseJournalTokenName(name)?.token ?? [],
+    );
+    const first = others.length === 0 ? firstOfLastRun(byToken.get(token ?? '') ?? []) : undefined;
+    if (first === undefined) return [];
+    return {
+      path: join(disk, folder, offsetPrefix(first.baseOffset) + LOG_SUFFIX),
+      position: first.position,
+    };
+  });
+}
+
+/** The first entry with batches that no mark of a later offset follows. */
+function firstOfLastRun(entries: readonly JournalEntry[]): JournalEntry | undefined {
+  const marks = entries.filter(({ chunks }) => chunks.length === 0);
+  return entries.find(
+    ({ chunks, endOffset }) => chunks.length > 0 && marks.every(mark => mark.endOffset < endOffset),
+  );
 }

@@ -179,7 +179,7 @@ export class JournalReplay {
  * The frames that the newest one calls needed, in order. A frame is written only when the one before it is on disk, so
  * a missing one is corruption. A torn last frame is simply not among `found`.
  */
-function neededFrames(found: JournalFrame[]): { frames: JournalFrame[]; lostFrames: number } {
+export function neededFrames(found: JournalFrame[]): { frames: JournalFrame[]; lostFrames: number } {
   const newest = found.sort((a, b) => a.sequence - b.sequence).at(-1);
   if (newest === undefined) return { frames: [], lostFrames: 0 };
   const frames = found.filter(({ sequence }) => sequence >= newest.firstNeeded);

@@ -20,7 +20,7 @@ import { mountPointsOfDropIn } from './service.ts';
 
 /** The entries that a node or Apache Kafka makes in a log directory, beside those of partitions. */
 const USUAL_ENTRIES = [
-  /^(meta\.properties|spare-room|used-log-dirs|remote-log-index-cache|\.lock|\.host|\.kafka_)/,
+  /^(meta\.properties|spare-room|used-log-dirs|remote-log-index-cache|journal-[0-9a-f]{16}-|\.lock|\.host|\.kafka_)/,
   /[-.](checkpoint(\.tmp)?|unfinished|formatted)$/,
 ];
 const OF_FILE_SYSTEMS = ['lost+found', '.snapshot'];
