@@ -22,21 +22,23 @@ export const ONE_REPLICA: NodeProperties = {
   'group.initial.rebalance.delay.ms': '0',
 };
 
-/**
- * Short timeouts, alike for every kind of broker, so that a failure is noticed within seconds; each topic has three
- * replicas of which two must be in sync.
- */
-export const THREE_REPLICAS: NodeProperties = {
+/** Short timeouts, so that a failure is noticed within seconds. No key here makes a cluster safer. */
+export const SHORT_TIMEOUTS: NodeProperties = {
   'broker.heartbeat.interval.ms': '500',
   'broker.session.timeout.ms': '3000',
+  'offsets.topic.num.partitions': '4',
+  'auto.create.topics.enable': 'false',
+  'group.initial.rebalance.delay.ms': '0',
+};
+
+/** Alike for every kind of broker: each topic has three replicas, of which two must be in sync. */
+export const THREE_REPLICAS: NodeProperties = {
+  ...SHORT_TIMEOUTS,
   'default.replication.factor': '3',
   'min.insync.replicas': '2',
   'offsets.topic.replication.factor': '3',
-  'offsets.topic.num.partitions': '4',
   'transaction.state.log.replication.factor': '3',
   'transaction.state.log.min.isr': '2',
-  'auto.create.topics.enable': 'false',
-  'group.initial.rebalance.delay.ms': '0',
 };
 
 /** The keys that give a node its id, its roles, its listeners and its data directory. */

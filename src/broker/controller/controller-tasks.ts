@@ -1,11 +1,13 @@
 import type { Logger } from '../../common/base/logger.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
+import type { MetadataImage } from '../metadata/image/metadata-image.ts';
 import { metadataRecord } from '../metadata/records/metadata-record.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import type { BrokerHeartbeatManager } from './cluster/broker-heartbeat-manager.ts';
 import type { BrokerStateControlManager } from './cluster/broker-state-control-manager.ts';
 import type { ActiveState, ControllerLogWriter } from './writer/controller-log-writer.ts';
-import { type ControllerResult, inSteps } from './controller-result.ts';
+import { defaultMinIsrRecords } from './configs/default-min-isr.ts';
+import { atomicResult, type ControllerResult, inSteps } from './controller-result.ts';
 import { CrashedBrokerDetector } from './cluster/crashed-broker-detector.ts';
 import type { DelegationTokenControlManager } from './access/delegation-token-control-manager.ts';
 import type { ElectionControlManager, ElectionRound } from './partitions/election-control-manager.ts';
@@ -26,6 +28,8 @@ export interface ControllerManagers {
   readonly tokens: DelegationTokenControlManager;
   readonly healer: ControllerHealer;
   readonly longestLogs: LongestLogs;
+  /** Writes changes of configs together with all that depends on them. */
+  alterConfigs(name: string, alter: (image: MetadataImage) => ControllerResult<void>): Promise<void>;
 }
 
 /** The periodic background tasks of the active controller. */
@@ -41,7 +45,10 @@ export class ControllerTasks {
   private readonly tokens: DelegationTokenControlManager;
   private readonly healer: ControllerHealer;
   private readonly longestLogs: LongestLogs;
+  private readonly alterConfigs: ControllerManagers['alterConfigs'];
   private readonly timers: Timer[] = [];
+  /** The last image in which each topic had the right default of `min.insync.replicas`. */
+  private settled: Pick<MetadataImage, 'topics' | 'configs'> | undefined;
   /** The next step of fencing a broker is scheduled. */
   private isFencing = false;
 
@@ -64,6 +71,7 @@ export class ControllerTasks {
     this.tokens = managers.tokens;
     this.healer = managers.healer;
     this.longestLogs = managers.longestLogs;
+    this.alterConfigs = managers.alterConfigs;
   }
 
   /** Starts the tasks when this node becomes the active controller. */
@@ -78,6 +86,7 @@ export class ControllerTasks {
       if (pauseMs > sessionMs / PAUSE_SHARE) this.heartbeats.excuse(pauseMs);
       checkedMs = this.nowMs();
       this.fenceStaleBrokers();
+      this.followReplicaCounts();
     });
     if (config.boolean('broker.crash.detection.enable')) this.detectCrashes();
     const idleMs = config.int('metadata.max.idle.interval.ms');
@@ -101,6 +110,22 @@ export class ControllerTasks {
   stop(): void {
     for (const timer of this.timers.splice(0)) timer.cancel();
     this.longestLogs.clear();
+  }
+
+  /** A reassignment can change the default of a topic's `min.insync.replicas`. */
+  private followReplicaCounts(): void {
+    const image = this.writer.active?.image;
+    if (
+      image === undefined ||
+      (image.topics === this.settled?.topics && image.configs === this.settled.configs)
+    )
+      return;
+    const recordsFor = (present: MetadataImage) => defaultMinIsrRecords(present, present.topics.topics());
+    if (recordsFor(image).length === 0) this.settled = { topics: image.topics, configs: image.configs };
+    else
+      this.alterConfigs('followReplicaCounts', present => atomicResult(recordsFor(present), undefined)).catch(
+        error => this.writer.giveUp('followReplicaCounts', error),
+      );
   }
 
   private endWaitsForLogs(): void {

@@ -58,6 +58,7 @@ import {
   ConfigurationControlManager,
   type ResourceResult,
 } from './configs/configuration-control-manager.ts';
+import { defaultMinIsrRecords, MIN_ISR } from './configs/default-min-isr.ts';
 import type { ControllerActivity } from './controller-activity.ts';
 import {
   type CommittedMetadata,
@@ -201,6 +202,7 @@ export class QuorumController implements MetadataPublisher {
     const topicOptions = {
       defaultPartitions: config.int('num.partitions'),
       defaultReplicationFactor: config.int('default.replication.factor'),
+      isFactorSet: config.isSet('default.replication.factor'),
       deleteEnabled: config.boolean('delete.topic.enable'),
       diskIgnoresCase: options.diskIgnoresCase === true,
     };
@@ -229,7 +231,15 @@ export class QuorumController implements MetadataPublisher {
       logger: ownLogger,
       config: currentConfig,
     });
-    const managers = { heartbeats, brokerStates, elections, tokens, longestLogs, healer: this.healer };
+    const managers = {
+      heartbeats,
+      brokerStates,
+      elections,
+      tokens,
+      longestLogs,
+      healer: this.healer,
+      alterConfigs: this.alterConfigs.bind(this),
+    };
     this.tasks = new ControllerTasks(runtime, ownLogger, config, log.nodeId, this.writer, managers);
   }
 
@@ -506,11 +516,12 @@ export class QuorumController implements MetadataPublisher {
 
   private claim(epoch: LeaderEpoch): void {
     this.writer.claim(epoch);
+    const { config } = this.options;
     const records = activationRecords({
       image: this.committed.image(),
       inTransaction: this.committed.inTransaction,
       bootstrapRecords: this.options.bootstrapRecords,
-      minInsyncReplicas: this.options.config.int('min.insync.replicas'),
+      minInsyncReplicas: config.isSet(MIN_ISR) ? config.int(MIN_ISR) : undefined,
     });
     // The quorum may already have another leader. The activation is then abandoned.
     this.writer.unasked('activate', active => {
@@ -527,16 +538,15 @@ export class QuorumController implements MetadataPublisher {
       const result = alter(image);
       const changed = changedConfigs(result.records);
       mayElect = changed.has('unclean.leader.election.enable');
-      const resources = changed.get('min.insync.replicas');
+      const resources = changed.get(MIN_ISR);
       if (resources === undefined) return result;
-      const delta = new MetadataDelta(image);
-      for (const record of result.records) delta.replay(record);
-      const next = delta.apply(image.provenance);
+      const next = imageAfter(image, result.records);
       const topics = resources.has('')
-        ? next.topics.topics()
+        ? [...next.topics.topics()]
         : [...resources].flatMap(topic => next.topics.topic(topic) ?? []);
-      const eligible = this.replication.minInsyncReplicasUpdates(next, topics);
-      return { ...result, records: [...result.records, ...eligible] };
+      const defaults = defaultMinIsrRecords(next, topics);
+      const eligible = this.replication.minInsyncReplicasUpdates(imageAfter(next, defaults), topics);
+      return { ...result, records: [...result.records, ...defaults, ...eligible] };
     });
     if (mayElect) this.tasks.electLeaderless();
     return response;
@@ -545,4 +555,10 @@ export class QuorumController implements MetadataPublisher {
   private nowMs(): number {
     return this.runtime.clock.monotonicMs();
   }
+}
+
+function imageAfter(image: MetadataImage, records: readonly MetadataRecord[]): MetadataImage {
+  const delta = new MetadataDelta(image);
+  for (const record of records) delta.replay(record);
+  return delta.apply(image.provenance);
 }

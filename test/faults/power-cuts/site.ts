@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import { ClusterProcess } from '../../support/cluster-process.ts';
 import { freePort } from '../../support/free-ports.ts';
-import { type NodeProperties, ONE_REPLICA, THREE_REPLICAS } from '../../support/node-properties.ts';
+import { type NodeProperties, ONE_REPLICA, SHORT_TIMEOUTS } from '../../support/node-properties.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import type { SimRandom } from '../../support/sim-random.ts';
 import type { FileSystem } from '../../support/volume/cloud-volume.ts';
@@ -55,7 +55,7 @@ export async function startSite(
   const launch = odradek();
   const cluster = await ClusterProcess.create({
     workDirectory: folder,
-    baseProperties: nodeCount === 1 ? { ...ONE_REPLICA, ...ONE_SHARE_REPLICA } : THREE_REPLICAS,
+    baseProperties: nodeCount === 1 ? { ...ONE_REPLICA, ...ONE_SHARE_REPLICA } : SHORT_TIMEOUTS,
     properties: { ...PROPERTIES, ...properties },
     nodes: places.map(({ id, machine, logDirs, metricsPort }) => ({
       id,

@@ -28,7 +28,7 @@ test('a host leaves transactions working for the one broker that ran before it',
   await runTool(['topic', 'create', 'orders', '-b', folder.bootstrap]);
   await commit();
   await before.stop();
-  const host = await folder.start(HOST).printed(/an internal topic gets more replicas/);
+  const host = await folder.start(HOST).printed(/a topic gets more replicas/);
   await host.stop();
   const after = await folder.start(server).started(1);
   await commit();

@@ -1,3 +1,4 @@
+import { SHORT_TIMEOUTS, THREE_REPLICAS } from '../node-properties.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { temporaryFolder } from '../broker-target.ts';
 import { ClusterProcess, type NodeOptions } from '../cluster-process.ts';
@@ -71,17 +72,23 @@ export class Arena {
   static async start(options: ArenaOptions): Promise<Arena> {
     const folder = temporaryFolder('failover');
     const { nodes, quorum = 'static', assignments = [] } = options;
-    const cluster = await ClusterProcess.create({ workDirectory: folder.path, nodes, quorum });
+    // This version must keep its promise with no key set.
+    const isOwn = nodes.every(({ launch }) => launch.name === 'odradek');
+    const baseProperties = isOwn ? SHORT_TIMEOUTS : THREE_REPLICAS;
+    const cluster = await ClusterProcess.create({
+      workDirectory: folder.path,
+      nodes,
+      quorum,
+      baseProperties,
+    });
     const clients = options.clients ?? CLIENTS;
     try {
       await cluster.start();
       for (const client of clients) {
-        const configs = { 'min.insync.replicas': '2' };
         await createTopic(cluster, {
           name: Traffic.topicOf(client),
           partitions: PARTITIONS,
           assignments,
-          configs,
         });
       }
       await cluster.waitUntilHealthy(clients.map(Traffic.topicOf));

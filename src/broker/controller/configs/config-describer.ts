@@ -20,6 +20,7 @@ import {
 } from '../../../common/config/topic/topic-config.ts';
 import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
 import { CLIENT_METRICS_KEYS, GROUP_RESOURCE_KEYS } from './resource-keys.ts';
+import { MIN_ISR, UNSET_FOR_CLUSTER, UNSET_FOR_TOPIC } from './default-min-isr.ts';
 
 /** Kafka's codes for the source of a config value. */
 export const ConfigSourceCode = {
@@ -83,6 +84,13 @@ export function describeTopicConfigs(
     // Tools copy the described keys to other clusters, and Apache Kafka refuses a key that it does not know.
     if ((key.internal || key.isOdradekOnly) && !own.has(key.name)) continue;
     const inherited = key.inherits === undefined ? [] : brokerSynonyms(broker, key.inherits.name);
+    if (key.name === MIN_ISR && own.get(MIN_ISR) === UNSET_FOR_TOPIC) {
+      const value = normalText(key, UNSET_FOR_TOPIC);
+      described.push(
+        entry(key, value, [{ name: MIN_ISR, value, source: ConfigSourceCode.DEFAULT_CONFIG }], false),
+      );
+      continue;
+    }
     const value = shown(key, own.get(key.name));
     const synonyms =
       value === undefined
@@ -241,6 +249,7 @@ function entry(
   const isSensitive = key.type === 'PASSWORD';
   const shown = (text: string | null): string | null => {
     if (isSensitive || text === null) return null;
+    if (key.name === MIN_ISR && text === UNSET_FOR_CLUSTER) return normalText(key, text);
     return key.type === 'CLASS' ? text.replace(/^class /, '') : text;
   };
   return {

@@ -3,6 +3,7 @@ import { randomUuid, type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { MIRROR_STATE_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import { AWAITS_BROKERS, withMark } from '../../metadata/marked-ids.ts';
 import { readOnlyText } from '../../metadata/mirrors.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/records/metadata-record.ts';
 import { recordVersionAt } from '../../metadata/records/record-levels.ts';
@@ -28,6 +29,7 @@ import {
   ConfigOperation,
   type ConfigurationControlManager,
 } from '../configs/configuration-control-manager.ts';
+import { MIN_ISR, minIsrRecord, needsTwo, UNSET_FOR_TOPIC } from '../configs/default-min-isr.ts';
 import { atomicResult, attempt, type ControllerResult, errorFields } from '../controller-result.ts';
 import type { PartitionChangeQuota } from './partition-change-quota.ts';
 import type { CreateTopicRequestMetadata, PolicyChecks } from '../policies.ts';
@@ -52,6 +54,8 @@ export interface TopicControlOptions {
   readonly defaultPartitions: number;
   /** `default.replication.factor` */
   readonly defaultReplicationFactor: number;
+  /** Whether that key is set. If not, a cluster with fewer brokers gives a topic one replica on each. */
+  readonly isFactorSet: boolean;
   /** `delete.topic.enable` */
   readonly deleteEnabled: boolean;
   /** Whether names that differ only in case would share their directories. */
@@ -225,14 +229,20 @@ export class TopicControlManager {
     );
     const assignments =
       topic.assignments.length > 0 ? manualAssignments(image, topic) : this.place(image, topic, avoided);
-    return { topic, configRecords, assignments };
+    const hasTwo = !given.has(MIN_ISR) && needsTwo(image, assignments[0]!.replicas.length);
+    const defaults = hasTwo ? [minIsrRecord(name, UNSET_FOR_TOPIC)] : [];
+    return { topic, configRecords: [...configRecords, ...defaults], assignments };
   }
 
   private createTopic(
     image: MetadataImage,
-    { topic: { name }, configRecords, assignments }: TopicPlan,
+    { topic, configRecords, assignments }: TopicPlan,
   ): { records: MetadataRecord[]; result: CreatableTopicResult } {
-    const topicId = randomUuid(size => this.random.bytes(size));
+    const { name } = topic;
+    const hasDefault = topic.replicationFactor === -1 && topic.assignments.length === 0;
+    const isShort = hasDefault && assignments[0]!.replicas.length < this.options.defaultReplicationFactor;
+    const randomId = randomUuid(size => this.random.bytes(size));
+    const topicId = isShort ? withMark(AWAITS_BROKERS, randomId) : randomId;
     const records: MetadataRecord[] = [
       metadataRecord('TopicRecord', { name, topicId }),
       ...configRecords,
@@ -280,8 +290,16 @@ export class TopicControlManager {
       throw new KafkaError(Errors.INVALID_PARTITIONS, text);
     }
     const partitionCount = numPartitions === -1 ? this.options.defaultPartitions : numPartitions;
-    const factor = replicationFactor === -1 ? this.options.defaultReplicationFactor : replicationFactor;
+    const factor = replicationFactor === -1 ? this.defaultFactor(image) : replicationFactor;
     return this.placeNew(image, 0, partitionCount, factor, avoided);
+  }
+
+  /** A broker that is down counts too. */
+  private defaultFactor({ cluster }: MetadataImage): number {
+    const { defaultReplicationFactor, isFactorSet } = this.options;
+    if (isFactorSet) return defaultReplicationFactor;
+    const brokers = [...cluster.brokers.values()].filter(hasUncordonedDirectory).length;
+    return Math.max(1, Math.min(defaultReplicationFactor, brokers));
   }
 
   private placeNew(

@@ -3,6 +3,7 @@ import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/records/metadata-record.ts';
 import { metadataVersionSupports } from '../../metadata/metadata-version.ts';
+import { MIN_ISR, UNSET_FOR_CLUSTER } from '../configs/default-min-isr.ts';
 
 export interface ActivationState {
   readonly image: MetadataImage;
@@ -10,8 +11,8 @@ export interface ActivationState {
   readonly inTransaction: boolean;
   /** Reads the bootstrap records that formatting wrote, for an empty log. */
   readonly bootstrapRecords: () => readonly MetadataRecord[];
-  /** `min.insync.replicas` from this node's static configuration. */
-  readonly minInsyncReplicas: number;
+  /** `min.insync.replicas` from this node's static configuration; `undefined` if it is not set. */
+  readonly minInsyncReplicas: number | undefined;
 }
 
 /**
@@ -37,8 +38,8 @@ export function activationRecords(state: ActivationState): MetadataRecord[] {
       metadataRecord('ConfigRecord', {
         resourceType: ConfigResourceType.BROKER,
         resourceName: '',
-        name: 'min.insync.replicas',
-        value: String(state.minInsyncReplicas),
+        name: MIN_ISR,
+        value: String(state.minInsyncReplicas ?? UNSET_FOR_CLUSTER),
       }),
     );
   }

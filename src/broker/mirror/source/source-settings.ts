@@ -1,6 +1,7 @@
 import { ConfigType, type ConfigEntry, isOwn, isSet } from '../../../common/client/admin/configs.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { LONG_MAX } from '../../../common/config/keys/key-definition.ts';
+import { DEFAULT_REPLICAS } from '../../../common/config/keys/topic-and-replication-keys.ts';
 import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
 import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
 import { topicDefaultText, validateTopicConfig } from '../../../common/config/topic/topic-config.ts';
@@ -9,8 +10,6 @@ import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import { onDemandCounts } from '../../channels/controller/controller-requests.ts';
 import type { MirrorBroker } from '../shared/mirror-broker.ts';
 import { note } from '../shared/notes.ts';
-
-const USUAL_REPLICAS = 3;
 
 const NO_LIMIT = String(LONG_MAX);
 
@@ -121,7 +120,8 @@ export function newCopy(
   const factors = [
     selection.replicationFactor,
     onDemandCounts(config()).replicationFactor,
-    Math.min(USUAL_REPLICAS, metadata().cluster.brokers.size),
+    // In a smaller cluster the controller chooses, so that the copy grows when brokers join.
+    metadata().cluster.brokers.size >= DEFAULT_REPLICAS ? DEFAULT_REPLICAS : -1,
   ];
-  return { replicationFactor: factors.find(factor => factor > 0)!, settings: [...copied, ...local] };
+  return { replicationFactor: factors.find(factor => factor > 0) ?? -1, settings: [...copied, ...local] };
 }

@@ -37,7 +37,7 @@ import { clientFields, noteChanges } from '../../access/administrative-causes.ts
 import { ForwardingManager, resourcesOf } from '../services/forwarding-manager.ts';
 import { AdvertisedApis, HandlerTable } from '../network/handler-table.ts';
 import { brokerHandlers, ownHandlers } from '../handlers/index.ts';
-import { InternalTopicGrowth } from '../../auto-topics/internal-topic-growth.ts';
+import { TopicGrowth } from '../../auto-topics/topic-growth.ts';
 import { BootstrapListeners } from '../network/bootstrap-listeners.ts';
 import { connectionRateLimits, listenerLimits } from '../network/listener-limits.ts';
 import { supportedFeatures } from '../../quorum/node-endpoints.ts';
@@ -222,7 +222,7 @@ export class BrokerServer {
       assignments,
       ...features.flatMap(feature => feature.publisherBeforeReplicas ?? []),
       roles,
-      new InternalTopicGrowth(runtime, logger, services.controllerChannel, staticConfig, nodeId),
+      new TopicGrowth(runtime, logger, services.controllerChannel, staticConfig, nodeId),
       ...features.flatMap(feature => feature.publisherAfterReplicas ?? []),
     ];
     // Connections are accepted from now on, but not served until the start is complete.

@@ -1,11 +1,14 @@
 import type { ClusterClient } from '../cluster/cluster-client.ts';
-import { ConfigType, type DescribeOptions, describeConfigs } from './configs.ts';
+import { ConfigType, type DescribeOptions, describeConfigs, isSet } from './configs.ts';
 
-/** The `min.insync.replicas` of `topics`, which may have duplicates. Asks the broker at `from`, or any. */
+/** The `min.insync.replicas` of `topics`, which may have duplicates. Asks the broker at `from`, or any. With `isSetOnly`, a default counts as 1, because it follows the number of replicas. */
 export async function minInsyncReplicasOf(
   client: ClusterClient,
   topics: readonly string[],
-  options: Pick<DescribeOptions, 'from' | 'skipsRefused'> = {},
+  {
+    isSetOnly = false,
+    ...options
+  }: Pick<DescribeOptions, 'from' | 'skipsRefused'> & { isSetOnly?: boolean } = {},
 ): Promise<Map<string, number>> {
   const configs = await describeConfigs(client, ConfigType.topic, [...new Set(topics)], {
     ...options,
@@ -14,7 +17,10 @@ export async function minInsyncReplicasOf(
   return new Map(
     Array.from(configs, ([topic, entries]) => [
       topic,
-      Number(entries.find(({ name }) => name === 'min.insync.replicas')?.value ?? 1),
+      Number(
+        entries.find(entry => entry.name === 'min.insync.replicas' && (!isSetOnly || isSet(entry)))?.value ??
+          1,
+      ),
     ]),
   );
 }

@@ -20,7 +20,8 @@ export async function changeReplicationFactor(
     throw error;
   });
   const cluster = await executor.readAfterMoves();
-  const plan = planReplicationFactor(cluster, await minInsyncReplicasOf(client, topics), factor, options);
+  const minimums = await minInsyncReplicasOf(client, topics, { isSetOnly: true });
+  const plan = planReplicationFactor(cluster, minimums, factor, options);
   if (plan.changes.length === 0) return;
   options.onPlanned(plan);
   await executor.execute(plan.changes);

@@ -15,6 +15,16 @@ export type KeyStatus =
   | { readonly kind: 'no-effect'; readonly reason: string }
   | { readonly kind: 'refused'; readonly reason: string };
 
+/** How the broker behaves otherwise than Apache Kafka while a key is not set. */
+export interface OwnDefault {
+  readonly kafka: string;
+  readonly here: string;
+  /** One sentence. */
+  readonly reason: string;
+  /** A cluster that Apache Kafka or an earlier release has created keeps Kafka's default. */
+  readonly isOnlyForNewClusters?: boolean;
+}
+
 /** One configuration key. */
 export interface KeyDefinition<Name extends string = string, Type extends KeyType = KeyType> {
   readonly name: Name;
@@ -29,6 +39,7 @@ export interface KeyDefinition<Name extends string = string, Type extends KeyTyp
   readonly updateMode: UpdateMode;
   /** Kafka leaves it out of its documentation. */
   readonly internal: boolean;
+  readonly ownDefault?: OwnDefault | undefined;
 }
 
 /** The names of the keys in the union `Key` that have one of the types `Type`. */
@@ -44,6 +55,7 @@ export interface KeyOptions {
   readonly check?: Validator;
   readonly status?: KeyStatus;
   readonly internal?: boolean;
+  readonly ownDefault?: OwnDefault;
 }
 
 function definer<Type extends KeyType, Default extends boolean | number | bigint | string>(type: Type) {
@@ -52,11 +64,22 @@ function definer<Type extends KeyType, Default extends boolean | number | bigint
     defaultValue: Default | null | undefined,
     importance: Importance,
     documentation: string,
-    { check: validator, status = SUPPORTED, internal = false }: KeyOptions = {},
+    { check: validator, status = SUPPORTED, internal = false, ownDefault }: KeyOptions = {},
   ): KeyDefinition<Name, Type> => {
     const defaultText = defaultValue === null ? null : defaultValue?.toString();
     const updateMode = updateModeOf(name);
-    return { name, type, defaultText, importance, documentation, validator, status, updateMode, internal };
+    return {
+      name,
+      type,
+      defaultText,
+      importance,
+      documentation,
+      validator,
+      status,
+      updateMode,
+      internal,
+      ownDefault,
+    };
   };
 }
 

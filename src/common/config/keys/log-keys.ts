@@ -30,7 +30,14 @@ export const LOG_KEYS = [
     'The moment at which a record is committed. With fsync, it is on the disks of all replicas in sync, and the ' +
       'writes to one log directory share one sync. With page-cache, their operating systems have it, as in ' +
       'Apache Kafka, and a power cut of all of them loses it. Answers to acks=0 and acks=1 wait for no sync.',
-    { check: oneOf('page-cache', 'fsync') },
+    {
+      check: oneOf('page-cache', 'fsync'),
+      ownDefault: {
+        kafka: 'records are committed in the page cache',
+        here: 'records are committed on the disks',
+        reason: 'A power cut must not lose acknowledged records.',
+      },
+    },
   ),
   long(
     'log.dirs.min.free.bytes',

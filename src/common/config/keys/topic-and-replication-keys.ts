@@ -3,6 +3,8 @@ import { boolean, className, int, long, refused, string } from './key-definition
 import { TOPIC_TABLE } from './topic-keys.ts';
 import { NO_JAVA, NO_PURGATORY, SYSTEM_BUFFERS } from './statuses.ts';
 
+export const DEFAULT_REPLICAS = 3;
+
 const ROLE_OF_COUNT =
   "The active controller's value applies, but a broker with this key in its file uses its own for the topics that it creates on demand.";
 
@@ -24,9 +26,17 @@ export const TOPIC_AND_REPLICATION_KEYS = [
   ),
   int(
     'default.replication.factor',
-    1,
+    DEFAULT_REPLICAS,
     'MEDIUM',
-    `The number of replicas of a new topic that does not specify one. ${ROLE_OF_COUNT}`,
+    'The number of replicas of a new topic that does not specify one. While the key is not set, a topic in a smaller ' +
+      `cluster gets one replica on each broker, and more when new brokers join. ${ROLE_OF_COUNT}`,
+    {
+      ownDefault: {
+        kafka: 'one replica',
+        here: 'three replicas, or one on each broker',
+        reason: 'One dead disk must not lose a topic.',
+      },
+    },
   ),
   TOPIC_TABLE.minInsyncReplicas.inherits,
   TOPIC_TABLE.uncleanLeaderElection.inherits,

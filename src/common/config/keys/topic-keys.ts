@@ -340,8 +340,17 @@ export const TOPIC_TABLE = {
       'min.insync.replicas',
       1,
       'HIGH',
-      'A write with acks=all is refused if fewer replicas than this are in sync.',
-      { check: atLeast(1) },
+      'A write with acks=all is refused if fewer replicas than this are in sync. In a cluster that was created ' +
+        'without this key, it is 2 for topics with three or more replicas.',
+      {
+        check: atLeast(1),
+        ownDefault: {
+          kafka: '1',
+          here: '2 for topics with three or more replicas, in a new cluster',
+          reason: 'The last replica in sync must not acknowledge alone.',
+          isOnlyForNewClusters: true,
+        },
+      },
     ),
     { isMirrored: false },
   ),

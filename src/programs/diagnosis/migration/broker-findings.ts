@@ -1,7 +1,11 @@
 import { type BrokerConfigEntry, describeBrokerConfig } from '../../../common/client/admin/broker-config.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
-import { isSensitiveBrokerKey } from '../../../common/config/keys/broker-keys.ts';
+import {
+  BROKER_KEYS,
+  brokerKeyFallbacks,
+  isSensitiveBrokerKey,
+} from '../../../common/config/keys/broker-keys.ts';
 import { type ConfigReport, inspectKafkaConfig } from '../../../common/config/loader/config-loader.ts';
 import { hasReference } from '../../../common/config/properties/config-references.ts';
 import type { MigrationSurvey } from './migration-survey.ts';
@@ -83,7 +87,17 @@ export function configFindings(entries: readonly BrokerConfigEntry[]): Migration
     const detail = `these keys will have no effect: ${ignored.sort().join(', ')}`;
     findings.push({ result: 'warning', subject: '', detail, names: ignored });
   }
-  return findings;
+  return [...findings, ...changingDefaults(new Set(values.map(([name]) => name)))];
+}
+
+/** Names the defaults that will change for a broker on which only the keys `given` are set. */
+function changingDefaults(given: ReadonlySet<string>): MigrationFinding[] {
+  return [...BROKER_KEYS.values()].flatMap(({ name, ownDefault: own }): MigrationFinding[] => {
+    const isSet = [name, ...brokerKeyFallbacks(name).map(({ key }) => key)].some(key => given.has(key));
+    if (own === undefined || own.isOnlyForNewClusters === true || isSet) return [];
+    const detail = `${name} is not set, so its default will change. Apache Kafka: ${own.kafka}. Odradek: ${own.here}`;
+    return [{ result: 'ok', subject: '', detail, names: [name] }];
+  });
 }
 
 /** Returns the advice for a key that keeps a node from starting. */

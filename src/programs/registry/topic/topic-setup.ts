@@ -12,6 +12,8 @@ import type { MetadataResponse } from '../../../common/protocol/messages/03-meta
 import type { RegistrySettings } from '../registry-settings.ts';
 
 const REPLICAS = 3;
+const OFFSETS_FACTOR = 'offsets.topic.replication.factor';
+const DEFAULT_FACTOR = 'default.replication.factor';
 const EXISTS: ReadonlySet<number> = new Set([Errors.TOPIC_ALREADY_EXISTS]);
 
 /** Creates the topic if it is missing. Throws `ToolError` if it cannot hold schemas, and otherwise `KafkaError`. */
@@ -91,7 +93,7 @@ async function look(client: ClusterClient, name: string) {
   return { found: topics[0]!, brokers };
 }
 
-/** The replica count of the consumers' offsets. If it is unset or unreadable: the number of brokers, up to 3. */
+/** The replica count of the consumers' offsets. If it is unset or unreadable: the number of brokers, up to 3. That is -1, the cluster's default, where such a topic grows when brokers join. */
 async function usualReplicas(
   client: ClusterClient,
   { logger, startingBrokers = 1 }: RegistrySettings,
@@ -99,18 +101,21 @@ async function usualReplicas(
 ): Promise<number> {
   const [from] = brokers;
   if (from === undefined) throw new KafkaError(Errors.BROKER_NOT_AVAILABLE, 'no broker serves yet');
-  const options = { from, keys: ['offsets.topic.replication.factor'], skipsRefused: true };
+  const options = { from, keys: [OFFSETS_FACTOR, DEFAULT_FACTOR], skipsRefused: true };
   const [entries] = (
     await describeConfigs(client, ConfigType.broker, [String(from.nodeId)], options)
   ).values();
-  const [entry] = entries ?? [];
+  const [entry, usual] = [OFFSETS_FACTOR, DEFAULT_FACTOR].map(key =>
+    entries?.find(({ name }) => name === key),
+  );
   if (entry !== undefined && isSet(entry)) return Number(entry.value);
   const registered = (await describeCluster(client)).brokers.length;
   const replicas = Math.min(REPLICAS, Math.max(registered, startingBrokers));
-  if (replicas < REPLICAS)
-    logger.warn('the topic of the schemas gets a replica on each broker. Give it more when brokers join', {
-      replicas,
-    });
+  if (replicas === REPLICAS) return replicas;
+  if (usual !== undefined && !isSet(usual) && Number(usual.value) === REPLICAS) return -1;
+  logger.warn('the topic of the schemas gets a replica on each broker. Give it more when brokers join', {
+    replicas,
+  });
   return replicas;
 }
 
@@ -120,9 +125,9 @@ async function create(client: ClusterClient, name: string, replicationFactor: nu
     ['cleanup.policy', 'compact'],
     // An id that was given must survive a power failure and the loss of a replica.
     ['flush.messages', '1'],
-    ['min.insync.replicas', replicationFactor >= REPLICAS ? '2' : '1'],
     ['unclean.leader.election.enable', 'false'],
   ]);
+  if (replicationFactor > 0) configs.set('min.insync.replicas', replicationFactor >= REPLICAS ? '2' : '1');
   try {
     await createTopics(client, [{ name, partitions: 1, replicationFactor, configs }]);
     return true;

@@ -114,7 +114,7 @@ describe('TopicControlManager over two brokers and a fenced one', () => {
     expect(result).toMatchObject({
       errorCode: 0,
       numPartitions: 1,
-      replicationFactor: 1,
+      replicationFactor: 3,
       topicConfigErrorCode: 0,
     });
     expect(result!.configs?.find(config => config.name === 'retention.ms')).toEqual({

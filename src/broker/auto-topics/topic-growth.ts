@@ -5,9 +5,12 @@ import {
   internalReplicationFactor,
   MIN_ISR_KEYS,
 } from '../controller/topics/internal-topics.ts';
+import { DEFAULT_REPLICAS } from '../../common/config/keys/topic-and-replication-keys.ts';
 import { placesFor, refusalOf, type Site, sitesOf } from '../../common/client/reassignment/placement-rule.ts';
 import { isReassigning } from '../controller/partitions/partition-index.ts';
 import { brokerStateIn } from '../controller/partitions/placement-states.ts';
+import { MIN_ISR } from '../controller/configs/default-min-isr.ts';
+import { AWAITS_BROKERS, hasMark } from '../metadata/marked-ids.ts';
 import { ConfigResourceType } from '../metadata/config-resource.ts';
 import type { MetadataDelta } from '../metadata/image/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/image/metadata-image.ts';
@@ -21,12 +24,11 @@ import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from '../channels/controller/broker-to-controller-channel.ts';
 
 const SET = 0;
-const MIN_ISR = 'min.insync.replicas';
 const SEND_TIMEOUT_MS = 30_000;
 /** The delay after a failed attempt, in ms. */
 const RETRY_MS = 60_000;
 
-/** An internal topic, with the partitions that need more replicas. */
+/** A topic, with the partitions that need more replicas. */
 interface GrowingTopic {
   readonly name: string;
   readonly factor: number;
@@ -34,12 +36,12 @@ interface GrowingTopic {
 }
 
 /**
- * Adds replicas to internal topics when brokers join. If a client connects while only one broker of a cluster is
- * running, an internal topic is created with a single replica, and would keep it. Each broker does this for the
- * partitions that it leads, but only if the replication factor is not set in its configuration.
+ * Adds replicas to topics when brokers join. If a client connects while only one broker of a cluster has started, a
+ * topic gets a single replica, and would keep it. Each broker does this for the partitions that it leads, and only
+ * where nobody has chosen the replication factor. An application's topic grows only for a broker that is new.
  */
-export class InternalTopicGrowth implements MetadataPublisher {
-  readonly name = 'internal-topic-growth';
+export class TopicGrowth implements MetadataPublisher {
+  readonly name = 'topic-growth';
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly channel: BrokerToControllerChannel;
@@ -48,6 +50,8 @@ export class InternalTopicGrowth implements MetadataPublisher {
   private image: MetadataImage | undefined;
   /** Brokers that could take a replica at some time since this broker started, and are still registered. */
   private joined: ReadonlySet<number> = new Set();
+  /** Brokers that have registered for the first time, and that the topics of applications may not have yet. */
+  private readonly newcomers = new Set<number>();
   private timer: Timer | undefined;
   private closed = false;
 
@@ -68,6 +72,9 @@ export class InternalTopicGrowth implements MetadataPublisher {
   onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
     const before = this.image;
     this.image = image;
+    if (before !== undefined && delta.cluster !== undefined)
+      for (const id of image.cluster.brokers.keys())
+        if (!before.cluster.brokers.has(id)) this.newcomers.add(id);
     const hasJoined = (delta.cluster ?? delta.configs) !== undefined && this.noteBrokers(image);
     const isCreated = (name: string): boolean =>
       image.topics.topic(name)?.id !== before?.topics.topic(name)?.id;
@@ -99,21 +106,39 @@ export class InternalTopicGrowth implements MetadataPublisher {
     });
   }
 
-  private growing(image: MetadataImage): GrowingTopic[] {
+  /** The topics that follow the number of brokers, each with its replication factor. */
+  private *targets(image: MetadataImage, hasNewcomer: boolean): Iterable<[TopicImage, number]> {
     const { topics, cluster } = image;
-    const brokers = [...cluster.brokers.keys()].filter(id => cluster.isActive(id));
-    return Object.values(InternalTopic).flatMap(name => {
+    const brokers = [...cluster.brokers.keys()].filter(id => cluster.isActive(id)).length;
+    for (const name of Object.values(InternalTopic)) {
       const topic = topics.topic(name);
-      const replication = internalReplicationFactor(name, this.config, brokers.length);
-      if (topic === undefined || replication === undefined || replication.isSet) return [];
-      const partitions = growthOf(image, topic, this.nodeId, replication.factor);
-      return partitions.length === 0 ? [] : [{ name, factor: replication.factor, partitions }];
-    });
+      const replication = internalReplicationFactor(name, this.config, brokers);
+      if (topic !== undefined && replication?.isSet === false) yield [topic, replication.factor];
+    }
+    if (!hasNewcomer) return;
+    for (const topic of topics.topics())
+      if (hasMark(AWAITS_BROKERS, topic.id)) yield [topic, Math.min(DEFAULT_REPLICAS, brokers)];
   }
 
   private async grow(image: MetadataImage): Promise<void> {
-    const growing = this.growing(image);
-    if (growing.length === 0) return;
+    const arrived = [...this.newcomers].filter(id => this.joined.has(id));
+    const targets = [...this.targets(image, arrived.length > 0)];
+    const growing = targets.flatMap(([topic, factor]): GrowingTopic[] => {
+      const partitions = growthOf(image, topic, this.nodeId, factor);
+      return partitions.length === 0 ? [] : [{ name: topic.name, factor, partitions }];
+    });
+    // The growth for an earlier broker may still be running.
+    const mustWait = targets.some(([{ partitions }, factor]) =>
+      partitions.some(each => isReassigning(each) && each.replicas.length < factor),
+    );
+    if (mustWait) this.schedule(GROWTH_DELAY_MS);
+    if ((await this.reassign(image, growing)) && !mustWait)
+      for (const id of arrived) this.newcomers.delete(id);
+  }
+
+  /** Resolves with whether the controller has taken all changes. */
+  private async reassign(image: MetadataImage, growing: readonly GrowingTopic[]): Promise<boolean> {
+    if (growing.length === 0) return true;
     try {
       for (const { name } of growing) await this.lowerMinIsr(image, name);
       const answer = await this.channel.send(
@@ -124,12 +149,14 @@ export class InternalTopicGrowth implements MetadataPublisher {
       failOnRefusal([answer, ...answer.responses.flatMap(({ partitions }) => partitions)]);
       for (const { name: topic, partitions, factor } of growing) {
         const fields = { topic, partitions: partitions.length, replicas: factor };
-        this.logger.info('an internal topic gets more replicas because brokers have joined', fields);
+        this.logger.info('a topic gets more replicas because brokers have joined', fields);
       }
+      return true;
     } catch (error) {
-      if (this.closed) return;
-      this.logger.warn('internal topics could not get more replicas', { reason: String(error) });
+      if (this.closed) return false;
+      this.logger.warn('topics could not get more replicas', { reason: String(error) });
       this.schedule(RETRY_MS);
+      return false;
     }
   }
 

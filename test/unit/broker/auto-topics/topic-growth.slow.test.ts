@@ -6,9 +6,10 @@ import { MetadataDelta } from '../../../../src/broker/metadata/image/metadata-de
 import { MetadataImage } from '../../../../src/broker/metadata/image/metadata-image.ts';
 import type { MetadataRecord } from '../../../../src/broker/metadata/records/metadata-record.ts';
 import type { BrokerToControllerChannel } from '../../../../src/broker/channels/controller/broker-to-controller-channel.ts';
-import { InternalTopicGrowth } from '../../../../src/broker/auto-topics/internal-topic-growth.ts';
+import { TopicGrowth } from '../../../../src/broker/auto-topics/topic-growth.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { FIND_COORDINATOR } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
 import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
 import { testConfig } from '../controller/support/controller-harness.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
@@ -86,7 +87,7 @@ test('replicas are added when a broker joins, on other racks and hosts first, an
       return { errorCode: 0, responses: [] };
     },
   } as unknown as BrokerToControllerChannel;
-  const growth = new InternalTopicGrowth(clock, silentLogger, channel, testConfig(), 1);
+  const growth = new TopicGrowth(clock, silentLogger, channel, testConfig(), 1);
   let image = MetadataImage.EMPTY;
   const publish = async (...records: MetadataRecord[]) => {
     const delta = new MetadataDelta(image);
@@ -133,3 +134,28 @@ test('replicas are added when a broker joins, on other racks and hosts first, an
   expect(await publish(...undrainRecords(image.configs, [7]))).toMatchObject([[{ replicas: [1, 3, 7] }]]);
   growth.close();
 });
+
+test('a topic with the default factor gets replicas on brokers that start late, and one with a chosen factor none', async () => {
+  cluster = await TestCluster.create({ roles: ROLES });
+  const [first, ...late] = cluster.nodes;
+  await first!.server.start();
+  const topics = [-1, 1].map(factor => ({
+    name: `factor${factor}`,
+    numPartitions: 2,
+    replicationFactor: factor,
+  }));
+  await sendOnce(first!.port, CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 });
+  const { metadata } = first!.server.services!;
+  const inSync = (name: string) =>
+    metadata()
+      .topics.topic(name)!
+      .partitions.map(({ isr }) => isr.length);
+  for (const [slot, node] of late.entries()) {
+    await node.server.start();
+    await expect.poll(() => inSync('factor-1'), { timeout: 30_000 }).toEqual([slot + 2, slot + 2]);
+  }
+  await expect
+    .poll(() => metadata().configs.topic('factor-1').get('min.insync.replicas'), { timeout: 30_000 })
+    .toBe('02');
+  expect(inSync('factor1')).toEqual([1, 1]);
+}, 90_000);
