@@ -86,6 +86,8 @@ export const STARTUP_RULES: readonly Row[] = [
   [1, { finding: ['badEnd', ...HOLES, 'strayBytes', 'gap'], role: ['metadata'] }, 'truncate'],
   [1, { finding: ['badEnd', ...HOLES, 'strayBytes'], isUnconfirmed: [true] }, 'discard'],
   [1, { finding: ['gap'], isUnconfirmed: [true], policy: ['plain'], hasManifest: [true] }, 'discard'],
+  // The log that a move copies has these records.
+  [1, { finding: ['badEnd', ...HOLES], role: ['future'], isSynced: [false] }, 'discard'],
   [2, { finding: ['badEnd', 'badRange'], isSynced: [true] }, 'repair'],
   [2, { finding: ['strayBytes'] }, 'repair'],
   // Compaction may have shortened a synced segment.

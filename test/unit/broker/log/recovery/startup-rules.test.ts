@@ -21,6 +21,7 @@ function expected(situation: Situation): Action {
       ? hasManifest && policy === 'plain'
       : /^(badEnd|badRange|shortOfRoll|strayBytes)$/.test(finding);
   if (isHole && isUnconfirmed && role !== 'metadata') return 'discard';
+  if (role === 'future' && !isSynced && /^(badEnd|badRange|shortOfRoll)$/.test(finding)) return 'discard';
   const canAsk = role === 'replica' && copies !== 'none';
   const unsynced = canAsk && mayRepair ? 'askCopies' : 'truncate';
   const unlessMetadata = (action: Action): Action => (role === 'metadata' ? 'truncate' : action);

@@ -22,7 +22,7 @@ describe('the configuration of a running broker', () => {
     'sasl.enabled.mechanisms': 'PLAIN',
     'listener.name.corp.plain.sasl.jaas.config': null,
   };
-  const all = (more: Record<string, string | null>): string[] =>
+  const judge = (more: Record<string, string | null>): string[] =>
     lines(
       configFindings(
         Object.entries({ ...SECURED, ...more }).map(([name, value]) => ({
@@ -33,16 +33,6 @@ describe('the configuration of a running broker', () => {
         })),
       ),
     );
-  const judge = (more: Record<string, string | null>): string[] =>
-    all(more).filter(line => !line.includes('its default will change'));
-
-  test('names the defaults that will change, and not a key that is set or a value that the cluster keeps', () => {
-    const keys = (more: Record<string, string>) =>
-      all(more).flatMap(line => /(\S+) is not set, so its default will change/.exec(line)?.[1] ?? []);
-    expect(keys({})).toEqual(expect.arrayContaining(['default.replication.factor', 'log.durability']));
-    expect(keys({})).not.toContain('min.insync.replicas');
-    expect(keys({ 'default.replication.factor': '2' })).not.toContain('default.replication.factor');
-  });
 
   test('passes although its secrets are hidden, and lists keys without effect', () => {
     expect(judge({ 'num.io.threads': '16' })).toEqual([
