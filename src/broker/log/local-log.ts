@@ -165,6 +165,12 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     return this.segments.active.log.writeBack('backlog');
   }
 
+  /** Holds further appends back until the written ones are durable. The fsync would take them past the volume's queue. */
+  pauseUntilDurable(): void {
+    if (this.durableEndOffset < this.endOffset)
+      this.queue.pause(new Promise(resolve => this.whenDurable(() => resolve())));
+  }
+
   /** See {@link AppendQueue.pause}. */
   pauseAppends(work: Promise<void>): void {
     this.queue.pause(work);

@@ -18,7 +18,10 @@ export type LogDirectoryErrors = Pick<
 >;
 
 /** Lets staged appends reach the disk sooner than at the end of the turn, and waits for the disk. */
-export type LogWrites = Pick<LocalLog, 'writeStaged' | 'writeBack' | 'finishAppends' | 'whenDurable'>;
+export type LogWrites = Pick<
+  LocalLog,
+  'writeStaged' | 'writeBack' | 'pauseUntilDurable' | 'finishAppends' | 'whenDurable'
+>;
 
 /** The limit of consumers' reads, and the listener that wakes waiting readers. */
 export type LogReaders = Pick<LocalLog, 'readLimit' | 'listener' | 'endOfRead'>;

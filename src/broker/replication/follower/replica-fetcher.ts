@@ -562,7 +562,10 @@ export class ReplicaFetcher {
     info.onWritten(error => {
       if (error !== undefined) return onEnd(error);
       const writeBack = this.options.catchesUp ? log.writes.writeBack() : undefined;
-      if (writeBack !== undefined) this.writeBacks.push(writeBack);
+      if (writeBack !== undefined) {
+        this.writeBacks.push(writeBack);
+        log.writes.pauseUntilDurable();
+      }
       if (isBehind) onEnd();
       else log.writes.whenDurable(onEnd);
     });
