@@ -39,7 +39,8 @@ export async function brokerFindings(
       }
       if (software.product === 'odradek')
         return [{ result: 'ok', subject: '', detail: 'moved to Odradek already' }];
-      return configFindings(await describeBrokerConfig(client, broker));
+      const entries = await describeBrokerConfig(client, broker);
+      return [...configFindings(entries), ...changingDefaults(entries)];
     });
     for (const finding of findings) {
       merged.set(finding.detail, { finding, ids: [...(merged.get(finding.detail)?.ids ?? []), id] });
@@ -87,11 +88,14 @@ export function configFindings(entries: readonly BrokerConfigEntry[]): Migration
     const detail = `these keys will have no effect: ${ignored.sort().join(', ')}`;
     findings.push({ result: 'warning', subject: '', detail, names: ignored });
   }
-  return [...findings, ...changingDefaults(new Set(values.map(([name]) => name)))];
+  return findings;
 }
 
-/** Names the defaults that will change for a broker on which only the keys `given` are set. */
-function changingDefaults(given: ReadonlySet<string>): MigrationFinding[] {
+/** Names the defaults that will change for a broker that describes `entries`. Leaves `subject` empty. */
+export function changingDefaults(entries: readonly BrokerConfigEntry[]): MigrationFinding[] {
+  const given = new Set(
+    entries.flatMap(({ name, layers }) => (layers.some(({ source }) => source !== 'default') ? name : [])),
+  );
   return [...BROKER_KEYS.values()].flatMap(({ name, ownDefault: own }): MigrationFinding[] => {
     const isSet = [name, ...brokerKeyFallbacks(name).map(({ key }) => key)].some(key => given.has(key));
     if (own === undefined || own.isOnlyForNewClusters === true || isSet) return [];

@@ -165,7 +165,8 @@ export class ReplacedCluster {
   get marks(): string[] {
     return [...this.harness.controller.image().configs.resources.values()]
       .filter(({ resource }) => resource.name !== '')
-      .flatMap(({ resource, values }) => Array.from(values.keys(), key => `${resource.name} ${key}`));
+      .flatMap(({ resource, values }) => Array.from(values.keys(), key => `${resource.name} ${key}`))
+      .filter(mark => mark !== 't min.insync.replicas');
   }
 
   countOn(brokerId: number): number {

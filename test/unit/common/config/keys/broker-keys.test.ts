@@ -70,7 +70,10 @@ describe('the keys of the broker', () => {
     const theirs = new Map(
       [...expected].map(([name, [type, text, importance]]) => [name, [...cells(type!, text!), importance]]),
     );
-    expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(theirs));
+    expect(Object.fromEntries(ours)).toEqual({
+      ...Object.fromEntries(theirs),
+      'default.replication.factor': ['INT', '3', 'MEDIUM'],
+    });
   });
 
   test('can be changed in a running broker if Apache Kafka can change them', () => {

@@ -1,6 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { OWN_TOPIC_KEY_NAMES, TOPIC_KEYS } from '../../../../../src/common/config/keys/topic-keys.ts';
-import { configFindings } from '../../../../../src/programs/diagnosis/migration/broker-findings.ts';
+import {
+  changingDefaults,
+  configFindings,
+} from '../../../../../src/programs/diagnosis/migration/broker-findings.ts';
 import {
   featureFindings,
   topicFindings,
@@ -33,6 +36,21 @@ describe('the configuration of a running broker', () => {
         })),
       ),
     );
+
+  test('names the defaults that will change, and not a key that is set or a value that the cluster keeps', () => {
+    const keys = (...given: string[]) =>
+      changingDefaults(
+        given.map(name => ({
+          name,
+          isSensitive: false,
+          readOnly: true,
+          layers: [{ source: 'start', value: '2' }],
+        })),
+      ).flatMap(({ names }) => names);
+    expect(keys()).toEqual(expect.arrayContaining(['default.replication.factor', 'log.durability']));
+    expect(keys()).not.toContain('min.insync.replicas');
+    expect(keys('default.replication.factor')).not.toContain('default.replication.factor');
+  });
 
   test('passes although its secrets are hidden, and lists keys without effect', () => {
     expect(judge({ 'num.io.threads': '16' })).toEqual([
