@@ -22,7 +22,7 @@ if is_new_sample "$@"; then set -- "$1" --format-if-new; fi
 export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
 # Records become garbage quickly, and a heap that starts larger is collected less often. A small young generation saves
 # up to 100 MB of memory.
-set -- node --initial-old-space-size=128 --max-semi-space-size=8 "$bin/odradek.mjs" server start "$@"
+set -- node --disable-sigusr1 --initial-old-space-size=128 --max-semi-space-size=8 "$bin/odradek.mjs" server start "$@"
 [ -n "$daemon" ] || exec "$@"
 node "$bin/build/ensure-built.mjs" || exit 1
 logs="${LOG_DIR:-$bin/../data/logs}"

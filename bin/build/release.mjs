@@ -21,7 +21,7 @@ import { NODE_OF_PACKAGES, releaseNode } from './release-node.mjs';
 import { ReleaseError, read, root, run, sha256 } from './release-parts.mjs';
 
 /** As in kafka-server-start.sh. The executable takes no flags for Node. */
-const NODE_FLAGS = ['--initial-old-space-size=128', '--max-semi-space-size=8'];
+const NODE_FLAGS = ['--disable-sigusr1', '--initial-old-space-size=128', '--max-semi-space-size=8'];
 
 const KINDS = ['tarball', 'executable', 'deb', 'rpm'];
 

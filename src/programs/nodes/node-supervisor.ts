@@ -177,7 +177,7 @@ function superviseNode(
  * itself, and has its flags built in.
  */
 export function nodeArguments(programPath: string, nodeFlags: readonly string[] = []): string[] {
-  return programPath === process.execPath ? [] : [...nodeFlags, programPath];
+  return programPath === process.execPath ? [] : ['--disable-sigusr1', ...nodeFlags, programPath];
 }
 
 function startProcess(

@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { NodeRuntime } from '../../common/runtime/node/node-runtime.ts';
+import { ignoreInspectorSignal } from '../../common/runtime/node/platform/inspector-signal.ts';
 import { StandardOutput } from '../../common/runtime/node/standard-output.ts';
 import { isSystemError } from '../../common/runtime/system-error.ts';
 import { ENCODING_TASKS } from '../decoding/encoding-task.ts';
@@ -10,6 +11,8 @@ import { processStreams } from './frame/process-streams.ts';
 import { type ToolContext, ToolError } from './frame/tool-context.ts';
 
 /* The entry of the `odradek` command. Every command loads the modules that this file imports statically. */
+
+ignoreInspectorSignal();
 
 const output = new StandardOutput();
 

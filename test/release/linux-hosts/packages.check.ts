@@ -122,7 +122,7 @@ describe.each(['deb', 'rpm'] as const)('the .%s', format => {
   test('runs as a service, with Node as the main process, its flags and the native codecs', async () => {
     await machine.run(`${CONFIGURE}\n${FORMAT}\nsystemctl enable --now odradek\n${AWAIT_READY}`);
     expect(await machine.output(`tr '\\0' ' ' </proc/${await mainPid(machine)}/cmdline`)).toMatch(
-      /^\S+\/node --initial-old-space-size=128 --max-semi-space-size=8 \S+ server start /,
+      /^\S+\/node --disable-sigusr1 --initial-old-space-size=128 --max-semi-space-size=8 \S+ server start /,
     );
     await machine.run('kafka-topics.sh --bootstrap-server localhost:9092 --create --topic orders');
     expect(await machine.output('odradek doctor || true')).toMatch(/^codecs .* native$/m);
@@ -207,7 +207,7 @@ describe('the .deb', () => {
       `dpkg --install ${newer}\n${AS_SERVICE_USER} odradek host restart --rolling -c ${CONFIG}`,
     );
     const broker = new RegExp(
-      `^${LIB}/versions/${NEXT_VERSION}-\\w+/node --initial-old-space-size=64 --max-semi`,
+      `^${LIB}/versions/${NEXT_VERSION}-\\w+/node --disable-sigusr1 --initial-old-space-size=64 --max-semi`,
     );
     expect((await machine.output(`ps -ww -o args= --ppid ${pid}`)).split('\n')).toEqual(
       [broker, broker].map(each => expect.stringMatching(each)),
