@@ -1,4 +1,4 @@
-import { addressBytes } from '../../common/base/text/ip-address.ts';
+import { canonicalPeer } from '../../common/base/text/ip-address.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import { type MetricPage, metricLabels } from '../../common/base/metrics/metric-page.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
@@ -214,7 +214,7 @@ export class Authorizer implements MetadataPublisher {
         'the ACLs have not been read yet: until then only super users are served',
       );
     }
-    return { principal, groups, host: hostOf(clientAddress) };
+    return { principal, groups, host: canonicalPeer(clientAddress) };
   }
 
   private logDecision(context: Requester, access: Access, name: string, rule: Rule): void {
@@ -244,13 +244,4 @@ function allows(rule: Rule): boolean {
 
 function requestFields({ principal, clientAddress, apiKey }: Requester) {
   return { principal, clientAddress, api: API_NAMES.get(apiKey) };
-}
-
-/** The address in Java's notation, which ACLs use: IPv6 with all eight groups. */
-function hostOf(address: string): string {
-  if (!address.includes(':')) return address;
-  const bytes = addressBytes(address);
-  const groups: string[] = [];
-  for (let at = 0; at < bytes.length; at += 2) groups.push(bytes.readUInt16BE(at).toString(16));
-  return groups.join(':');
 }

@@ -1,3 +1,4 @@
+import { canonicalAddress } from '../base/text/ip-address.ts';
 import { resolve } from 'node:path';
 import { type BrokerKeyName, brokerKeyFallbacks, listenerKey, type TextKeyName } from './keys/broker-keys.ts';
 import { type ConfigMachine, ConfigReferences, type Resolved } from './properties/config-references.ts';
@@ -132,7 +133,7 @@ export class KafkaConfig {
   readonly quorumBootstrapServers: readonly HostAndPort[];
   /** The address of the metrics endpoint; undefined if it is off. */
   readonly metricsListener: HostAndPort | undefined;
-  /** Per-address overrides of `max.connections.per.ip`. */
+  /** The overrides of `max.connections.per.ip`, by {@link canonicalAddress} or by host name. */
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
   /** The keys with an unusable dynamic value, each with the reason. They fall back to their next value. */
   readonly unreadable: ReadonlyMap<string, string>;
@@ -198,7 +199,7 @@ export class KafkaConfig {
       metricsListener === null ? undefined : unwrap(parseMetricsListener(metricsListener));
     this.maxConnectionsPerIpOverrides = new Map(
       parsePairs(this.string('max.connections.per.ip.overrides')).map(([address, count]) => [
-        address,
+        canonicalAddress(address.replace(/^\[(.*)\]$/, '$1')) ?? address,
         Number(count),
       ]),
     );

@@ -1,4 +1,4 @@
-import { addressBytes, addressText } from '../../common/base/text/ip-address.ts';
+import { addressBytes, addressText, canonicalAddress } from '../../common/base/text/ip-address.ts';
 import { ToolError } from '../../common/base/tool-error.ts';
 import type { IncomingRequest } from '../../common/runtime/runtime.ts';
 import { type AddressRange, isInRange, parseAddressRange } from '../../common/security/acl/address-range.ts';
@@ -38,7 +38,8 @@ export class TrustedProxies {
 
   /** Each of `names` is an IP address or a range of them. Throws `ToolError`. */
   constructor(names: readonly string[] = []) {
-    this.ranges = names.map(name => {
+    this.ranges = names.map(given => {
+      const name = canonicalAddress(given) ?? given;
       let range: AddressRange;
       try {
         range = parseAddressRange(name.includes('/') ? name : `${name}/${name.includes(':') ? 128 : 32}`);
@@ -86,10 +87,6 @@ export class TrustedProxies {
 
 /** A socket for both versions of IP writes an IPv4 address as `::ffff:10.0.0.7`. */
 function bytesOf(address: string): Buffer | undefined {
-  try {
-    return addressBytes(address.replace(/^::ffff:(?=[\d.]+$)/i, ''));
-  } catch {
-    // The text is no address.
-    return undefined;
-  }
+  const canonical = canonicalAddress(address);
+  return canonical === undefined ? undefined : addressBytes(canonical);
 }

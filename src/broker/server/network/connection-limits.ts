@@ -1,3 +1,5 @@
+import { canonicalPeer } from '../../../common/base/text/ip-address.ts';
+
 export interface ConnectionLimitOptions {
   /** `max.connections`. */
   readonly maxConnections: number;
@@ -54,7 +56,7 @@ export class ConnectionLimits {
     if (ofListener >= (perListener?.get(listenerName) ?? maxConnections)) {
       return 'max.connections of the listener';
     }
-    if (ofAddress >= (perIpOverrides.get(address) ?? maxConnectionsPerIp)) return 'max.connections.per.ip';
+    if (ofAddress >= (perIpOverrides.get(canonicalPeer(address)) ?? maxConnectionsPerIp)) return 'max.connections.per.ip';
     this.add(address, listenerName);
     return 'admitted';
   }

@@ -12,6 +12,7 @@ import type { RequestBudget } from './request-budget.ts';
 import type { ListenerKind } from './request-context.ts';
 import { ConnectionRates, NO_RATE_LIMITS } from '../quotas/connection-rates.ts';
 import { listeningHost } from './listening-host.ts';
+import { lookUpOverrides } from './named-overrides.ts';
 import type { RequestRouter } from './request-router.ts';
 import type { SaslListener } from './sasl-listener.ts';
 import { TlsHandshakes } from './tls-handshakes.ts';
@@ -87,6 +88,8 @@ export class SocketServer {
   /** Maps each port of {@link listenToo} to the own port of its listener. */
   private readonly ownPorts = new Map<number, number>();
   private readonly handshakes: TlsHandshakes;
+  /** Settles when the latest limits apply. `undefined` if they have applied at once. */
+  private limitsLookUp: Promise<void> | undefined;
   private budget: RequestBudget | undefined;
   private sweepTimer: Timer | undefined;
   private accepted = 0;
@@ -105,11 +108,16 @@ export class SocketServer {
     this.handshakes = new TlsHandshakes(runtime.timers, this.limitedLogger);
     this.grace = new Sleepers(runtime.timers);
     this.rates = rates ?? unlimitedRates(runtime, this.limitedLogger);
+    this.setConnectionLimits(options);
   }
 
-  /** Sets new limits for new connections. */
+  /** Sets new limits for new connections. Limits with host names apply when those have been looked up. */
   setConnectionLimits(limits: ConnectionLimitOptions): void {
-    this.limits.limits = limits;
+    const lookUp = lookUpOverrides(this.runtime.network, this.logger, limits.perIpOverrides)?.then(perIpOverrides => {
+      if (this.limitsLookUp === lookUp) this.limits.limits = { ...limits, perIpOverrides };
+    });
+    this.limitsLookUp = lookUp;
+    if (lookUp === undefined) this.limits.limits = limits;
   }
 
   /** The connections by listener name. */
@@ -143,6 +151,7 @@ export class SocketServer {
       const { RequestBudget } = await import('./request-budget.ts');
       this.budget ??= new RequestBudget(maxQueuedBytes);
     }
+    if (this.limitsLookUp !== undefined) await this.limitsLookUp;
     const counts = newListenerCounts();
     this.countsByListener.set(listenerName, counts);
     const open = (socket: Socket, principal: string): Connection => {

@@ -1,4 +1,4 @@
-import { addressBytes, addressText } from '../../../common/base/text/ip-address.ts';
+import { canonicalAddress, canonicalPeer } from '../../../common/base/text/ip-address.ts';
 import type { LimitedLogger } from '../../../common/base/logger.ts';
 import { type RateWindow, SampledRate } from '../../../common/base/metrics/sampled-rate.ts';
 import { ClientQuotaKey } from '../../../common/config/keys/quota-keys.ts';
@@ -43,8 +43,8 @@ export class ConnectionRates {
   private limits: ConnectionRateLimits;
   private readonly nodeRate: SampledRate;
   private readonly listenerRates = new Map<string, SampledRate>();
-  /** The limits of IP addresses, by {@link canonical} address. */
-  private readonly ips = new Map<string, number>();
+  /** The limits of IP addresses, by {@link canonicalAddress} and then by the spelling that each was set with. */
+  private readonly ips = new Map<string, Map<string, number>>();
   private everyIp: number | undefined;
   private readonly sensors = new RecentMap<IpSensor>();
 
@@ -71,9 +71,16 @@ export class ConnectionRates {
 
   /** Sets the limit of an IP address, or with `ip` null the default for all addresses. With `bound` null removes it. */
   update(ip: string | null, bound: number | null): void {
-    if (ip === null) this.everyIp = bound ?? undefined;
-    else if (bound === null) this.ips.delete(canonical(ip));
-    else this.ips.set(canonical(ip), bound);
+    if (ip === null) {
+      this.everyIp = bound ?? undefined;
+      return;
+    }
+    const address = canonicalAddress(ip) ?? ip;
+    const bounds = this.ips.get(address) ?? new Map<string, number>();
+    if (bound === null) bounds.delete(ip);
+    else bounds.set(ip, bound);
+    if (bounds.size === 0) this.ips.delete(address);
+    else this.ips.set(address, bounds);
   }
 
   /** Counts a new connection to a listener. Returns the delay before it may be accepted, in ms. */
@@ -97,7 +104,7 @@ export class ConnectionRates {
    */
   recordIpAndGetThrottleMs(listenerName: string, address: string): number {
     if (this.ips.size === 0 && this.everyIp === undefined) return 0;
-    const ip = canonical(address);
+    const ip = canonicalPeer(address);
     const bound = this.boundOf(ip);
     if (bound === undefined) return 0;
     const nowMs = this.clock.monotonicMs();
@@ -147,7 +154,8 @@ export class ConnectionRates {
   }
 
   private boundOf(ip: string): number | undefined {
-    return this.ips.get(ip) ?? this.everyIp;
+    const bounds = this.ips.get(ip);
+    return bounds === undefined ? this.everyIp : Math.min(...bounds.values());
   }
 
   private sensorOf(ip: string, nowMs: number): IpSensor {
@@ -158,17 +166,4 @@ export class ConnectionRates {
     }
     return sensor;
   }
-}
-
-/** Returns the address in a unique notation. An IPv4 address can also be written as an IPv6 address. */
-function canonical(address: string): string {
-  let bytes: Buffer;
-  try {
-    bytes = addressBytes(address);
-  } catch (error) {
-    if (error instanceof RangeError) return address;
-    throw error;
-  }
-  const isMapped = bytes.length === 16 && bytes.readUIntBE(4, 6) === 0 && bytes.readUIntBE(10, 2) === 0xffff;
-  return addressText(isMapped && bytes.readUInt32BE(0) === 0 ? bytes.subarray(12) : bytes) ?? address;
 }

@@ -15,9 +15,31 @@ export function addressText(bytes: Buffer): string | undefined {
   return compressed(groups);
 }
 
+/**
+ * The one spelling by which addresses are compared, which is the one that sockets report. It has no zone and no leading
+ * zeros, and `::ffff:10.0.0.1` is `10.0.0.1`, as in Apache Kafka's `HostPatterns`. Returns `undefined` for any other
+ * text, such as a name or a range.
+ */
+export function canonicalAddress(text: string): string | undefined {
+  const address = text.includes(':') ? text.replace(/%[\w.-]+$/, '') : text;
+  const parsed = address.includes(':') ? ipv6Bytes(address) : ipv4Bytes(address);
+  if (parsed === undefined) return undefined;
+  return addressText(Buffer.from(isMappedIpv4(parsed) ? parsed.slice(12) : parsed));
+}
+
+/** {@link canonicalAddress} for the address of a socket, in which IPv4 needs no parsing. */
+export function canonicalPeer(address: string): string {
+  return address.includes(':') ? (canonicalAddress(address) ?? address) : address;
+}
+
+/** Whether the bytes are an IPv4 address within an IPv6 address. */
+export function isMappedIpv4(bytes: Uint8Array | readonly number[]): boolean {
+  return bytes.length === 16 && bytes.slice(0, 12).every((byte, index) => byte === (index < 10 ? 0 : 0xff));
+}
+
 function ipv4Bytes(text: string): number[] | undefined {
   const parts = text.split('.');
-  if (parts.length !== 4 || !parts.every(part => /^\d{1,3}$/.test(part) && Number(part) < 256))
+  if (parts.length !== 4 || !parts.every(part => /^\d+$/.test(part) && Number(part) < 256))
     return undefined;
   return parts.map(Number);
 }

@@ -115,7 +115,8 @@ export const LISTENER_KEYS = [
     'max.connections.per.ip.overrides',
     '',
     'MEDIUM',
-    'Limits that replace max.connections.per.ip for single addresses, each as address:connections.',
+    'Limits that replace max.connections.per.ip for single addresses, each as address:connections. A host name ' +
+      'stands for the addresses that it has when the value is set or the node starts.',
   ),
   int(
     'max.connection.creation.rate',

@@ -1,4 +1,4 @@
-import { addressBytes } from '../../base/text/ip-address.ts';
+import { addressBytes, canonicalAddress } from '../../base/text/ip-address.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import {
   type Acl,
@@ -16,7 +16,7 @@ import { PrefixTree } from './prefix-tree.ts';
 /** The client of a request: its principal (`Type:name`) and its IP address. */
 export interface AclClient {
   readonly principal: string;
-  /** In Java's notation: an IPv6 address has all eight groups. */
+  /** As {@link canonicalAddress} spells it. */
   readonly host: string;
   /** The names of the client's groups. */
   readonly groups?: readonly string[] | undefined;
@@ -47,6 +47,8 @@ interface AclEntry {
   readonly isDeny: boolean;
   /** The bits of the operations that the ACL decides on. */
   readonly operations: number;
+  /** The host of the ACL, with an address in the spelling of {@link AclClient.host}. */
+  readonly host: string;
   /** Set if the host is an address range. */
   readonly range: AddressRange | undefined;
 }
@@ -123,8 +125,8 @@ class PatternAcls {
 /** The host key of all ACLs with an address range. */
 const RANGES = '/';
 
-function hostKey({ acl, range }: AclEntry): string {
-  return range === undefined ? acl.host : RANGES;
+function hostKey({ host, range }: AclEntry): string {
+  return range === undefined ? host : RANGES;
 }
 
 /** The first DENY among `entries` that applies, else `allowed`, else the first ALLOW that applies. */
@@ -145,7 +147,7 @@ function decisive(
   return found;
 }
 
-function isFor({ acl: { principal, host }, range }: AclEntry, client: AclClient): boolean {
+function isFor({ acl: { principal }, host, range }: AclEntry, client: AclClient): boolean {
   if (principal !== client.principal && principal !== WILDCARD_PRINCIPAL && !isMember(client, principal))
     return false;
   if (host === WILDCARD || host === client.host) return true;
@@ -293,7 +295,8 @@ function* grantsFor(
 
 function entryOf(acl: Acl): AclEntry {
   const isDeny = acl.permissionType !== AclPermission.ALLOW;
-  return { acl, isDeny, operations: operationsOf(acl.operation, isDeny), range: rangeOf(acl.host) };
+  const host = canonicalAddress(acl.host) ?? acl.host;
+  return { acl, isDeny, operations: operationsOf(acl.operation, isDeny), host, range: rangeOf(acl.host) };
 }
 
 function operationsOf(operation: number, isDeny: boolean): number {

@@ -1,4 +1,4 @@
-import { addressBytes } from '../../base/text/ip-address.ts';
+import { addressBytes, isMappedIpv4 } from '../../base/text/ip-address.ts';
 
 /** IP addresses that begin with the same bits, as an ACL names them in CIDR notation: `10.1.0.0/16`. */
 export interface AddressRange {
@@ -18,7 +18,7 @@ export function parseAddressRange(text: string): AddressRange {
     throw new RangeError(`'${text}' is no range of addresses: write it as 10.1.0.0/16 or fd00::/8`);
   }
   const network = addressBytes(text.slice(0, slash));
-  if (isIpv6 && isMappedIpv4(network)) {
+  if (isMappedIpv4(network)) {
     throw new RangeError(
       `'${text}' has IPv4 addresses, which clients have without ::ffff: write it as 10.1.0.0/16`,
     );
@@ -28,10 +28,6 @@ export function parseAddressRange(text: string): AddressRange {
     throw new RangeError(`'${text}' is no range of addresses: it has ${network.length * 8} bits at most`);
   }
   return { network, prefixLength };
-}
-
-function isMappedIpv4(address: Uint8Array): boolean {
-  return address.every((byte, index) => index >= 12 || byte === (index < 10 ? 0 : 0xff));
 }
 
 /** `address`: 4 or 16 bytes. An IPv4 address is in no IPv6 range, and the reverse. */

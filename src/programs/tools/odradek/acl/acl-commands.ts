@@ -1,3 +1,4 @@
+import { canonicalAddress } from '../../../../common/base/text/ip-address.ts';
 import {
   type Acl,
   AclOperationCode,
@@ -75,6 +76,13 @@ function neededResource(args: ResourceArguments): Pick<Acl, 'resourceType' | 're
 
 function checkPrincipal(where: string, principal: string): void {
   if (!principal.includes(':')) throw new ToolError(`${where}: write it as User:${principal}`);
+}
+
+/** Brokers look up no names, so an ACL for any other text would apply to nobody. */
+function checkedAddress(host: string): string {
+  const address = canonicalAddress(host);
+  if (address === undefined) throw new ToolError(`--host ${host}: write the client's IP address, as 10.0.0.7`);
+  return address;
 }
 
 function operationOf(text: string, option = text): number {
@@ -163,6 +171,7 @@ function rule(verb: 'allow' | 'deny'): Command {
         const names = possible.map(operationName).join(', ');
         throw new ToolError(`there is no ${operationName(wrong)} on a ${type}: only ${names} and All`);
       }
+      if (args.host !== WILDCARD && !args.host.includes('/')) checkedAddress(args.host);
       const acls = operations.map(operation => ({
         ...resource,
         patternType: args.prefix ? PatternType.PREFIXED : PatternType.LITERAL,
@@ -238,7 +247,7 @@ const why = command({
     const { principal, host } = args;
     const question = {
       principal,
-      host,
+      host: host === '' || host === WILDCARD ? '' : checkedAddress(host),
       operation: operationOf(args.operation, '--operation'),
       ...neededResource(args),
     };

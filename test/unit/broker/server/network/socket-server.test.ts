@@ -17,6 +17,7 @@ import {
   type SocketServerOptions,
 } from '../../../../../src/broker/server/network/socket-server.ts';
 import { LimitedLogger } from '../../../../../src/common/base/logger.ts';
+import { brokerConfig } from '../../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { requestFrame } from '../../../../support/wire/frames.ts';
 import { FakeSocket } from '../fake-network.ts';
@@ -119,6 +120,19 @@ describe('SocketServer', () => {
     expect(connect('10.0.0.1').destroyed).toBe(true);
     expect(server.connectionCount).toBe(4);
     expect(logger.messages('warn')).toEqual(['a connection is refused', 'a connection is refused']);
+  });
+
+  test('applies the limit of a host to its address, however the host is written', async () => {
+    const lookUp = async (host: string) => (host === 'app' ? ['10.0.0.3'] : Promise.reject(new Error('unknown')));
+    Object.assign(runtime.network, { lookUp });
+    const overrides = '::ffff:10.0.0.1:0,[2001:DB8:0::1]:0,fe80::1:0,app:0,gone:0';
+    const config = brokerConfig({ 'max.connections.per.ip.overrides': overrides });
+    server = serverOf({ perIpOverrides: config.maxConnectionsPerIpOverrides });
+    await open('broker', 1);
+    const isRefused = (address: string) => runtime.network.accept(1, new FakeSocket(address)).destroyed;
+    const addresses = ['10.0.0.1', '2001:db8::1', 'fe80::1%eth0', '10.0.0.3'];
+    expect([...addresses, '10.0.0.2'].filter(isRefused)).toEqual(addresses);
+    expect(logger.messages('warn')[0]).toContain('is not found');
   });
 
   test('refuses connections above the limit of a listener, and takes those to others', async () => {

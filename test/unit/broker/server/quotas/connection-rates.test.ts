@@ -102,6 +102,14 @@ describe('ConnectionRates', () => {
     expect(times(11, () => rates.recordIpAndGetThrottleMs('A', remote)).at(-1)).toBe(1_000);
   });
 
+  it('keep the quota of an address when that of another spelling is removed', () => {
+    const rates = ratesOf();
+    rates.update('10.1.2.3', 1);
+    rates.update('::ffff:10.1.2.3', 100);
+    rates.update('::ffff:10.1.2.3', null);
+    expect(times(11, () => rates.recordIpAndGetThrottleMs('A', '10.1.2.3')).at(-1)).toBe(1_000);
+  });
+
   it('come from the configuration, with values of single listeners', () => {
     expect(connectionRateLimits(brokerConfig())).toEqual({
       node: UNLIMITED,

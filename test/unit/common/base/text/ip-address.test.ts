@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { addressBytes, addressText } from '../../../../../src/common/base/text/ip-address.ts';
+import { addressBytes, addressText, canonicalAddress } from '../../../../../src/common/base/text/ip-address.ts';
 
 describe('IP addresses', () => {
   test.each([
@@ -32,6 +32,18 @@ describe('IP addresses', () => {
     '1:2',
   ])('%j is no address', text => {
     expect(() => addressBytes(text)).toThrow(RangeError);
+  });
+
+  test.each([
+    ['2001:DB8:0:0:0:0:0:0001', '2001:db8::1'],
+    ['::FFFF:10.0.0.1', '10.0.0.1'],
+    ['0:0:0:0:0:ffff:a00:1', '10.0.0.1'],
+    ['::10.0.0.1', '::a00:1'],
+    ['0010.0.00.1', '10.0.0.1'],
+    ['fe80::1%eth0', 'fe80::1'],
+    ...['*', 'localhost', '10.1', '10.0.0.1%2', 'fe80::1%', 'fe80::%2/64', '[::1]'].map(text => [text, undefined]),
+  ])('%s is compared as %s', (text, canonical) => {
+    expect(canonicalAddress(text!)).toBe(canonical);
   });
 
   test('bytes of another number are no address', () => {

@@ -84,6 +84,24 @@ describe('an ACL', () => {
     expect(isAllowing(rule(DESCRIBE, READ, ALLOW))).toBe(false);
   });
 
+  test.each([
+    ['::ffff:10.0.0.1', '10.0.0.1'],
+    ['010.0.0.1', '10.0.0.1'],
+    ['2001:DB8:0:0:0:0:0:1', '2001:db8::1'],
+    ['fe80::1%eth0', 'fe80::1'],
+  ])('for the host %s applies to a client at %s, among few ACLs and among many', (host, address) => {
+    const client = { ...app, host: address };
+    for (const count of [0, 20]) {
+      const others = Array.from({ length: count }, (_, index) => ({ principal: `User:${index}` }));
+      expect(mayRead([...others, { host }], 'orders', client)).toBe(true);
+      const authorizer = authorizerOf([{}, { host, permissionType: DENY }, ...others]);
+      expect(authorizer.authorize(client, READ, TOPIC, 'orders')).toMatchObject({ host, permissionType: DENY });
+      expect(authorizer.authorizeByResourceType(client, READ, TOPIC)).toBe(false);
+      authorizer.acls.delete('id-1');
+      expect(isAllowing(authorizer.authorize(client, READ, TOPIC, 'orders'))).toBe(true);
+    }
+  });
+
   test('is for one host, for a range of them or for all', () => {
     const from = (host: string, client: string) => mayRead([{ host }], 'orders', { ...app, host: client });
     expect(from('10.0.0.1', '10.0.0.1')).toBe(true);
