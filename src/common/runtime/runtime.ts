@@ -273,7 +273,7 @@ export interface TlsSettings {
   readonly privateKey: string | undefined;
   /** The certificate of the key, followed by those of its issuers. */
   readonly certificateChain: string | undefined;
-  /** The trusted certificates of peers and authorities. `undefined`: the public authorities that Node knows. */
+  /** The trusted certificates of peers and authorities. `undefined`: no client, and the servers of public authorities. */
   readonly trustedCertificates: string | undefined;
   readonly minVersion: TlsVersion;
   readonly maxVersion: TlsVersion;

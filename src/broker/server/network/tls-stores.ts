@@ -10,6 +10,8 @@ import {
   checkStores,
   type HandshakeFinding,
   trustsNobody,
+  lacksClientTrust,
+  NO_CLIENT_TRUST,
 } from '../../../common/security/tls/handshake-check.ts';
 import {
   EXPIRY_NOTICE_MS,
@@ -361,13 +363,8 @@ export class TlsStores {
         { listener: listenerName, host: input.host, certificate: tls.certificate.subject },
       );
     }
-    const { clientAuthentication, trustedCertificates } = tls.settings;
-    if (input.isServer && clientAuthentication !== 'none' && trustedCertificates === undefined) {
-      this.logger.warn(
-        'a listener trusts client certificates of all public authorities: set ssl.truststore.location to trust only yours',
-        { listener: listenerName },
-      );
-    }
+    if (input.isServer && lacksClientTrust(tls))
+      this.logger.error(`a listener ${NO_CLIENT_TRUST}`, { listener: listenerName });
     const rules = values.get('ssl.principal.mapping.rules') ?? 'DEFAULT';
     return { tls, principals: new PrincipalMapping(rules) };
   }

@@ -184,7 +184,8 @@ export const SECURITY_KEYS = [
     null,
     'MEDIUM',
     'The file with the trusted certificates and authorities: PEM, PKCS12, JKS or JCEKS. It is read again ' +
-      'when it changes. Without it, the public authorities are trusted.',
+      'when it changes. Without it, no client certificate is trusted, and servers need a certificate of a public ' +
+      'authority.',
   ),
   password('ssl.truststore.password', null, 'MEDIUM', 'The password of the trust store.'),
   password(

@@ -83,6 +83,15 @@ export function trustsNobody(listenerName: string, { expiredTrust }: ListenerTls
     : undefined;
 }
 
+/** The rest of a sentence about a listener for which {@link lacksClientTrust} holds. */
+export const NO_CLIENT_TRUST =
+  'refuses all client certificates, because it has no trust store. Set ssl.truststore.location to the certificate of the authority of your clients';
+
+/** Whether a listener asks for client certificates, and trusts none. */
+export function lacksClientTrust({ settings }: ListenerTls): boolean {
+  return settings.clientAuthentication !== 'none' && settings.trustedCertificates === undefined;
+}
+
 /** Whether the file names no other controller than this node. */
 function isOnlyVoter(config: KafkaConfig): boolean {
   const { nodeId, quorumVoters, controllerListeners, advertisedControllerListeners } = config;

@@ -1,6 +1,6 @@
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
-import { checkHandshake, trustsNobody } from '../../../common/security/tls/handshake-check.ts';
+import { checkHandshake, lacksClientTrust, NO_CLIENT_TRUST, trustsNobody } from '../../../common/security/tls/handshake-check.ts';
 import {
   EXPIRY_NOTICE_MS,
   type ListenerTls,
@@ -57,6 +57,7 @@ export async function checkTls(
         problems.push(isolation);
         continue;
       }
+      if (input.isServer && lacksClientTrust(tls)) warnings.push(`${input.owner} ${NO_CLIENT_TRUST}`);
       warnings.push(...expiryWarnings(input, tls, isForQuorum));
       stores.set(name, tls);
     } catch (error) {

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { type ConnectionOptions, connect } from 'node:tls';
+import { type ConnectionOptions, connect, getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { WORKER_TASKS } from '../../../../src/broker/server/wiring/worker-tasks.ts';
@@ -632,4 +632,14 @@ describe('a valid user', () => {
     );
     expect(proxy.asked).toEqual(['GET http://login.test/keys', 'POST http://login.test/token']);
   });
+});
+
+test.each(['required', 'requested'])('with ssl.client.auth=%s, a public authority counts only in the trust store', async mode => {
+  const known = getCACertificates();
+  onTestFinished(() => setDefaultCACertificates(known));
+  setDefaultCACertificates([authority.certificate]);
+  const asking = { ...TLS, 'ssl.client.auth': mode };
+  expect(await outcomeOf(asking, certificate)).toMatch(CLOSED);
+  expect(await outcomeOf(asking, tls())).toMatch(mode === 'required' ? CLOSED : 'NONE');
+  expect(await outcomeOf({ ...TRUSTING, ...asking }, certificate)).toBe('NONE');
 });

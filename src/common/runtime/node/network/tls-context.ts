@@ -2,7 +2,7 @@ import { constants, X509Certificate } from 'node:crypto';
 import * as tls from 'node:tls';
 import { hasSigned, pathOf } from '../../certificate-path.ts';
 import type { TlsSettings } from '../../runtime.ts';
-import type { UntrustedPeerError } from '../../tls-failure.ts';
+import { UntrustedPeerError } from '../../tls-failure.ts';
 import { explainRefusal, explainWeakness } from './certificate-fault.ts';
 import { handleOf, type VerifyError, verifyChain } from './verify-chain.ts';
 
@@ -12,6 +12,13 @@ const SESSION_CONTEXT = 'odradek';
 const CHAIN_LENGTH_MAX = 10;
 /** The most certificates that are remembered for resumed sessions. */
 const ADMITTED_MAX = 10_000;
+
+/** Anybody can get a certificate from a public authority, so those count only for servers, whose names are checked. */
+const NO_TRUST_STORE = {
+  fault: 'the listener has no trust store, so it trusts no client',
+  advice: 'Set ssl.truststore.location to the certificate of the authority of your clients',
+  isUnknownAuthority: false,
+};
 
 const contexts = new WeakMap<TlsSettings, TlsContext>();
 
@@ -65,6 +72,8 @@ export class TlsContext {
    * `secure`.
    */
   refusalOf(socket: tls.TLSSocket, peer: 'client' | 'server'): VerifyError | UntrustedPeerError | undefined {
+    if (peer === 'client' && this.settings.trustedCertificates === undefined)
+      return new UntrustedPeerError(peer, 'CERT_UNTRUSTED', NO_TRUST_STORE);
     const first = handleOf(socket)!.verifyError();
     if (!first) return undefined;
     try {

@@ -126,7 +126,7 @@ describe('SocketServer', () => {
     const lookUp = async (host: string) => (host === 'app' ? ['10.0.0.3'] : Promise.reject(new Error('unknown')));
     Object.assign(runtime.network, { lookUp });
     const overrides = '::ffff:10.0.0.1:0,[2001:DB8:0::1]:0,fe80::1:0,app:0,gone:0';
-    const config = brokerConfig({ 'max.connections.per.ip.overrides': overrides });
+    const config = brokerConfig(`max.connections.per.ip.overrides=${overrides}`);
     server = serverOf({ perIpOverrides: config.maxConnectionsPerIpOverrides });
     await open('broker', 1);
     const isRefused = (address: string) => runtime.network.accept(1, new FakeSocket(address)).destroyed;

@@ -194,11 +194,11 @@ ${[...values].map(pair => pair.join('=')).join('\n')}`;
 });
 
 describe('the certificates of a node', () => {
-  test('come with a warning where clients may have certificates of any public authority', async () => {
+  test('come with an error where clients are asked for certificates and none is trusted', async () => {
     await stores.load(configOf(store('a.pem', issue('first'))));
     expect(logger.messages()).toEqual([]);
     await stores.update(configOf(`${join(directory, 'a.pem')}\nssl.client.auth=required`));
-    expect(logger.messages('warn')).toEqual([expect.stringContaining('all public authorities')]);
+    expect(logger.messages('error')).toEqual([expect.stringContaining('refuses all client certificates')]);
   });
 
   test('are read again when their file has changed and is whole', async () => {
