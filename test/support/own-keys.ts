@@ -23,6 +23,7 @@ export const OWN_KEYS = [
   'log.dirs.min.free.bytes',
   'log.durability',
   'metrics.listener',
+  'metrics.password',
   'password.module',
   'principal.module',
   'quota.divisor',

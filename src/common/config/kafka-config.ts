@@ -133,6 +133,8 @@ export class KafkaConfig {
   readonly quorumBootstrapServers: readonly HostAndPort[];
   /** The address of the metrics endpoint; undefined if it is off. */
   readonly metricsListener: HostAndPort | undefined;
+  /** `undefined` if everybody may read the metrics. */
+  readonly metricsPassword: string | undefined;
   /** The overrides of `max.connections.per.ip`, by {@link canonicalAddress} or by host name. */
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
   /** The keys with an unusable dynamic value, each with the reason. They fall back to their next value. */
@@ -197,6 +199,7 @@ export class KafkaConfig {
     const metricsListener = this.optionalString('metrics.listener');
     this.metricsListener =
       metricsListener === null ? undefined : unwrap(parseMetricsListener(metricsListener));
+    this.metricsPassword = this.optionalString('metrics.password') || undefined;
     this.maxConnectionsPerIpOverrides = new Map(
       parsePairs(this.string('max.connections.per.ip.overrides')).map(([address, count]) => [
         canonicalAddress(address.replace(/^\[(.*)\]$/, '$1')) ?? address,

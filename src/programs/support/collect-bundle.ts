@@ -126,7 +126,7 @@ async function collectMetrics(
   if (config.metricsListener === undefined) return bundle.lacks(file, 'metrics.listener is not set');
   const { host, port } = config.metricsListener;
   await bundle.collect(file, () =>
-    readMetrics(runtime, { host: isWildcardHost(host) ? 'localhost' : host, port }),
+    readMetrics(runtime, { host: isWildcardHost(host) ? 'localhost' : host, port }, config.metricsPassword),
   );
 }
 

@@ -10,6 +10,7 @@ import type {
   ServerSocket,
 } from '../../../common/runtime/runtime.ts';
 import { METRIC_ALIASES } from './metric-aliases.ts';
+import { metricsAccessOf, withoutNames } from './metrics-access.ts';
 import { listeningHost } from '../network/listening-host.ts';
 
 const LOG_PERIOD_MS = 60_000;
@@ -26,6 +27,7 @@ const HTTP_LIMITS: HttpLimits = {
 
 const TEXT = { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store' };
 const METRICS_TEXT = { ...TEXT, 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
+const LOGIN = { ...TEXT, 'www-authenticate': 'Basic realm="metrics"', connection: 'close' };
 const ONLY_READS = { allow: 'GET, HEAD', connection: 'close' };
 
 /**
@@ -44,7 +46,7 @@ export type Readiness = 'usual' | 'clients' | 'strict';
  *
  * | path       | answer                                                                  |
  * |------------|-------------------------------------------------------------------------|
- * | `/metrics` | the metrics, as Prometheus reads them                                   |
+ * | `/metrics` | the metrics, as Prometheus reads them, or 401 without their password    |
  * | `/healthz` | 200 as long as the process answers                                      |
  * | `/readyz`  | 200 if the node is ready, else 503 and a line for each thing it lacks   |
  */
@@ -55,6 +57,7 @@ export class MetricsListener {
   private readonly registry: MetricsRegistry;
   private readonly problems: (kind: Readiness) => readonly string[];
   private server: ServerSocket | undefined;
+  private password: string | undefined;
   private pages = 0;
 
   constructor(
@@ -71,7 +74,8 @@ export class MetricsListener {
   }
 
   /** Returns the port in use. Throws the error of the network. */
-  async listen({ host, port }: HostAndPort): Promise<number> {
+  async listen({ host, port }: HostAndPort, password?: string): Promise<number> {
+    this.password = password;
     const { httpServer } = this.runtime;
     if (httpServer === undefined) throw new Error('this runtime has no HTTP server');
     const address = { host: listeningHost({ host, port }), port };
@@ -84,13 +88,13 @@ export class MetricsListener {
     await this.server?.close();
   }
 
-  private answer({ method, target }: IncomingRequest): HttpResponse {
+  private answer(request: IncomingRequest): HttpResponse {
+    const { method, target } = request;
     if (method !== 'GET' && method !== 'HEAD') return { status: 405, headers: ONLY_READS, body: '' };
     const [path, query] = target.split('?', 2);
     switch (path) {
       case '/metrics':
-        if (this.pages >= PAGES_MAX) return text(503, 'too many pages are being read: try again');
-        return { status: 200, headers: METRICS_TEXT, body: this.page() };
+        return this.metrics(request);
       case '/healthz':
         return text(200, 'ok');
       case '/readyz':
@@ -102,21 +106,28 @@ export class MetricsListener {
     }
   }
 
+  private metrics(request: IncomingRequest): HttpResponse {
+    const access = metricsAccessOf(request, this.password);
+    if (access === 'none') return { ...text(401, "log in with any user name and the node's metrics.password"), headers: LOGIN };
+    if (this.pages >= PAGES_MAX) return text(503, 'too many pages are being read: try again');
+    return { status: 200, headers: METRICS_TEXT, body: this.page(access === 'all' ? part => part : withoutNames) };
+  }
+
   private readiness(kind: Readiness): HttpResponse {
     const problems = this.problems(kind);
     return problems.length === 0 ? text(200, 'ready') : text(503, problems.join('\n'));
   }
 
-  private async *page(): AsyncIterable<string> {
+  private async *page(shown: (lines: string) => string): AsyncIterable<string> {
     const { metrics } = this.runtime.turns;
     const page = new MetricPage(METRIC_ALIASES);
     this.pages++;
     try {
       for (const _ of this.registry.write(page, error => this.onError(error))) {
-        if (page.length >= PART_CHARACTERS) yield page.take();
+        if (page.length >= PART_CHARACTERS) yield shown(page.take());
         if (metrics.isOver) await metrics.next();
       }
-      yield page.take();
+      yield shown(page.take());
     } finally {
       this.pages--;
     }

@@ -45,10 +45,10 @@ export class NodeMetrics {
     this.authorizer = authorizer;
   }
 
-  /** Opens the listener. Throws the error of the network. */
-  async listen(): Promise<void> {
+  /** Opens the listener, with `metrics.password`. Throws the error of the network. */
+  async listen(password: string | undefined): Promise<void> {
     try {
-      this.boundPort = await this.listener.listen(this.address);
+      this.boundPort = await this.listener.listen(this.address, password);
     } catch (error) {
       // The error names the address but not the configuration key.
       throw new Error(`metrics.listener: ${(error as Error).message}`, { cause: error });

@@ -232,7 +232,7 @@ export class KafkaRaftServer {
     await tls.load(config);
     await checkKerberos(runtime, logger, config);
     if (this.isStopping()) return;
-    await metrics?.listen();
+    await metrics?.listen(config.metricsPassword);
     if (this.isStopping()) return;
     if (config.processRoles.has('broker')) {
       this.brokerServer = new BrokerServer(runtime, config, logger, identity, {

@@ -1,5 +1,5 @@
 import { atLeast, metricsListener } from './validators.ts';
-import { className, int, list, long, string } from './key-definition.ts';
+import { className, int, list, long, password, string } from './key-definition.ts';
 import { JAVA_CLASS, METRICS, NO_MOVE_QUOTA } from './statuses.ts';
 
 /** Quotas, metrics, and where values come from. */
@@ -10,6 +10,13 @@ export const OPERATION_KEYS = [
     'MEDIUM',
     'The address at which this node serves /metrics, /healthz and /readyz over HTTP. Without a value they are not served.',
     { check: metricsListener },
+  ),
+  password(
+    'metrics.password',
+    null,
+    'MEDIUM',
+    'The password that /metrics asks for by HTTP basic authentication, with any user name. Without it, a client on the ' +
+      'same machine gets only the metrics that name no topic, group or client. odradek cluster init sets it.',
   ),
   className(
     'client.quota.callback.class',

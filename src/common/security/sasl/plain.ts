@@ -80,7 +80,7 @@ export class PlainClient implements SaslClient {
 }
 
 /** Compares fixed-length digests, so that timing reveals neither a common prefix nor the length. */
-function equalTexts(expected: string, given: string): boolean {
+export function equalTexts(expected: string, given: string): boolean {
   const digest = (text: string): Buffer => createHmac('sha256', 'PLAIN').update(text, 'utf8').digest();
   return timingSafeEqual(digest(expected), digest(given));
 }

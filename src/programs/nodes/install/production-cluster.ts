@@ -19,6 +19,7 @@ export const CONTROLLERS = 3;
 /** The distance between the ids of two machines. The brokers of `odradek host` take the ids in between. */
 export const ID_STEP = 100;
 const BACKUP_KEY_BYTES = 32;
+const METRICS_PASSWORD_BYTES = 16;
 const SELECTOR = 'replica.selector.class';
 const CATALOG_REPLICAS = 'rlmm.config.remote.log.metadata.topic.replication.factor';
 const HOST_NAME = /^(?=.{1,240}$)\w([\w-]*\w)?(\.\w([\w-]*\w)?)*$/;
@@ -59,6 +60,7 @@ export async function initCluster(context: NodeContext, options: ClusterOptions)
   }
   const controllers = controllerIndexes(hosts.length, racks, CONTROLLERS).map(index => hosts[index]!);
   const backup = backupOf(context, options);
+  const metricsPassword = context.runtime.random.bytes(METRICS_PASSWORD_BYTES).toString('hex');
   const sources = hosts.map((host, index) => {
     const isController = controllers.includes(host);
     const listenersAt = (address: string): string =>
@@ -75,6 +77,7 @@ export async function initCluster(context: NodeContext, options: ClusterOptions)
       [AUTO_JOIN, isController ? 'true' : undefined],
       ['log.dirs', `${STATE_DIRECTORY}/data`],
       ['metrics.listener', `0.0.0.0:${PORTS.metrics}`],
+      ['metrics.password', metricsPassword],
       ['auto.create.topics.enable', 'false'],
       ...replicationValues(controllers.length).filter(
         ([key]) => key !== CATALOG_REPLICAS || options.backup !== undefined,

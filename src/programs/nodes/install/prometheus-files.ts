@@ -16,6 +16,8 @@ export function prometheusFiles({ files, nodes }: SecuredDirectory): NewFile[] {
       .flatMap(({ metricsListener }) => metricsListener ?? [])
       .map(({ port }) => `'${formatHostAndPort({ host: node.host, port })}'`),
   );
+  const password = nodes.map(({ config }) => config.metricsPassword).find(each => each !== undefined);
+  const login = password === undefined ? '' : `    basic_auth: { username: prometheus, password: ${JSON.stringify(password)} }\n`;
   const configuration = `# 'odradek cluster add' and 'odradek cluster bundle' write this file anew.
 global:
   scrape_interval: 15s
@@ -28,12 +30,12 @@ rule_files: [${RULES_FILE}]
 scrape_configs:
   # The rules depend on the name of this job.
   - job_name: kafka
-    static_configs:
+${login}    static_configs:
       - targets: [${targets.join(', ')}]
 `;
   const rules = readTextFile(files.context, join(installation, 'config', RULES_FILE));
   return [
-    { path: files.pathOf(PROMETHEUS_FILE), content: configuration, isPrivate: false },
+    { path: files.pathOf(PROMETHEUS_FILE), content: configuration, isPrivate: true },
     { path: files.pathOf(RULES_FILE), content: rules, isPrivate: false },
   ];
 }

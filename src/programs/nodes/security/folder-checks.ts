@@ -1,4 +1,5 @@
 import { isBuiltin } from 'node:module';
+import { isLoopback } from '../../../common/config/listeners.ts';
 import { backupKeyOf, hasBackupKey } from '../../../broker/backup/format/backup-key.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { MODULE_KEY } from '../bundle/named-files.ts';
@@ -29,6 +30,7 @@ export async function checkFolder(secured: SecuredDirectory): Promise<FolderFind
     checkFiles(secured, node, findings);
     checkHost(secured, node, findings);
   }
+  checkMetrics(secured, findings);
   checkStores(secured, findings);
   checkBackup(secured, findings);
   checkAddresses(secured, findings);
@@ -49,6 +51,18 @@ function checkNode(node: FolderNode, findings: FolderFindings): void {
     const hidden = hiddenAbove(path);
     if (hidden !== undefined)
       findings.refuse(node, `the service cannot see ${hidden}: choose another place than ${path}`);
+  }
+}
+
+/** An empty `metrics.password` is the administrator's choice. */
+function checkMetrics({ nodes }: SecuredDirectory, findings: FolderFindings): void {
+  const model = nodes.find(({ config }) => config.metricsPassword !== undefined);
+  for (const node of nodes) {
+    const { metricsListener: listener, metricsPassword: password } = node.config;
+    if (password !== undefined && password !== model!.config.metricsPassword)
+      findings.refuse(node, `Prometheus has one password for all nodes. Copy metrics.password from ${model!.configuration}`);
+    if (listener !== undefined && !isLoopback(listener.host) && !node.config.isSet('metrics.password'))
+      findings.warn(node, 'everybody who reaches metrics.listener reads the names of topics and groups. Give all nodes the same metrics.password');
   }
 }
 

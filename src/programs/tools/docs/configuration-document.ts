@@ -44,7 +44,7 @@ export function configurationDocument(): string {
     '',
     'Apache Kafka does not have `log.durability`, `log.dirs.min.free.bytes`, `batch.decompressed.max.bytes`,',
     '`log.compressed.batch.validation`, `broker.crash.detection.enable`, `metrics.listener`, `bootstrap.listeners`, `quota.divisor`,',
-    '`socket.request.max.entries`, `remote.log.storage.url`, the keys of the backup,',
+    '`metrics.password`, `socket.request.max.entries`, `remote.log.storage.url`, the keys of the backup,',
     '`create.topic.policy` and `alter.config.policy`. The three keys of warm-up tasks have the names of KIP-1071;',
     'Apache Kafka 4.4 ignores them.',
     '',

@@ -152,6 +152,11 @@ describe('a node without roles', () => {
     expect(metricsListener?.host).toBe('127.0.0.1');
   });
 
+  test('keeps its metrics on loopback if it has ACLs', () => {
+    const config = configOf({ KAFKA_AUTHORIZER_CLASS_NAME: 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' });
+    expect(config.metricsListener?.host).toBe('127.0.0.1');
+  });
+
   test('keeps the listener of its controller in the written configuration', () => {
     const context = container({ KAFKA_LISTENERS: 'PLAINTEXT://:9092' });
     const written = `${propertiesTextOf(readContainerSetup(context))}num.partitions=5\n`;

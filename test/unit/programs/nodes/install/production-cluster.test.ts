@@ -58,6 +58,20 @@ test('a new cluster has the defaults of production, and each bundle has only the
   expect(here.read('secure/prometheus-rules.yml')).toContain('alert: KafkaNodeDown');
 });
 
+test('the metrics of all nodes have one password, which Prometheus gets', async () => {
+  const here = workstation();
+  await here.odradek(INIT);
+  await here.odradek('cluster add kafka-4');
+  const { metricsPassword } = machine(here, 'kafka-4').config;
+  expect(metricsPassword).toMatch(/^[\da-f]{32}$/);
+  expect(machine(here, 'kafka-1').config.metricsPassword).toBe(metricsPassword);
+  expect(here.read('secure/prometheus.yml')).toContain(`password: "${metricsPassword}"`);
+  expect(statSync(join(here.root, 'secure/prometheus.yml')).mode & 0o077).toBe(0);
+  const path = join(here.root, 'secure/node-200.properties');
+  writeFileSync(path, here.read('secure/node-200.properties').replace(metricsPassword!, 'other'));
+  await expect(here.odradek('cluster bundle')).rejects.toThrow('Copy metrics.password from');
+});
+
 test('racks switch follower fetching on, and each gets a controller', async () => {
   const here = workstation();
   const selectorIn = (folder: string) =>
