@@ -19,6 +19,15 @@ config:
 # The keys for its certificates and logins go into brokers.config. docs/operators/CONTAINERS.md has an example.
 listeners: {}
 
+# Ports 9092, 9093 and 9404 have no login. This policy admits only the pods of the release to them.
+networkPolicy:
+  # Default: true if a listener has SASL or requires client certificates. The rollout then ends only when it has seen that
+  # the network enforces the policy. Set it to false if something else protects these ports.
+  enabled: null
+  # Further peers, written as under `from` in a NetworkPolicy: for the metrics at 9404, and for clients without a login at 9092.
+  metricsFrom: []
+  plaintextFrom: []
+
 # Names of Secrets: each is a folder below /etc/odradek/secrets, for certificates and passwords.
 secrets: []
 

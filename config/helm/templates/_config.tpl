@@ -57,6 +57,47 @@ names are joined again, and they count more than a flat key of the same name. A 
 {{- end -}}
 {{- end -}}
 
+{{- /* Sets all keys that the values give to the nodes of `role` in the dictionary `into`. */ -}}
+{{- define "odradek.keys" -}}
+{{- include "odradek.flatten" (dict "values" .root.Values.config "prefix" "" "into" .into) -}}
+{{- if eq .role "broker" -}}
+{{- include "odradek.listenerKeys" (dict "listeners" .root.Values.listeners "into" .into) -}}
+{{- end -}}
+{{- include "odradek.flatten" (dict "values" (index .root.Values (printf "%ss" .role)).config "prefix" "" "into" .into) -}}
+{{- end -}}
+
+{{- /* Not empty if the chart closes its ports without a login: by default, beside SASL or required client certificates. */ -}}
+{{- define "odradek.closesPorts" -}}
+{{- $keys := dict -}}
+{{- include "odradek.keys" (dict "root" . "role" "broker" "into" $keys) -}}
+{{- $hasLogin := contains "SASL_" (get $keys "listener.security.protocol.map" | upper) -}}
+{{- range $key, $value := $keys -}}
+{{- if and (hasSuffix "ssl.client.auth" $key) (eq $value "required") }}{{ $hasLogin = true }}{{ end -}}
+{{- end -}}
+{{- $enabled := (.Values.networkPolicy | default dict).enabled -}}
+{{- if kindIs "invalid" $enabled | ternary $hasLogin (eq (toString $enabled) "true") }}yes{{ end -}}
+{{- end -}}
+
+{{- /* The brokers' ports that everybody may reach, as a list in JSON: all but the chart's own listener without a login. */ -}}
+{{- define "odradek.openPorts" -}}
+{{- $keys := dict -}}
+{{- include "odradek.keys" (dict "root" . "role" "broker" "into" $keys) -}}
+{{- $hasLogin := regexMatch "(^|,)PLAINTEXT:S" (get $keys "listener.security.protocol.map" | upper | nospace) -}}
+{{- $ports := list -}}
+{{- range $listener := get $keys "listeners" | default "PLAINTEXT://:9092" | upper | nospace | splitList "," -}}
+{{- if or $hasLogin (not (regexMatch "^PLAINTEXT://.*:9092$" $listener)) -}}
+{{- $ports = append $ports (splitList ":" $listener | last | int) -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $ports -}}
+{{- end -}}
+
+{{- /* Not empty if pods outside the release can use port 9092. */ -}}
+{{- define "odradek.offersFirstPort" -}}
+{{- $isOpen := has "9092" (include "odradek.openPorts" . | fromJsonArray | toStrings) -}}
+{{- if or $isOpen (not (include "odradek.closesPorts" .)) (.Values.networkPolicy | default dict).plaintextFrom }}yes{{ end -}}
+{{- end -}}
+
 {{- /* The ports of a Service for the value `listeners`. The name of a listener need not be a valid name of a port. */ -}}
 {{- define "odradek.listenerPorts" -}}
 {{- range .Values.listeners }}

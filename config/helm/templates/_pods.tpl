@@ -47,11 +47,7 @@ securityContext:
 {{- $name := printf "%s-%s" (include "odradek.name" $root) $role }}
 {{- $secrets := $root.Values.secrets | default list | toStrings | uniq }}
 {{- $config := dict }}
-{{- include "odradek.flatten" (dict "values" $root.Values.config "prefix" "" "into" $config) }}
-{{- if eq $role "broker" }}
-{{- include "odradek.listenerKeys" (dict "listeners" $root.Values.listeners "into" $config) }}
-{{- end }}
-{{- include "odradek.flatten" (dict "values" $nodes.config "prefix" "" "into" $config) }}
+{{- include "odradek.keys" (dict "root" $root "role" $role "into" $config) }}
 {{- include "odradek.refuseTopicKeys" $config }}
   replicas: {{ $nodes.replicas }}
   serviceName: {{ $name }}

@@ -63,5 +63,7 @@ metadata:
 spec:
   selector: {{- include "odradek.labels" (list . "broker") | nindent 4 }}
   ports:
+    {{- if or (include "odradek.offersFirstPort" .) (not (include "odradek.listenerPorts" .)) }}
     - { name: kafka, port: 9092 }
+    {{- end }}
     {{- include "odradek.listenerPorts" . }}

@@ -60,7 +60,11 @@ spec:
       containers:
         - name: rollout
           {{- include "odradek.container" . | nindent 10 }}
-          args: {{ concat (list "container" "roll" (print "--checksum=" (include "odradek.checksum" .))) $sets | toJson }}
+          {{- $options := list (print "--checksum=" (include "odradek.checksum" .)) }}
+          {{- if include "odradek.closesPorts" . }}
+          {{- $options = append $options "--closed-port=9093" }}
+          {{- end }}
+          args: {{ concat (list "container" "roll") $options $sets | toJson }}
           readinessProbe:
             httpGet: { path: /readyz, port: 9404 }
             periodSeconds: 2

@@ -203,7 +203,11 @@ describe('a release', () => {
   });
 
   test('gets a listener with TLS and SASL, whose Secret has a dot in its name', async () => {
-    await run(snippetWith('^# Add the listener'));
+    // Nothing enforces a network policy here, and the rollout must notice that.
+    await run(snippetWith('^# Add the listener').replace(/ --wait.*/, ''));
+    await logged('kafka-rollout', /port 9093 is still open/);
+    expect(await bootstrap(9092)).toEqual([]);
+    await run(`${UPGRADE} --set networkPolicy.enabled=false ${WAIT}`);
     expect(kubelet.stops).toEqual(inTurn(...CONTROLLERS, ...BROKERS));
     const scram = [
       '--entity-type=users',

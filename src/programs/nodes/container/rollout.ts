@@ -2,6 +2,7 @@ import { type Logger, silentLogger } from '../../../common/base/logger.ts';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
+import { isAnswering } from './closed-port.ts';
 import type { KubernetesApi, Pod, StatefulSet } from './kubernetes-api.ts';
 import { nextRolloutStep, type PodJudge, type RolloutPod } from './rollout-step.ts';
 import { isPause, judgeStop } from '../../../broker/metadata/stop-rule.ts';
@@ -36,6 +37,8 @@ export interface RolloutTarget {
   readonly sets: readonly string[];
   /** The chart gives it to the sets as an annotation. While they have another one, another process is in charge. */
   readonly checksum: string;
+  /** The controllers' port, if the chart's network policy closes it to this pod. */
+  readonly closedPort?: number | undefined;
 }
 
 /**
@@ -96,6 +99,8 @@ export class Rollout {
     const step = await nextRolloutStep(pods, () => this.survey(pods));
     if (step.kind === 'wait') return this.waitFor(step.reasons);
     if (step.kind === 'done') {
+      const leak = await this.findLeak(pods);
+      if (leak !== undefined) return this.waitFor([leak]);
       this.lacking = [];
       return this.report('info', 'all pods are up to date and ready');
     }
@@ -105,6 +110,19 @@ export class Rollout {
     if (step.pod.isRunning && chosen !== this.chosen) return;
     await this.api.remove(resource, step.kind);
     this.report('info', `the rollout replaces ${step.pod.name}`);
+  }
+
+  /** Says what to do if a controller answers at the port that the network policy closes. */
+  private async findLeak(pods: readonly SeenPod[]): Promise<string | undefined> {
+    const { closedPort: port } = this.target;
+    if (port === undefined) return undefined;
+    const hosts = pods.flatMap(({ name, resource }) => (isController(name) && resource?.status?.podIP) || []);
+    const answers = await Promise.all(hosts.map(host => isAnswering(this.runtime, { host, port })));
+    if (!answers.includes(true)) return undefined;
+    return (
+      `the network policy: port ${port} is still open, so other pods can use the cluster without a login. Turn on the ` +
+      "enforcement of network policies in your Kubernetes cluster, or set the chart's networkPolicy.enabled=false to accept that"
+    );
   }
 
   /** Resolves to `undefined` if the brokers cannot be asked, as behind a network policy. */

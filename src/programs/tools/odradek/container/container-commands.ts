@@ -143,8 +143,9 @@ const roll = command({
   },
   options: {
     checksum: { type: 'string', demandOption: true, describe: 'Act only on StatefulSets with this checksum' },
+    'closed-port': { type: 'number', describe: 'Do not get ready while a controller answers at this port' },
   },
-  async run(context, { sets, checksum }, exit) {
+  async run(context, { sets, checksum, closedPort }, exit) {
     const [{ KubernetesApi }, { PROBE_PORT, Rollout }, { MetricsListener }] = await Promise.all([
       import('../../../nodes/container/kubernetes-api.ts'),
       import('../../../nodes/container/rollout.ts'),
@@ -152,7 +153,7 @@ const roll = command({
     ]);
     const { runtime } = context;
     const logger = createLogging(context, { logLevel: 'info', logFormat: 'json' }).root;
-    const rollout = new Rollout(runtime, logger, new KubernetesApi(context), { sets, checksum });
+    const rollout = new Rollout(runtime, logger, new KubernetesApi(context), { sets, checksum, closedPort });
     endOnSignals(() => exit(0));
     const listener = new MetricsListener(runtime, logger, new MetricsRegistry(), () => rollout.problems());
     await listener.listen({ host: '0.0.0.0', port: PROBE_PORT });
