@@ -72,6 +72,34 @@ describe('the Helm chart', () => {
     });
   });
 
+  test.for([
+    ['listeners.a.port=9094,listeners.a.protocol=SASL_SSL', [9094]],
+    ['listeners.a.port=9094,listeners.a.protocol=SASL_SSL,networkPolicy=null', [9094]],
+    ['listeners.a.port=9094,listeners.a.protocol=SSL,brokers.config.ssl.client.auth=required', [9094]],
+    ['config.listener.security.protocol.map={PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT}', [9092]],
+    ['networkPolicy.enabled=true', []],
+  ] as const)('with %s, admits other pods only to the ports %j', async ([values, open]) => {
+    const policy = await render(`--set=${values}`, '--show-only=templates/network-policy.yaml');
+    const rules = Array.from(
+      policy.matchAll(/- ports: \[\{ port: (\d+) \}\]\n(?: +from: (.*))?/g),
+      ([, port, from]) => [Number(port), from?.match(/(?<=component":")\w+/g)?.join() ?? 'all'],
+    );
+    expect(rules).toEqual([
+      ...open.map(port => [port, 'all']),
+      [9092, 'controller,broker,rollout'],
+      [9093, 'controller,broker'],
+      [9404, 'rollout'],
+    ]);
+    expect(await render(`--set=${values}`)).toContain('--closed-port=9093');
+  });
+
+  test.for([
+    'listeners.a.port=9094,listeners.a.protocol=SSL',
+    'listeners.a.port=9094,listeners.a.protocol=SASL_SSL,networkPolicy.enabled=false',
+  ])('with %s, closes no port', async values => {
+    expect(await render(`--set=${values}`)).not.toMatch(/NetworkPolicy|--closed-port/);
+  });
+
   test('formats the volumes of controllers at the installation, and later only when it is told to', async () => {
     const formatting = async (...args: string[]): Promise<string[]> =>
       (await render(...args))

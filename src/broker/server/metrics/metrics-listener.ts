@@ -108,9 +108,14 @@ export class MetricsListener {
 
   private metrics(request: IncomingRequest): HttpResponse {
     const access = metricsAccessOf(request, this.password);
-    if (access === 'none') return { ...text(401, "log in with any user name and the node's metrics.password"), headers: LOGIN };
+    if (access === 'none')
+      return { ...text(401, "log in with any user name and the node's metrics.password"), headers: LOGIN };
     if (this.pages >= PAGES_MAX) return text(503, 'too many pages are being read: try again');
-    return { status: 200, headers: METRICS_TEXT, body: this.page(access === 'all' ? part => part : withoutNames) };
+    return {
+      status: 200,
+      headers: METRICS_TEXT,
+      body: this.page(access === 'all' ? part => part : withoutNames),
+    };
   }
 
   private readiness(kind: Readiness): HttpResponse {

@@ -56,7 +56,8 @@ export class ConnectionLimits {
     if (ofListener >= (perListener?.get(listenerName) ?? maxConnections)) {
       return 'max.connections of the listener';
     }
-    if (ofAddress >= (perIpOverrides.get(canonicalPeer(address)) ?? maxConnectionsPerIp)) return 'max.connections.per.ip';
+    if (ofAddress >= (perIpOverrides.get(canonicalPeer(address)) ?? maxConnectionsPerIp))
+      return 'max.connections.per.ip';
     this.add(address, listenerName);
     return 'admitted';
   }

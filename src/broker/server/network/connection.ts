@@ -252,6 +252,14 @@ export class Connection implements Peer {
       this.drop('a connection did not authenticate in time', { address: this.clientAddress });
       return;
     }
+    if (this.reader.isLoginRevoked) {
+      const { principal, clientAddress: address } = this;
+      this.drop('a connection is closed because its user was deleted or its token has ended', {
+        principal,
+        address,
+      });
+      return;
+    }
     const { hasBegun, bufferedBytes: partialBytes } = this.reader.frames;
     if (this.reading && hasBegun && deadlines.isFrameLate(partialBytes, nowMs)) {
       this.drop('a frame was not completed in time', { receivedBytes: partialBytes });

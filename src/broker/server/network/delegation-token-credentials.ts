@@ -38,6 +38,12 @@ export class DelegationTokenCredentials {
     return { keys: this.keysOf(token, mechanism, secret, salt), owner, expiresAtMs };
   }
 
+  /** Whether a token has expired or is gone. */
+  hasEnded(tokenId: string): boolean {
+    const token = this.services.metadata().delegationTokens.tokens.get(tokenId);
+    return token === undefined || token.expirationTimestamp < this.clock.wallMs();
+  }
+
   private keysOf(token: DelegationToken, mechanism: ScramMechanism, secret: string, salt: Buffer): ScramKeys {
     let ofToken = this.keys.get(token);
     if (ofToken === undefined) this.keys.set(token, (ofToken = new Map()));

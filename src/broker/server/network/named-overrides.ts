@@ -8,7 +8,11 @@ type Overrides = ReadonlyMap<string, number>;
  * Replaces the host names in `max.connections.per.ip.overrides` by their addresses. An entry for an address counts more
  * than one for its name. Returns `undefined` if there are no names.
  */
-export function lookUpOverrides(network: Network, logger: Logger, overrides: Overrides): Promise<Overrides> | undefined {
+export function lookUpOverrides(
+  network: Network,
+  logger: Logger,
+  overrides: Overrides,
+): Promise<Overrides> | undefined {
   const named = [...overrides].filter(([host]) => canonicalAddress(host) === undefined);
   if (named.length === 0) return undefined;
   const found = named.map(async ([host, limit]) => {
@@ -16,7 +20,8 @@ export function lookUpOverrides(network: Network, logger: Logger, overrides: Ove
       const addresses = (await network.lookUp?.(host)) ?? [];
       return addresses.map(address => [canonicalPeer(address), limit] as const);
     } catch (error) {
-      const message = 'a host of max.connections.per.ip.overrides is not found, and gets the general limit: give its IP address';
+      const message =
+        'a host of max.connections.per.ip.overrides is not found, and gets the general limit: give its IP address';
       logger.warn(message, { host, reason: (error as Error).message });
       return [];
     }

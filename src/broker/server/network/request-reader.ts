@@ -96,6 +96,10 @@ export class RequestReader {
     this.authenticator?.restartClock(nowMs);
   }
 
+  get isLoginRevoked(): boolean {
+    return this.authenticator?.isRevoked === true;
+  }
+
   isLoginLate(nowMs: number): boolean {
     return this.authenticator?.isLate(nowMs) === true;
   }

@@ -71,6 +71,7 @@ export class SaslAuthenticator {
   private exchange: Exchange | undefined;
   /** The current session; `undefined` before the first login. */
   private session: (Client & { readonly mechanism: string; readonly isOfToken: boolean }) | undefined;
+  private revocation: (() => boolean) | undefined;
   /** When the session ends, monotonic, ms. */
   private expiresAtMs = Number.POSITIVE_INFINITY;
   /** When the present login began, monotonic, ms. */
@@ -101,6 +102,11 @@ export class SaslAuthenticator {
 
   get hasFailed(): boolean {
     return this.state === 'failed';
+  }
+
+  /** Whether the user or the delegation token of the session has been removed. */
+  get isRevoked(): boolean {
+    return this.revocation?.() === true;
   }
 
   /** Whether the peer has taken too long to authenticate. */
@@ -267,6 +273,7 @@ export class SaslAuthenticator {
     const nowMs = this.listener.runtime.clock.monotonicMs();
     this.expiresAtMs = sessionLifetimeMs > 0 ? nowMs + sessionLifetimeMs : Number.POSITIVE_INFINITY;
     this.session = { ...client, mechanism, isOfToken: server.isTokenAuthenticated === true };
+    this.revocation = this.listener.revocationOf(mechanism, server);
     this.exchange = undefined;
     this.state = 'authenticated';
     this.listener.recordSuccess(this.peer.clientAddress);

@@ -131,6 +131,19 @@ export class SaslListener {
     });
   }
 
+  /**
+   * Returns a function that tells whether the user or the token of a complete login has been removed since. A changed
+   * password does not count. Returns `undefined` if the users are not kept in the cluster.
+   */
+  revocationOf(mechanismName: string, { userName, tokenId }: SaslServer): (() => boolean) | undefined {
+    if (tokenId !== undefined) return () => this.delegationTokens.hasEnded(tokenId);
+    const scram = scramMechanism(mechanismName);
+    if (scram !== undefined)
+      return () => this.services.metadata().scram.credential(scram.type, userName!) === undefined;
+    const isListed = (): boolean => this.config.plainPasswords.has(userName!);
+    return mechanismName === 'PLAIN' && isListed() ? () => !isListed() : undefined;
+  }
+
   /** The decoys are made again only when the users have changed. */
   private decoysOf(mechanism: ScramMechanism): ScramDecoys {
     const users = this.services.metadata().scram;

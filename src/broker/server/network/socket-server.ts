@@ -113,9 +113,11 @@ export class SocketServer {
 
   /** Sets new limits for new connections. Limits with host names apply when those have been looked up. */
   setConnectionLimits(limits: ConnectionLimitOptions): void {
-    const lookUp = lookUpOverrides(this.runtime.network, this.logger, limits.perIpOverrides)?.then(perIpOverrides => {
-      if (this.limitsLookUp === lookUp) this.limits.limits = { ...limits, perIpOverrides };
-    });
+    const lookUp = lookUpOverrides(this.runtime.network, this.logger, limits.perIpOverrides)?.then(
+      perIpOverrides => {
+        if (this.limitsLookUp === lookUp) this.limits.limits = { ...limits, perIpOverrides };
+      },
+    );
     this.limitsLookUp = lookUp;
     if (lookUp === undefined) this.limits.limits = limits;
   }

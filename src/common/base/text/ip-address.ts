@@ -39,8 +39,7 @@ export function isMappedIpv4(bytes: Uint8Array | readonly number[]): boolean {
 
 function ipv4Bytes(text: string): number[] | undefined {
   const parts = text.split('.');
-  if (parts.length !== 4 || !parts.every(part => /^\d+$/.test(part) && Number(part) < 256))
-    return undefined;
+  if (parts.length !== 4 || !parts.every(part => /^\d+$/.test(part) && Number(part) < 256)) return undefined;
   return parts.map(Number);
 }
 

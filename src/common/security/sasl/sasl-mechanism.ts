@@ -10,6 +10,8 @@ export interface SaslServer {
   readonly credentialExpiresAtMs?: number | undefined;
   /** Whether the credential is a delegation token, which cannot be used to obtain tokens. Default: false. */
   readonly isTokenAuthenticated?: boolean;
+  /** The id of that delegation token. */
+  readonly tokenId?: string | undefined;
   /** The claims of the client's verified token. */
   readonly claims?: ReadonlyMap<string, unknown> | undefined;
   /** Why the client is refused. Set if the last response reported that and the mechanism expects one more message. */

@@ -91,6 +91,10 @@ export class ScramServer implements SaslServer {
     return this.authenticatedToken !== undefined;
   }
 
+  get tokenId(): string | undefined {
+    return this.isTokenAuthenticated ? this.challenge!.first.user : undefined;
+  }
+
   evaluateResponse(response: Buffer): Buffer {
     return Buffer.from(this.challenge === undefined ? this.begin(response) : this.finish(response), 'utf8');
   }

@@ -1,6 +1,11 @@
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
-import { checkHandshake, lacksClientTrust, NO_CLIENT_TRUST, trustsNobody } from '../../../common/security/tls/handshake-check.ts';
+import {
+  checkHandshake,
+  lacksClientTrust,
+  NO_CLIENT_TRUST,
+  trustsNobody,
+} from '../../../common/security/tls/handshake-check.ts';
 import {
   EXPIRY_NOTICE_MS,
   type ListenerTls,

@@ -190,7 +190,8 @@ function applyDefaults(context: NodeContext, variables: Variables, settings: Set
   settings.setIfMissing('listeners', bound.join(',') || 'PLAINTEXT://:9092');
   // The health check needs the metrics. A compose file that was written for another image does not expect an open port,
   // and a node that keeps clients out must not show them the names of its topics.
-  const isOpen = isPlain && settings.listenersWith(/SSL|SASL/).length === 0 && !settings.get('authorizer.class.name');
+  const isOpen =
+    isPlain && settings.listenersWith(/SSL|SASL/).length === 0 && !settings.get('authorizer.class.name');
   settings.setIfMissing('metrics.listener', isOpen ? '0.0.0.0:9404' : '127.0.0.1:9404');
   if (hasRoles) return;
   refuseZookeeperCluster(settings);

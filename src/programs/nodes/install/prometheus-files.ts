@@ -17,7 +17,10 @@ export function prometheusFiles({ files, nodes }: SecuredDirectory): NewFile[] {
       .map(({ port }) => `'${formatHostAndPort({ host: node.host, port })}'`),
   );
   const password = nodes.map(({ config }) => config.metricsPassword).find(each => each !== undefined);
-  const login = password === undefined ? '' : `    basic_auth: { username: prometheus, password: ${JSON.stringify(password)} }\n`;
+  const login =
+    password === undefined
+      ? ''
+      : `    basic_auth: { username: prometheus, password: ${JSON.stringify(password)} }\n`;
   const configuration = `# 'odradek cluster add' and 'odradek cluster bundle' write this file anew.
 global:
   scrape_interval: 15s

@@ -1,8 +1,16 @@
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { checkKerberosFiles } from '../../../common/security/kerberos/node-checks.ts';
-import { lacksClientTrust, NO_CLIENT_TRUST, trustsNobody } from '../../../common/security/tls/handshake-check.ts';
+import {
+  lacksClientTrust,
+  NO_CLIENT_TRUST,
+  trustsNobody,
+} from '../../../common/security/tls/handshake-check.ts';
 import { readListenerTls, TlsProblem } from '../../../common/security/tls/listener-tls.ts';
-import { firstTlsInputOf, isBetweenNodes, tlsListenersOf } from '../../../common/security/tls/node-listeners.ts';
+import {
+  firstTlsInputOf,
+  isBetweenNodes,
+  tlsListenersOf,
+} from '../../../common/security/tls/node-listeners.ts';
 import { directoriesOf } from '../format/storage-formatter.ts';
 import { attempt } from '../install/installation.ts';
 import type { NodeContext } from '../node-context.ts';
@@ -48,7 +56,12 @@ function unusableStore(context: NodeContext, node: SupervisedNode): string | und
       const isolation = name === config.controllerListenerNames[0] ? trustsNobody(name, tls) : undefined;
       if (isolation !== undefined) return isolation;
       const serves = config.listeners.some(({ listenerName }) => listenerName === name);
-      if (serves && isBetweenNodes(config, name) && lacksClientTrust(tls) && !hasDynamicStores(context, node, name))
+      if (
+        serves &&
+        isBetweenNodes(config, name) &&
+        lacksClientTrust(tls) &&
+        !hasDynamicStores(context, node, name)
+      )
         return `the listener ${name} ${NO_CLIENT_TRUST}`;
     } catch (error) {
       if (!(error instanceof TlsProblem)) throw error;

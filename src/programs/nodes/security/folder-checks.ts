@@ -60,9 +60,15 @@ function checkMetrics({ nodes }: SecuredDirectory, findings: FolderFindings): vo
   for (const node of nodes) {
     const { metricsListener: listener, metricsPassword: password } = node.config;
     if (password !== undefined && password !== model!.config.metricsPassword)
-      findings.refuse(node, `Prometheus has one password for all nodes. Copy metrics.password from ${model!.configuration}`);
+      findings.refuse(
+        node,
+        `Prometheus has one password for all nodes. Copy metrics.password from ${model!.configuration}`,
+      );
     if (listener !== undefined && !isLoopback(listener.host) && !node.config.isSet('metrics.password'))
-      findings.warn(node, 'everybody who reaches metrics.listener reads the names of topics and groups. Give all nodes the same metrics.password');
+      findings.warn(
+        node,
+        'everybody who reaches metrics.listener reads the names of topics and groups. Give all nodes the same metrics.password',
+      );
   }
 }
 

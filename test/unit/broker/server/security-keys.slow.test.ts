@@ -634,12 +634,15 @@ describe('a valid user', () => {
   });
 });
 
-test.each(['required', 'requested'])('with ssl.client.auth=%s, a public authority counts only in the trust store', async mode => {
-  const known = getCACertificates();
-  onTestFinished(() => setDefaultCACertificates(known));
-  setDefaultCACertificates([authority.certificate]);
-  const asking = { ...TLS, 'ssl.client.auth': mode };
-  expect(await outcomeOf(asking, certificate)).toMatch(CLOSED);
-  expect(await outcomeOf(asking, tls())).toMatch(mode === 'required' ? CLOSED : 'NONE');
-  expect(await outcomeOf({ ...TRUSTING, ...asking }, certificate)).toBe('NONE');
-});
+test.each(['required', 'requested'])(
+  'with ssl.client.auth=%s, a public authority counts only in the trust store',
+  async mode => {
+    const known = getCACertificates();
+    onTestFinished(() => setDefaultCACertificates(known));
+    setDefaultCACertificates([authority.certificate]);
+    const asking = { ...TLS, 'ssl.client.auth': mode };
+    expect(await outcomeOf(asking, certificate)).toMatch(CLOSED);
+    expect(await outcomeOf(asking, tls())).toMatch(mode === 'required' ? CLOSED : 'NONE');
+    expect(await outcomeOf({ ...TRUSTING, ...asking }, certificate)).toBe('NONE');
+  },
+);

@@ -13,5 +13,5 @@ export function ignoreInspectorSignal(): void {
   process.on('SIGUSR1', () => {});
   const flags = `${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS'] ?? ''}`;
   if (!process.features.inspector || /--inspect(-brk|-wait)?(=|\s|$)|--disable-sigusr1/.test(flags)) return;
-  setTimeout(() => process.getBuiltinModule('node:inspector').close(), EARLY_SIGNAL_MS).unref();
+  setTimeout(() => process.getBuiltinModule('node:inspector').close(), EARLY_SIGNAL_MS).unref?.();
 }

@@ -81,7 +81,8 @@ function checkPrincipal(where: string, principal: string): void {
 /** Brokers look up no names, so an ACL for any other text would apply to nobody. */
 function checkedAddress(host: string): string {
   const address = canonicalAddress(host);
-  if (address === undefined) throw new ToolError(`--host ${host}: write the client's IP address, as 10.0.0.7`);
+  if (address === undefined)
+    throw new ToolError(`--host ${host}: write the client's IP address, as 10.0.0.7`);
   return address;
 }
 

@@ -24,21 +24,29 @@ test.each([
 
 test('a sample is hidden if any of its labels may be a name, whatever the name has in it', () => {
   const plain = '# HELP a About {a}.\na 1\na{request="Fetch",quantile="0.5"} 1\n';
-  const named = ['g', '"} 1\nx', 'a\rb\u2028c'].map(group => `a${metricLabels({ listener: 'A', group })} 1\n`);
+  const named = ['g', '"} 1\nx', 'a\rb\u2028c'].map(
+    group => `a${metricLabels({ listener: 'A', group })} 1\n`,
+  );
   expect(withoutNames(named.join('') + plain)).toBe(plain);
 });
 
 test('a node with a password names its topics only to those who have it, and answers all probes', async () => {
-  const broker = await TestBroker.start({ properties: { 'metrics.listener': '127.0.0.1:0', 'metrics.password': 'secret' } });
+  const broker = await TestBroker.start({
+    properties: { 'metrics.listener': '127.0.0.1:0', 'metrics.password': 'secret' },
+  });
   onTestFinished(() => broker.close());
-  await createServingTopics(broker.port, ['salaries']);
+  await createServingTopics(broker.port, ['salaries'], 1);
   const address = { host: '127.0.0.1', port: broker.metricsPort };
   const runtime = new NodeRuntime();
   expect(await readMetrics(runtime, address, 'secret')).toContain('topic="salaries"');
   await expect(readMetrics(runtime, address, 'wrong')).rejects.toThrow('asks for metrics.password');
   const nameless = await readMetrics(runtime, address);
   expect(nameless).not.toContain('salaries');
-  for (const sample of [/^nodejs_eventloop_lag_max/m, /^\w+failed_authentication_total\{/m, /^odradek_build_info\{/m])
+  for (const sample of [
+    /^nodejs_eventloop_lag_max/m,
+    /^\w+failed_authentication_total\{/m,
+    /^odradek_build_info\{/m,
+  ])
     expect(nameless).toMatch(sample);
   expect((await fetch(`http://127.0.0.1:${address.port}/healthz`)).status).toBe(200);
 });

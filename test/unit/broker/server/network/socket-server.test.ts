@@ -123,7 +123,8 @@ describe('SocketServer', () => {
   });
 
   test('applies the limit of a host to its address, however the host is written', async () => {
-    const lookUp = async (host: string) => (host === 'app' ? ['10.0.0.3'] : Promise.reject(new Error('unknown')));
+    const lookUp = async (host: string) =>
+      host === 'app' ? ['10.0.0.3'] : Promise.reject(new Error('unknown'));
     Object.assign(runtime.network, { lookUp });
     const overrides = '::ffff:10.0.0.1:0,[2001:DB8:0::1]:0,fe80::1:0,app:0,gone:0';
     const config = brokerConfig(`max.connections.per.ip.overrides=${overrides}`);

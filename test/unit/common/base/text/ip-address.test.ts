@@ -1,5 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { addressBytes, addressText, canonicalAddress } from '../../../../../src/common/base/text/ip-address.ts';
+import {
+  addressBytes,
+  addressText,
+  canonicalAddress,
+} from '../../../../../src/common/base/text/ip-address.ts';
 
 describe('IP addresses', () => {
   test.each([
@@ -41,7 +45,10 @@ describe('IP addresses', () => {
     ['::10.0.0.1', '::a00:1'],
     ['0010.0.00.1', '10.0.0.1'],
     ['fe80::1%eth0', 'fe80::1'],
-    ...['*', 'localhost', '10.1', '10.0.0.1%2', 'fe80::1%', 'fe80::%2/64', '[::1]'].map(text => [text, undefined]),
+    ...['*', 'localhost', '10.1', '10.0.0.1%2', 'fe80::1%', 'fe80::%2/64', '[::1]'].map(text => [
+      text,
+      undefined,
+    ]),
   ])('%s is compared as %s', (text, canonical) => {
     expect(canonicalAddress(text!)).toBe(canonical);
   });

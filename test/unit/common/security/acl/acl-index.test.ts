@@ -95,7 +95,10 @@ describe('an ACL', () => {
       const others = Array.from({ length: count }, (_, index) => ({ principal: `User:${index}` }));
       expect(mayRead([...others, { host }], 'orders', client)).toBe(true);
       const authorizer = authorizerOf([{}, { host, permissionType: DENY }, ...others]);
-      expect(authorizer.authorize(client, READ, TOPIC, 'orders')).toMatchObject({ host, permissionType: DENY });
+      expect(authorizer.authorize(client, READ, TOPIC, 'orders')).toMatchObject({
+        host,
+        permissionType: DENY,
+      });
       expect(authorizer.authorizeByResourceType(client, READ, TOPIC)).toBe(false);
       authorizer.acls.delete('id-1');
       expect(isAllowing(authorizer.authorize(client, READ, TOPIC, 'orders'))).toBe(true);

@@ -153,7 +153,9 @@ describe('a node without roles', () => {
   });
 
   test('keeps its metrics on loopback if it has ACLs', () => {
-    const config = configOf({ KAFKA_AUTHORIZER_CLASS_NAME: 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' });
+    const config = configOf({
+      KAFKA_AUTHORIZER_CLASS_NAME: 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    });
     expect(config.metricsListener?.host).toBe('127.0.0.1');
   });
 

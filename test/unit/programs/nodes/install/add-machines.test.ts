@@ -67,7 +67,7 @@ test('one machine with two more controllers has the settings of a cluster of thr
     const [grown, made] = ['secure', 'three'].map(folder =>
       machine(here, host, folder)
         .files.get('server.properties')!
-        .replace(/password="\w+"/, ''),
+        .replace(/password="?\w+"?/g, ''),
     );
     expect(grown).toBe(made);
     expect(machine(here, host).files.has('controllers.args')).toBe(false);

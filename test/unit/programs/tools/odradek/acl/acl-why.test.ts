@@ -46,9 +46,15 @@ describe('odradek acl why', () => {
     const creations = [
       { principal: 'User:shop', operation: AclOperationCode.WRITE, permissionType: AclPermission.ALLOW },
       { principal: 'User:guest', operation: AclOperationCode.ALL, permissionType: AclPermission.DENY },
+      {
+        principal: 'User:shop',
+        host: '2001:db8::1',
+        operation: AclOperationCode.ALL,
+        permissionType: AclPermission.DENY,
+      },
     ].map(each => ({ ...acl, resourceName: 'or', ...each }));
     const answer = await sendOnce(broker.port, CREATE_ACLS, 3, { creations });
-    expect(answer.results.map(({ errorCode }) => errorCode)).toEqual([0, 0]);
+    expect(answer.results.map(({ errorCode }) => errorCode)).toEqual([0, 0, 0]);
   });
 
   afterAll(async () => {
@@ -94,6 +100,11 @@ describe('odradek acl why', () => {
     });
   });
 
+  test('knows an address in any spelling, and advises the spelling of the ACL', async () => {
+    const { printed } = await of('User:shop', 'Write', '--topic', 'orders', '--host', '2001:DB8:0:0:0:0:0:1');
+    expect(printed).toContain('--remove --deny-principal User:shop --deny-host 2001:db8::1');
+  });
+
   test('passes the file of client settings on to that command', async () => {
     const { printed } = await of('User:shop', 'Alter', '--cluster', '--command-config', '/dev/null');
     expect(printed).toContain('kafka-acls.sh --bootstrap-server HOST --command-config /dev/null --add');
@@ -102,6 +113,10 @@ describe('odradek acl why', () => {
   test.each([
     ['name one resource', ['--principal', 'User:x', '--operation', 'Read']],
     ['--operation: it must be one of Read', ['--principal', 'User:x', '--operation', 'Eat', '--cluster']],
+    [
+      "write the client's IP address",
+      ['--principal', 'User:x', '--operation', 'Read', '--cluster', '--host', 'app'],
+    ],
     ['write it as User:x', ['--principal', 'x', '--operation', 'Read', '--topic', 't']],
   ])('refuses a question with an explanation: %s', async (message, args) => {
     await expect(why(...args)).rejects.toThrow(message);
