@@ -419,9 +419,13 @@ export type LiveLine =
   | { type: 'record'; record: ShownRecord }
   | { type: 'waiting' }
   | { type: 'skipped'; records: number }
+  /** The number of offsets that open transactions hold back has changed. */
+  | { type: 'held'; offsets: number }
   | { type: 'error'; error: Problem };
 
 export interface ShownRecord extends RecordPlace {
+  /** Only `GET /api/record` sets this: the record is aborted, or an open transaction holds it back. */
+  isUncommitted?: true;
   /** `null` if the record has none. */
   timestamp: Long | null;
   key: ShownBytes | null;

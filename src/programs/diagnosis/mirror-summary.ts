@@ -69,6 +69,17 @@ export function leftOutNotes({ topics, leftOutGroups }: MirrorStatus): MirrorNot
   return [...ofTopics, ...ofGroups];
 }
 
+/** Whether promoted copies lack records or group offsets that the source was known to have, or never learnt its end. */
+export function isBehindSource(mirror: MirrorStatus): boolean {
+  const lacksRecords = mirror.topics.some(({ ends }) =>
+    ends.some(
+      ({ endOffset, stableOffset, sourceEndOffset }) =>
+        sourceEndOffset < 0 || endOffset < sourceEndOffset || stableOffset < endOffset,
+    ),
+  );
+  return lacksRecords || leftOutNotes(mirror).length > 0;
+}
+
 /** The findings, the gravest first. Topics or groups with the same finding share a text, which names them. */
 export function condensedNotes(notes: readonly MirrorNote[]): Pick<MirrorNote, 'level' | 'text'>[] {
   const sorted = notes.toSorted((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));

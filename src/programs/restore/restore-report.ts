@@ -54,7 +54,7 @@ export function reportOf({ source, clusterId, plans, oldestMs, cut, sizeInBytes,
     gaps: plans.flatMap(({ name, gaps }) =>
       gaps.map(({ from, to }) => ({ partition: name, firstOffset: from, lastOffset: add64(to, -1) })),
     ),
-    /** The oldest offsets that the store lacks. Retention may have deleted them, so they do not count as a loss. */
+    /** The oldest offsets that the store lacks. Retention may have deleted them, so the backup is not at fault. */
     missingStarts: plans.flatMap(({ name, missingFrom, logStartOffset }) =>
       missingFrom === undefined
         ? []
@@ -136,6 +136,12 @@ function lossesOf(
         ? -1
         : 1,
   );
+}
+
+/** Whether the report names any records that the restored cluster or topic lacks, for whatever reason. */
+export function lacksRecords(report: RestoreReport): boolean {
+  const { lost, keptStates, newest } = report;
+  return hasLosses(report) || lost.length > 0 || keptStates.some(({ until }) => until < newest);
 }
 
 /** Whether the report names anything that the backup should have and lacks. */

@@ -43,6 +43,8 @@ export interface SearchProgress extends SearchCounts {
   readonly type: 'progress';
   /** Continues after the hits that came before this event. */
   readonly cursor: string;
+  /** In a search that follows: the offsets that open transactions are holding back now. */
+  readonly unstableOffsets: number;
 }
 
 /** Offsets of a partition that a search has not read. */
@@ -67,7 +69,7 @@ export interface SearchEnd extends SearchCounts {
    * - `complete`: every record was checked.
    * - `stopped`: the limit was reached or the search was cancelled, and records are left.
    * - `incomplete`: the search went as far as it could, but has `unread` ranges, `undecodable` records,
-   *   `waitingOffsets` or earlier gaps.
+   *   `unstableOffsets`, `waitingOffsets` or earlier gaps.
    */
   readonly outcome: 'complete' | 'stopped' | 'incomplete';
   /** The ranges that could not be read. A stopped search may have some too. */

@@ -5,6 +5,7 @@ import { fetchFrom, type PartitionAnswer } from '../../common/client/cluster/fet
 import { EARLIEST, listOffsets } from '../../common/client/cluster/list-offsets.ts';
 import { TopicLeaders } from '../../common/client/cluster/topic-leaders.ts';
 import { partitionKey } from '../../common/client/cluster/topic-partition.ts';
+import { HeldBack } from '../../common/client/consumer/held-back.ts';
 import { addressKey, type HostAndPort } from '../../common/client/connection/network-client.ts';
 import { Errors, isRetriable, KafkaError } from '../../common/protocol/errors.ts';
 import { Sleepers } from '../../common/runtime/waits.ts';
@@ -49,6 +50,7 @@ export interface Stall {
 export class SearchFetcher {
   readBytes = 0;
   readonly stalls = new Map<PartitionSearch, Stall>();
+  readonly heldBack: HeldBack;
   private readonly client: ClusterClient;
   private readonly query: SearchQuery;
   private readonly leaders: TopicLeaders;
@@ -67,6 +69,7 @@ export class SearchFetcher {
   constructor(client: ClusterClient, query: SearchQuery) {
     this.client = client;
     this.idle = new Sleepers(client.runtime.timers);
+    this.heldBack = new HeldBack(client.runtime.clock);
     this.query = query;
     this.leaders = new TopicLeaders(client, [query.topic]);
   }
@@ -136,7 +139,7 @@ export class SearchFetcher {
   }
 
   private async fetch(leader: HostAndPort, partitions: readonly PartitionSearch[]): Promise<void> {
-    const { topic, onlyCommitted = false } = this.query;
+    const { topic, onlyCommitted = true } = this.query;
     for (const each of partitions) this.dueMs.set(each, Number.POSITIVE_INFINITY);
     let frame: MemoryReference | undefined;
     let answers: Response['answers'];
@@ -195,9 +198,11 @@ export class SearchFetcher {
     const bytes = answer?.bytes ?? Buffer.alloc(0);
     const abortedTransactions = answer?.abortedTransactions ?? null;
     this.readBytes += bytes.length;
-    const end = this.query.onlyCommitted === true ? answer?.lastStableOffset : answer?.highWatermark;
+    const { onlyCommitted = true, follows = false } = this.query;
+    const end = onlyCommitted ? answer?.lastStableOffset : answer?.highWatermark;
     search.knownEnd = end ?? search.knownEnd;
     const hasAdvanced = await search.take({ topic, partition, bytes, abortedTransactions }, hitsWanted);
+    if (onlyCommitted && follows && answer !== undefined) this.heldBack.see(answer, search.fetchOffset);
     if (hasAdvanced || search.isAtKnownEnd) {
       this.stalls.delete(search);
       this.alone.delete(search);

@@ -3,6 +3,7 @@ import { ToolError } from '../../common/base/tool-error.ts';
 import { type ClusterClient, failOn, topLevel } from '../../common/client/cluster/cluster-client.ts';
 import { EARLIEST, LATEST, listOffsets } from '../../common/client/cluster/list-offsets.ts';
 import { partitionKey } from '../../common/client/cluster/topic-partition.ts';
+import { TRANSACTION_PATIENCE_MS } from '../../common/client/consumer/held-back.ts';
 import { partitionForKey } from '../../common/client/producer/partitioner.ts';
 import type { RecordDecoder } from '../decoding/decoders.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
@@ -16,6 +17,7 @@ import { isNewestFirst, type SearchQuery } from './search-query.ts';
 const EARLIEST_LOCAL = -4;
 /** Longer than the session of a broker that has died. */
 const LEADER_WAIT_MS = 12_000;
+const STABLE_POLL_MS = 100;
 const OPERATIONS_UNKNOWN = -0x8000_0000;
 
 /** The offsets that a search will read. They are fixed at its start, unless it follows. */
@@ -58,14 +60,19 @@ export async function planSearch(
   const partitions = partitionsOf(query, count, decoder);
 
   // The high watermarks come before the stable ends, so that a new record does not look like an open transaction.
-  const watermarks = await new OffsetLookup(client, { topic }).at(
-    query.onlyCommitted === true && !follows ? partitions : [],
+  const watermarks = await new OffsetLookup(client, { topic, onlyCommitted: false }).at(
+    query.onlyCommitted !== false && !follows ? partitions : [],
     LATEST,
     { waitMs: 0, ignoresDelay: true },
   );
   // The ends come before the starts: a record that arrives between two look-ups must lie behind the end.
   const offsets = new OffsetLookup(client, query);
-  const undelayedEnds = await offsets.at(partitions, LATEST, { ignoresDelay: true });
+  let undelayedEnds = await offsets.at(partitions, LATEST, { ignoresDelay: true });
+  for (let waitedMs = 0; waitedMs < TRANSACTION_PATIENCE_MS; waitedMs += STABLE_POLL_MS) {
+    if (offsetsBetween(undelayedEnds, watermarks, query) === 0) break;
+    await client.pause(STABLE_POLL_MS);
+    undelayedEnds = await offsets.at([...undelayedEnds.keys()], LATEST, { ignoresDelay: true });
+  }
   const ends = await offsets.at([...undelayedEnds.keys()], LATEST);
   const reached = [...ends.keys()];
   const [starts, localStarts, firsts, lasts] = await Promise.all([
@@ -218,7 +225,7 @@ class OffsetLookup {
   ): Promise<Map<number, Offset>> {
     const offsets = new Map<number, Offset>();
     if (timestamp === undefined || partitions.length === 0) return offsets;
-    const { topic, onlyCommitted = false } = this.query;
+    const { topic, onlyCommitted = true } = this.query;
     const queries = partitions.map(partition => ({ topic, partition, timestamp }));
     const found = await listOffsets(this.client, queries, { onlyCommitted, ignoresDelay, waitMs });
     for (const partition of partitions) {

@@ -40,7 +40,7 @@ export interface SearchQuery extends FormatChoice {
   readonly where?: string | undefined;
   /** Looks only at the newest record of each key, and leaves out deleted keys. The order is then `newest`. */
   readonly latestPerKey?: boolean | undefined;
-  /** Leaves out the records of open and aborted transactions. */
+  /** Leaves out aborted records, and ends each partition before its first open transaction. Default: true. */
   readonly onlyCommitted?: boolean | undefined;
   /** Waits for new records, and never completes. It starts at the end, unless a cursor, offset or time is given. */
   readonly follows?: boolean | undefined;

@@ -169,7 +169,8 @@ export class SearchRun {
   private progress(): SearchProgress {
     // The cursor of many partitions is long, so it comes less often.
     this.progressAtMs = this.clock.monotonicMs() + Math.max(PROGRESS_MS, this.partitions.length / 5);
-    return { type: 'progress', ...this.counts(), cursor: this.cursor() };
+    const unstableOffsets = this.fetcher.heldBack.partitions.reduce((sum, each) => sum + each.heldOffsets, 0);
+    return { type: 'progress', ...this.counts(), cursor: this.cursor(), unstableOffsets };
   }
 
   private end(): SearchEnd {
@@ -189,7 +190,8 @@ export class SearchRun {
     ].sort((a, b) => a.partition - b.partition || (a.fromOffset < b.fromOffset ? -1 : 1));
     const hasMore =
       query.follows === true || this.partitions.some(each => !each.isRead || each.heldCount > 0);
-    const isWhole = unread.length === 0 && !this.hasGaps && this.plan.start.waitingOffsets === 0;
+    const { unstableOffsets, waitingOffsets } = this.plan.start;
+    const isWhole = unread.length === 0 && !this.hasGaps && unstableOffsets + waitingOffsets === 0;
     const isResumable =
       this.plan.unplanned.size > 0 || this.partitions.some(each => each.remaining !== undefined);
     return {
@@ -198,8 +200,8 @@ export class SearchRun {
       ...this.counts(),
       unread,
       hasEarlierGaps: this.plan.hasEarlierGaps,
-      unstableOffsets: this.plan.start.unstableOffsets,
-      waitingOffsets: this.plan.start.waitingOffsets,
+      unstableOffsets,
+      waitingOffsets,
       firstUndecodable: problems.undecodable.first,
       firstInapplicable: problems.inapplicable.first,
       cursor: isResumable ? this.cursor() : undefined,

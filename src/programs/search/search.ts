@@ -38,8 +38,8 @@ export async function* search(
 }
 
 /**
- * Reads one record. Resolves to `undefined` if the offset has none: it is deleted, compacted, a marker or not written
- * yet. Rejects as {@link search} does, and with `KafkaError` if the partition cannot be read now.
+ * Reads one record. Resolves to `undefined` if the offset has none: it is deleted, compacted, a marker, not committed
+ * or not written yet. Rejects as {@link search} does, and with `KafkaError` if the partition cannot be read now.
  */
 export async function readRecord(
   client: ClusterClient,
@@ -50,7 +50,8 @@ export async function readRecord(
     offset,
     keyFormat,
     valueFormat,
-  }: TopicPartition & FormatChoice & { readonly offset: Offset },
+    onlyCommitted,
+  }: TopicPartition & FormatChoice & Pick<SearchQuery, 'onlyCommitted'> & { readonly offset: Offset },
 ): Promise<SearchHit | undefined> {
   const query = {
     topic,
@@ -59,6 +60,7 @@ export async function readRecord(
     toOffset: offset,
     keyFormat,
     valueFormat,
+    onlyCommitted,
   };
   for await (const event of search(client, decoders, query)) {
     if (event.type === 'hit') return event;

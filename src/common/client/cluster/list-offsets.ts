@@ -125,16 +125,19 @@ function versionFor(queries: readonly OffsetQuery[]): number {
 
 /**
  * For each partition, the position of the first record at or after `timestamp`, or the end if there is no such record.
- * `timestamp` may be {@link EARLIEST} or {@link LATEST}.
+ * `timestamp` may be {@link EARLIEST} or {@link LATEST}. With `onlyCommitted`, {@link LATEST} lies before the first open
+ * transaction, so that a reader gets no transaction in part.
  */
 export async function positionsAt(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
   timestamp: number,
+  { onlyCommitted = false } = {},
 ): Promise<Position[]> {
   const found = await listOffsets(
     client,
     partitions.map(each => ({ ...each, timestamp })),
+    { onlyCommitted: onlyCommitted && timestamp === LATEST },
   );
   const positions = partitions.map(each => {
     const answer = found.get(partitionKey(each.topic, each.partition))!;

@@ -3,7 +3,7 @@ import { isRetriable, KafkaError } from '../../protocol/errors.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { GroupMember, isRebalance, type MemberOptions } from './group-member.ts';
 import type { ReadRecord } from './fetched-records.ts';
-import { type EARLIEST, LATEST, type Position, positionsAt } from '../cluster/list-offsets.ts';
+import { LATEST, type Position, positionsAt } from '../cluster/list-offsets.ts';
 import type { PartitionWatch } from './partition-watch.ts';
 import { type ReaderOptions, RecordReader } from './record-reader.ts';
 import { partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
@@ -74,7 +74,7 @@ export async function consumeInGroup(
     while (!isEnough && !options.isOver()) {
       const partitions = await member.join(options.watch?.topics ?? topics);
       options.onAssigned?.(partitions);
-      const positions = await startOf(client, group, partitions, options.reset ?? LATEST);
+      const positions = await startOf(client, group, partitions, options);
       isEnough = await consumeGeneration(client, group, member, positions, options);
       options.onRevoked?.(partitions);
     }
@@ -164,7 +164,7 @@ async function startOf(
   client: ClusterClient,
   group: string,
   partitions: readonly TopicPartition[],
-  reset: typeof EARLIEST | typeof LATEST,
+  options: ReaderOptions,
 ): Promise<Position[]> {
   const committed = await committedOffsets(client, group);
   const known = partitions.flatMap(({ topic, partition }) => {
@@ -172,5 +172,5 @@ async function startOf(
     return found === undefined ? [] : [{ topic, partition, offset: found.offset }];
   });
   const others = partitions.filter(({ topic, partition }) => !committed.has(partitionKey(topic, partition)));
-  return [...known, ...(await positionsAt(client, others, reset))];
+  return [...known, ...(await positionsAt(client, others, options.reset ?? LATEST, options))];
 }

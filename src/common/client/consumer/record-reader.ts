@@ -4,6 +4,7 @@ import { addressKey, type HostAndPort } from '../connection/network-client.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { type ClusterClient, RefusedError } from '../cluster/cluster-client.ts';
 import { type ReadRecord, readFetched } from './fetched-records.ts';
+import type { HeldBack } from './held-back.ts';
 import { EARLIEST, type LATEST, type Position, positionsAt } from '../cluster/list-offsets.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
 import { partitionKey } from '../cluster/topic-partition.ts';
@@ -11,6 +12,8 @@ import { partitionKey } from '../cluster/topic-partition.ts';
 export interface ReaderOptions {
   /** Leave out records of transactions that are open or aborted. */
   readonly onlyCommitted?: boolean;
+  /** With `onlyCommitted`, it learns where open transactions hold records back. */
+  readonly heldBack?: HeldBack;
   /** Where to continue if a position is out of range. Default: {@link EARLIEST}. */
   readonly reset?: typeof EARLIEST | typeof LATEST;
 }
@@ -101,7 +104,8 @@ export class RecordReader {
     const key = partitionKey(topic, partition);
     const position = this.positions.get(key)!;
     if (errorCode === Errors.OFFSET_OUT_OF_RANGE) {
-      const [next] = await positionsAt(this.client, [{ topic, partition }], this.options.reset ?? EARLIEST);
+      const { reset = EARLIEST } = this.options;
+      const [next] = await positionsAt(this.client, [{ topic, partition }], reset, this.options);
       this.positions.set(key, next!);
       return [];
     }
@@ -112,6 +116,7 @@ export class RecordReader {
     }
     const fetched = readFetched(answer, position.offset);
     this.positions.set(key, { ...position, offset: fetched.nextOffset });
+    if (this.options.onlyCommitted === true) this.options.heldBack?.see(answer, fetched.nextOffset);
     return fetched.records;
   }
 }

@@ -105,10 +105,9 @@ export async function resendRecords(
   let bytes = 0;
   const nearby = await nearbyRecords(session, topic, records);
   const read = async (place: Resend['records'][number]): Promise<Outgoing> => {
-    const record =
-      nearby.get(`${place.partition} ${place.offset}`) ??
-      (await recordAt(session, { topic, ...place })).record;
     const name = `The record at offset ${place.offset} of partition ${place.partition}`;
+    const record =
+      nearby.get(`${place.partition} ${place.offset}`) ?? (await committedAt(session, { topic, ...place }, name));
     return to === 'origin'
       ? { ...(await returned(session, record, name)), name }
       : { ...contentOf(record), ...(to ?? { topic, partition: record.partition }), name };
@@ -131,7 +130,18 @@ export async function resendRecords(
   return await write(session, outgoing);
 }
 
-/** Reads the records that lie close together with one search for each partition. The keys are `partition offset`. */
+/** The copy of an aborted record would be committed. `name` names the record. */
+async function committedAt(session: UserSession, place: RecordPlace, name: string): Promise<ReadRecord> {
+  const { record, isCommitted } = await recordAt(session, place);
+  if (isCommitted) return record;
+  throw new ProblemError(
+    'bad-request',
+    `${name} is aborted, or an open transaction holds it back.`,
+    'Leave this record out, or send it when the transaction has committed.',
+  );
+}
+
+/** Reads the committed records that lie close together with one search for each partition. The keys are `partition offset`. */
 async function nearbyRecords(
   { client, settings }: UserSession,
   topic: string,

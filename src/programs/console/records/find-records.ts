@@ -145,9 +145,14 @@ export async function* liveLines(
   const { clock } = call.session.settings.runtime;
   let periodMs = Number.NEGATIVE_INFINITY;
   let records = 0;
+  let heldOffsets = 0;
   for await (const event of searchEvents(call, request, { follows: true, order: 'oldest' })) {
     if (event.type === 'end' && event.unread.length > 0) {
       throw new ProblemError('unreachable', `The topic cannot be read any more: ${event.unread[0]!.reason}`);
+    }
+    if (event.type === 'progress' && event.unstableOffsets !== heldOffsets) {
+      heldOffsets = event.unstableOffsets;
+      yield { type: 'held', offsets: heldOffsets };
     }
     if (clock.monotonicMs() - periodMs >= LIVE_PERIOD_MS) {
       yield records > LIVE_RECORDS_MAX
@@ -161,14 +166,16 @@ export async function* liveLines(
   }
 }
 
-/** Rejects with `not-found` if the offset has no record. */
+/** Also finds a record that is not committed, and says so. Rejects with `not-found` if the offset has no record. */
 export async function recordAt(
   { client, settings }: UserSession,
   place: RecordPlace & Formats,
   decoders = settings.decoders,
-): Promise<SearchHit> {
-  const hit = await readRecord(client, decoders, { ...place, offset: parseInt64(place.offset)! });
-  if (hit !== undefined) return hit;
+): Promise<SearchHit & { readonly isCommitted: boolean }> {
+  const wanted = { ...place, offset: parseInt64(place.offset)! };
+  // The look for a committed record comes last, so that a new record does not count as aborted.
+  const hit = await readRecord(client, decoders, { ...wanted, onlyCommitted: false });
+  if (hit !== undefined) return { ...hit, isCommitted: (await readRecord(client, decoders, wanted)) !== undefined };
   throw new ProblemError(
     'not-found',
     `Partition ${place.partition} of ${place.topic} has no record at offset ${place.offset}.`,
@@ -177,7 +184,8 @@ export async function recordAt(
 }
 
 export async function oneRecord(session: UserSession, request: RecordPlace & Formats): Promise<ShownRecord> {
-  return shownRecord(await recordAt(session, request, await session.decoders(request.topic)), WHOLE);
+  const hit = await recordAt(session, request, await session.decoders(request.topic));
+  return { ...shownRecord(hit, WHOLE), ...(!hit.isCommitted && { isUncommitted: true }) };
 }
 
 export async function recordBytes(

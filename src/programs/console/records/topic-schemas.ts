@@ -68,6 +68,8 @@ async function newestRecords(session: UserSession, topic: string): Promise<Searc
     topic,
     order: 'newest',
     limit: SAMPLED_RECORDS,
+    // Every record shows the schema of its producer, and the sample must not wait for a transaction.
+    onlyCommitted: false,
     keyFormat: 'hex',
     valueFormat: 'hex',
   } as const;

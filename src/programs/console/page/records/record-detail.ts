@@ -81,6 +81,7 @@ export function RecordDetail({ record: given, isFromList, needle }: RecordDetail
   return html`<div class="record">
     <div class="stack">
       ${whole.problem && failure(whole.problem, whole.reload)}
+      ${record.isUncommitted && notice('warn', 'This record is aborted, or an open transaction holds it back.')}
       ${part('Value', 'value', value, 'None: this record is a tombstone.')}
     </div>
     <div class="stack">

@@ -85,10 +85,11 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
   </section>`;
 }
 
-function liveStatus({ isConnected, skipped }: Live): View {
+function liveStatus({ isConnected, skipped, held }: Live): View {
   return html`<div class="live row" role="status">
     <i />${isConnected ? 'New records appear at the top.' : 'Connecting…'}
     ${skipped > 0 && muted(`${counted(skipped, 'record')} came too fast to be shown.`)}
+    ${held > 0 && muted(`An open transaction holds back ${counted(held, 'offset')}.`)}
   </div>`;
 }
 

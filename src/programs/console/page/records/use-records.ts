@@ -133,10 +133,12 @@ export interface Live {
   readonly isConnected: boolean;
   /** The number of records that the server has left out, because they came too fast. */
   readonly skipped: number;
+  /** The number of offsets that open transactions hold back. */
+  readonly held: number;
   readonly problem?: Problem;
 }
 
-const NOT_LIVE: Live = { records: [], isConnected: false, skipped: 0 };
+const NOT_LIVE: Live = { records: [], isConnected: false, skipped: 0, held: 0 };
 
 /** Collects records after `cursor`, while there is one. They stay until `request` or `round` changes. */
 export function useLive(request: SearchRequest, round: string, cursor: string | undefined): Live {
@@ -168,6 +170,7 @@ export function useLive(request: SearchRequest, round: string, cursor: string | 
       for (const line of lines) {
         if (line.type === 'record') arrived.push(line.record);
         if (line.type === 'skipped') now = { ...now, skipped: now.skipped + line.records };
+        if (line.type === 'held') now = { ...now, held: line.offsets };
         if (line.type === 'error') fail(line.error);
       }
     }).then(

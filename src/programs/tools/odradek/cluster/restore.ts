@@ -3,10 +3,11 @@ import { randomUuid } from '../../../../common/base/uuid.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
 import { type NewNode, NodeDirectories, newNodesOf } from '../../../restore/directories/new-nodes.ts';
 import { restoreCluster } from '../../../restore/restore-cluster.ts';
-import { reportOf } from '../../../restore/restore-report.ts';
+import { lacksRecords, reportOf } from '../../../restore/restore-report.ts';
 import { type BackupStore, readSource, withBackupStore } from '../../../restore/source/restore-source.ts';
 import { verifySegments } from '../../../restore/rehearsal/segment-verification.ts';
 import { isSystemError } from '../../../../common/runtime/system-error.ts';
+import { INCOMPLETE } from '../../frame/exit-codes.ts';
 import { printJson } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type RehearsalArguments, rehearse } from './rehearsal.ts';
@@ -106,7 +107,7 @@ async function restoreNodes(
           "The cluster writes nothing to the store, and has no backup, until 'odradek cluster take-over'.",
         );
     }
-    return 0;
+    return lacksRecords(report) ? INCOMPLETE : 0;
   } catch (error) {
     if (!isSystemError(error)) throw error;
     throw new ToolError(

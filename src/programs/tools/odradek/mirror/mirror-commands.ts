@@ -1,8 +1,9 @@
 import { copiesNamed, promoteMirror } from '../../../../common/client/admin/mirror-promotion.ts';
 import { alterMirror, describeMirror, describeMirrors } from '../../../../common/client/admin/mirrors.ts';
 import { counted } from '../../../diagnosis/counted.ts';
-import { leftOutNotes, summarizeMirror } from '../../../diagnosis/mirror-summary.ts';
+import { isBehindSource, leftOutNotes, summarizeMirror } from '../../../diagnosis/mirror-summary.ts';
 import { type Command, command } from '../../frame/command.ts';
+import { INCOMPLETE } from '../../frame/exit-codes.ts';
 import { printJson, printLines } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
@@ -110,14 +111,15 @@ const promote = command({
       throw new ToolError(
         'The promotion has started, and continues in the background. Run the command again to wait until it finishes.',
       );
-    if (args.json) return 0;
+    const exitCode = args.force && isBehindSource(mirror) ? INCOMPLETE : 0;
+    if (args.json) return exitCode;
     printLines(context, noteLines(behind, Number.POSITIVE_INFINITY));
     if (args.force) printLosses(context, mirror);
     printLines(context, [
       `Promoted ${counted(mirror.topics.length, 'topic')}. Start the clients with the bootstrap servers of this cluster.`,
       "Until you delete the mirror, 'odradek mirror status' warns of records that exist only at the source.",
     ]);
-    return 0;
+    return exitCode;
   },
 });
 

@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { timeText } from '../../../../common/base/text/time-text.ts';
 import type { RecoverySummary } from '../../../nodes/recovery/recovery-plan.ts';
 import { command } from '../../frame/command.ts';
+import { INCOMPLETE } from '../../frame/exit-codes.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { printJson, printLines, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
@@ -62,7 +63,7 @@ export const recover = command({
     else if (backup === null)
       context.print('Nothing was changed. Run this with --execute on every saved node.');
     else context.print(`Recovered node ${config.nodeId}. Its old metadata is kept in ${backup}`);
-    return 0;
+    return summary.partitionsAtRisk.length > 0 ? INCOMPLETE : 0;
   },
 });
 

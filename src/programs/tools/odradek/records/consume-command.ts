@@ -2,7 +2,7 @@ import type { ClusterClient } from '../../../../common/client/cluster/cluster-cl
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { command } from '../../frame/command.ts';
 import { parseTime } from '../../../../common/base/text/time-text.ts';
-import { ToolError } from '../../frame/tool-context.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import {
   consumeInGroup,
   type ConsumeOptions,
@@ -18,11 +18,12 @@ import { PartitionWatch } from '../../../../common/client/consumer/partition-wat
 import { outputFailure, streamsOf } from '../../frame/process-streams.ts';
 import type { ReadRecord } from '../../../../common/client/consumer/fetched-records.ts';
 import { jsonLine } from '../../../../common/client/consumer/json-line.ts';
+import { HeldBack, type HeldPartition } from '../../../../common/client/consumer/held-back.ts';
+import { INCOMPLETE } from '../../frame/exit-codes.ts';
+import { heldBackText, ISOLATION_OPTIONS, readsOnlyCommitted } from './isolation-options.ts';
 import { DECODER_OPTIONS, FORMAT_OPTIONS } from './decoder-options.ts';
 import { recordFormat } from './record-lines.ts';
 import { partitionKey, type TopicPartition } from '../../../../common/client/cluster/topic-partition.ts';
-
-const NOT_ALL_DECODED = 2;
 
 export const consumeCommand = command({
   usage: 'consume <topics..>',
@@ -46,11 +47,7 @@ export const consumeCommand = command({
     },
     count: { alias: 'n', type: 'number', describe: 'Exit after this many records' },
     exit: { alias: 'e', type: 'boolean', default: false, describe: 'Exit at the current end of the topics' },
-    committed: {
-      type: 'boolean',
-      default: false,
-      describe: 'Leave out records of transactions that are open or aborted',
-    },
+    ...ISOLATION_OPTIONS,
     format: {
       type: 'string',
       default: '%v\\n',
@@ -84,7 +81,7 @@ export const consumeCommand = command({
       args.decode || [keyFormat, valueFormat, decoderConfig, schemaRegistry, schema].some(Boolean);
     const linesOf = decodes
       ? await (await import('./decoded-lines.ts')).decodingPrinter(context, args, topics, () => {
-          exitCode ||= NOT_ALL_DECODED;
+          exitCode ||= INCOMPLETE;
         })
       : (records: readonly ReadRecord[]) => records.map(format);
     let taken = 0;
@@ -92,10 +89,14 @@ export const consumeCommand = command({
     streams.onInterrupt(() => {
       isOver = true;
     });
+    const heldBack = new HeldBack(context.runtime.clock);
+    const tell = heldBackTeller(context);
     const options: ConsumeOptions = {
-      onlyCommitted: args.committed,
+      onlyCommitted: readsOnlyCommitted(args),
+      heldBack,
       isOver: () => isOver || taken >= limit,
       async take(records) {
+        if (!args.exit) tell(heldBack.partitions);
         const wanted = records.slice(0, limit - taken);
         if (wanted.length === 0) return 0;
         taken += wanted.length;
@@ -116,11 +117,19 @@ export const consumeCommand = command({
         await consumeInGroup(client, group, topics, { ...options, reset, watch });
         return;
       }
-      const positions = await startPositions(client, await watch.look(), args.partition, start);
+      const positions = await startPositions(client, await watch.look(), args.partition, start, options);
       const ends = args.exit ? await positionsAt(client, positions, LATEST) : undefined;
       const endOf = new Map(ends?.map(each => [partitionKey(each.topic, each.partition), each.offset]));
-      const isAtEnd = (next: readonly Position[]): boolean =>
-        args.exit && next.every(each => each.offset >= endOf.get(partitionKey(each.topic, each.partition))!);
+      const isBeforeEnd = (each: Position): boolean =>
+        each.offset < endOf.get(partitionKey(each.topic, each.partition))!;
+      const isAtEnd = (next: readonly Position[]): boolean => {
+        if (!args.exit) return false;
+        const held = heldBack.partitions.filter(isBeforeEnd);
+        if (next.filter(isBeforeEnd).length > held.length) return false;
+        tell(held);
+        if (held.length > 0) exitCode ||= INCOMPLETE;
+        return true;
+      };
       if (isAtEnd(positions)) return;
       const follows = !args.exit && args.partition === undefined;
       await consumePartitions(client, positions, {
@@ -132,6 +141,18 @@ export const consumeCommand = command({
     return exitCode;
   },
 });
+
+/** Names each partition once, because transactions that are always long would otherwise fill the screen. */
+function heldBackTeller(context: ToolContext): (held: readonly HeldPartition[]) => void {
+  const told = new Set<string>();
+  return held => {
+    for (const { topic, partition, offset, heldOffsets } of held) {
+      const name = partitionKey(topic, partition);
+      if (!told.has(name)) context.complain(heldBackText(heldOffsets, ` of ${name}, from offset ${offset} on`));
+      told.add(name);
+    }
+  };
+}
 
 /**
  * The parsed value of `--from`: an offset, a timestamp, or Kafka's special timestamp for the earliest or latest offset.
@@ -155,9 +176,10 @@ async function startPositions(
   all: readonly TopicPartition[],
   partition: number | undefined,
   { offset, timestamp }: Start,
+  options: ConsumeOptions,
 ): Promise<Position[]> {
   const partitions = all.filter(each => partition === undefined || each.partition === partition);
   if (partitions.length === 0) throw new ToolError(`--partition: there is no partition ${partition}`);
-  if (offset === undefined) return positionsAt(client, partitions, timestamp);
+  if (offset === undefined) return positionsAt(client, partitions, timestamp, options);
   return partitions.map(each => ({ ...each, offset }));
 }

@@ -2,6 +2,7 @@ import { compressionTypeOf } from '../../../../common/compression/compression-ty
 import { utf16MarkOf } from '../../../../common/config/properties/text-encoding.ts';
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { command } from '../../frame/command.ts';
+import { INCOMPLETE } from '../../frame/exit-codes.ts';
 import { keyValues } from '../../frame/key-values.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { asUtf8, linesOf } from '../../frame/input-lines.ts';
@@ -81,6 +82,7 @@ export const produceCommand = command({
       : undefined;
     const key = args.key === undefined ? null : (encoder?.key?.encodeText(args.key) ?? Buffer.from(args.key));
     let lineNumber = 0;
+    let exitCode = 0;
     const recordOf = (line: Buffer): RoutedRecord => {
       const nowMs = clock.wallMs();
       if (args.json)
@@ -93,6 +95,7 @@ export const produceCommand = command({
     const recordsOf = (line: Buffer): RoutedRecord[] => {
       if (++lineNumber === 1 && utf16MarkOf(line) !== undefined) context.complain(UTF16_WARNING);
       const notes = args.json ? exportNotesOf(line) : undefined;
+      if (notes !== undefined) exitCode = INCOMPLETE;
       for (const note of notes ?? [])
         context.complain(`Warning: this export is incomplete. ${plainLine(note)}`);
       if (args.json && (line.length === 0 || notes !== undefined)) return [];
@@ -121,7 +124,7 @@ export const produceCommand = command({
       }
       await producer.sendAll(groups());
     });
-    return 0;
+    return exitCode;
   },
 });
 

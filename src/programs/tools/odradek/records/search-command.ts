@@ -1,21 +1,24 @@
 import { type Offset, parseInt64 } from '../../../../common/base/int64.ts';
 import { formatTime, parseTime } from '../../../../common/base/text/time-text.ts';
+import { topicNameProblem } from '../../../../broker/metadata/topic-name.ts';
+import { listTopics } from '../../../../common/client/admin/topics.ts';
+import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { jsonLine } from '../../../../common/client/consumer/json-line.ts';
 import { shownText } from '../../../decoding/decoded.ts';
 import { search } from '../../../search/search.ts';
 import type { SearchEnd, SearchEvent } from '../../../search/search-events.ts';
-import type { SearchQuery } from '../../../search/search-query.ts';
+import { isNewestFirst, type SearchQuery } from '../../../search/search-query.ts';
 import { command, type CommandArguments } from '../../frame/command.ts';
+import { INCOMPLETE } from '../../frame/exit-codes.ts';
 import { plainLine } from '../../frame/plain-text.ts';
 import { streamsOf } from '../../frame/process-streams.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { decodedFormat, decodedJsonLine, type DecodedLine } from './decoded-lines.ts';
 import { DECODER_OPTIONS, FORMAT_OPTIONS, loadDecoders } from './decoder-options.ts';
+import { heldBackText, ISOLATION_OPTIONS, readsOnlyCommitted } from './isolation-options.ts';
 import { endLines, progressLine, startLines } from './search-report.ts';
 
-/** The exit code of a search that may have missed records. */
-const NOT_ALL_CHECKED = 2;
 const PROGRESS_MS = 2_000;
 const WRITE_BYTES = 64 * 1024;
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
@@ -29,6 +32,7 @@ const flag = (describe: string) => ({ type: 'boolean', default: false, describe 
 
 const OPTIONS = {
   ...ADMIN_OPTIONS,
+  contains: { type: 'string', describe: 'The text, if it is also the name of a topic' },
   'ignore-case': { alias: 'i', ...flag('Find the text in upper and lower case') },
   key: { alias: 'k', type: 'string', describe: 'The whole key' },
   'key-partition': flag("Read only the partition to which Java's producer sends --key"),
@@ -52,7 +56,7 @@ const OPTIONS = {
   ),
   newest: flag('Read from the newest record to the oldest'),
   latest: flag('Look only at the newest record of each key, and leave out deleted keys'),
-  committed: flag('Leave out records of transactions that are open or aborted'),
+  ...ISOLATION_OPTIONS,
   follow: flag('Wait for new records; starts at the end, unless --from is given'),
   count: { alias: 'n', type: 'number', describe: 'Stop after this many hits' },
   cursor: { type: 'string', describe: 'Resume where the same search has ended' },
@@ -79,6 +83,7 @@ export const searchCommand = command({
     const interrupt = new AbortController();
     streams.onInterrupt(() => interrupt.abort());
     return withCluster(context, args, async client => {
+      await refuseSecondTopic(client, args);
       let lines: Buffer[] = [];
       let bytes = 0;
       let exitCode = 0;
@@ -93,17 +98,31 @@ export const searchCommand = command({
         lines = [];
         bytes = 0;
         report(event);
-        if (event.type === 'end' && !isAsWanted(event, query)) exitCode = NOT_ALL_CHECKED;
+        if (event.type === 'end' && !isAsWanted(event, query)) exitCode = INCOMPLETE;
       }
       return exitCode;
     });
   },
 });
 
+/** `consume` takes several topics, so a second topic in the place of the text is a likely mistake. */
+async function refuseSecondTopic(client: ClusterClient, { topic, text }: SearchArguments): Promise<void> {
+  if (text === undefined || topicNameProblem(text) !== undefined) return;
+  // A request for this one name would put the text into the audit log, as a denial.
+  if (!(await listTopics(client)).some(({ name }) => name === text)) return;
+  throw new ToolError(
+    `${text} is a topic, and a search reads one topic: run it once for each. To find this text in ${topic}, ` +
+      `give it as --contains=${text}`,
+  );
+}
+
 function isAsWanted(
-  { outcome, unread, undecodable, hasEarlierGaps, hits }: SearchEnd,
-  { limit, follows }: SearchQuery,
+  { outcome, unread, undecodable, hasEarlierGaps, unstableOffsets, hits }: SearchEnd,
+  query: SearchQuery,
 ): boolean {
+  const { limit, follows } = query;
+  // The newest hits may be among the records that an open transaction holds back.
+  if (unstableOffsets > 0 && isNewestFirst(query)) return false;
   return (
     unread.length === 0 &&
     undecodable === 0 &&
@@ -117,9 +136,11 @@ function queryOf(args: SearchArguments, nowMs: number): SearchQuery {
   if (args.partition !== undefined && !/^\d{1,9}(,\d{1,9})*$/.test(args.partition)) {
     throw new ToolError(`--partition ${args.partition}: it must be numbers with commas between, as 0,3`);
   }
+  if (args.text !== undefined && args.contains !== undefined)
+    throw new ToolError(`${args.text}: a search takes one topic and one text, and --contains gives the text`);
   return {
     topic: args.topic,
-    text: args.text,
+    text: args.text ?? args.contains,
     ignoresCase: args.ignoreCase,
     key: args.key,
     onlyKeyPartition: args.keyPartition,
@@ -136,7 +157,7 @@ function queryOf(args: SearchArguments, nowMs: number): SearchQuery {
     assumesTimeOrder: args.inTimeOrder,
     order: args.newest ? 'newest' : 'oldest',
     latestPerKey: args.latest,
-    onlyCommitted: args.committed,
+    onlyCommitted: readsOnlyCommitted(args),
     follows: args.follow,
     limit: args.count,
     cursor: args.cursor,
@@ -180,11 +201,16 @@ function lineOf({ json, raw, format }: SearchArguments): DecodedLine {
 function reporter(context: ToolContext, { json, follow }: SearchArguments): (event: SearchEvent) => void {
   let nextMs = PROGRESS_MS;
   return event => {
-    if (event.type === 'hit' || (event.type === 'progress' && (follow || event.elapsedMs < nextMs))) return;
-    if (event.type === 'progress') nextMs = event.elapsedMs + PROGRESS_MS;
+    if (event.type === 'hit') return;
+    if (event.type === 'progress') {
+      // A search that follows has no progress to show. It says once that an open transaction holds it up.
+      if (event.elapsedMs < nextMs || (follow && event.unstableOffsets === 0)) return;
+      nextMs = follow ? Number.POSITIVE_INFINITY : event.elapsedMs + PROGRESS_MS;
+    }
     if (json)
       context.complain(JSON.stringify(event, (_, each) => (typeof each === 'bigint' ? String(each) : each)));
-    else if (event.type === 'progress') context.complain(progressLine(event));
+    else if (event.type === 'progress')
+      context.complain(follow ? heldBackText(event.unstableOffsets) : progressLine(event));
     else
       for (const line of event.type === 'start' ? startLines(event) : endLines(event)) context.complain(line);
   };

@@ -1,6 +1,7 @@
 import { bytesText } from '../../../../common/base/text/bytes-text.ts';
 import { durationText } from '../../../../common/base/text/time-text.ts';
 import type { RecordProblem, SearchEnd, SearchProgress, SearchStart } from '../../../search/search-events.ts';
+import { heldBackText } from './isolation-options.ts';
 
 const RANGES_SHOWN_MAX = 20;
 
@@ -48,11 +49,7 @@ export function endLines(end: SearchEnd): string[] {
   }
   if (end.hasEarlierGaps)
     lines.push('An earlier run of this search has passed records that it could not read or check.');
-  if (end.unstableOffsets > 0) {
-    lines.push(
-      `An open transaction holds back ${counted(end.unstableOffsets, 'offset')}. Only a search without --committed reads that far.`,
-    );
-  }
+  if (end.unstableOffsets > 0) lines.push(heldBackText(end.unstableOffsets));
   if (end.waitingOffsets > 0)
     lines.push(
       `Not searched: ${counted(end.waitingOffsets, 'record')} waiting for delivery.delay.ms. Search again when the delay is over.`,

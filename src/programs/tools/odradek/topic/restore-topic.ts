@@ -14,6 +14,8 @@ import {
 import { createTarget, type RestoredTopic, restoreTopic } from '../../../restore/topic/restore-topic.ts';
 import { readSourceWith } from '../../../restore/topic/topic-history.ts';
 import { isWhole, planTopic, type TopicPlan, topicReportOf } from '../../../restore/topic/topic-plan.ts';
+import { lacksRecords } from '../../../restore/restore-report.ts';
+import { INCOMPLETE } from '../../frame/exit-codes.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
@@ -109,7 +111,8 @@ async function run(job: Job): Promise<number> {
     printReport(context, report);
     printRestored(job, plan, restored);
   }
-  return restored.positions.some(({ problem }) => problem !== undefined) ? 1 : 0;
+  if (restored.positions.some(({ problem }) => problem !== undefined)) return 1;
+  return lacksRecords(report) || plan.groupsNotCovered.length > 0 ? INCOMPLETE : 0;
 }
 
 /** `advice` may be to delete the topic, so it is given only while the topic is known to be incomplete. */
