@@ -27,6 +27,8 @@ set -- node --disable-sigusr1 --initial-old-space-size=128 --max-semi-space-size
 node "$bin/build/ensure-built.mjs" || exit 1
 logs="${LOG_DIR:-$bin/../data/logs}"
 mkdir -p "$logs" || exit 1
+# The log names topics, groups and users.
+(umask o= && : >>"$logs/server.out") || exit 1
 # Scripts look for the line "Kafka Server started" in Apache Kafka's files.
 for name in server.log kafkaServer.out; do
   [ -e "$logs/$name" ] || ln -s server.out "$logs/$name" 2>/dev/null

@@ -377,7 +377,7 @@ export class MemoryDisk implements Disk {
       inode = new Inode();
       inode.modifiedMs = this.nowMs();
       parent.change([nameOf(path), inode]);
-    } else if (mode === 'create' || mode === 'create-private') {
+    } else if (mode.startsWith('create')) {
       throw diskError('EEXIST', path);
     }
     this.openHandles++;

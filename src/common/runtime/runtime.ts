@@ -75,8 +75,10 @@ export interface DiskError extends Error {
  * `read`: exists, read only. `write`: read and write, created if missing. `create`: read and write, EEXIST if it is
  * there. `create-private`: as `create`, and only the owner of the process may read the file. `existing`: read and
  * write, ENOENT if missing. `durable`: as `write`, and the data of each write is on disk when that write ends.
+ *
+ * Only the owner and the group may read a new file, except with `create-public`, which is otherwise as `create`.
  */
-export type OpenMode = 'read' | 'write' | 'create' | 'create-private' | 'existing' | 'durable';
+export type OpenMode = 'read' | 'write' | 'create' | 'create-private' | 'create-public' | 'existing' | 'durable';
 
 /** An open file. Positions and sizes are bytes. A write writes all bytes or throws. */
 export interface DiskFile {
@@ -188,7 +190,7 @@ export interface Disk {
   readFileSync(path: string): Buffer;
   /**
    * Replaces a small file as one step that survives a crash: writes `path` + `.tmp`, fsyncs it, renames it over
-   * `path`, fsyncs the directory.
+   * `path`, fsyncs the directory. A file that root writes gets the owner of its directory.
    */
   replaceFileSync(path: string, content: Uint8Array): void;
   /** `undefined` if there is nothing at `path`. */
@@ -205,12 +207,17 @@ export interface Disk {
    * put a link on the way. Left out where files have no owners.
    */
   share?(path: string, model: string, isNew: boolean): Promise<void>;
+  /**
+   * Takes from an existing entry the rights that a new one would not give to other users. Resolves to false if that
+   * fails, as for an entry of another owner. Left out where files have no owners.
+   */
+  closeToOthers?(path: string): Promise<boolean>;
   /** Removes a directory only if it is empty, as one step. Left out where empty directories do no harm. */
   removeEmptyDirectory?(path: string): Promise<void>;
   /** Makes the whole file systems of these paths durable, and blocks meanwhile. Returns false if the system cannot. */
   syncFileSystems?(paths: readonly string[]): boolean;
-  /** Creates a directory and its missing parents. */
-  makeDirectorySync(path: string): void;
+  /** Creates a directory and its missing parents. Only the owner and the group may read them, unless they are `public`. */
+  makeDirectorySync(path: string, access?: 'public'): void;
   /** One new directory: ENOENT if its parent is missing, EEXIST if `path` exists. */
   makeDirectory(path: string): Promise<void>;
   renameSync(from: string, to: string): void;

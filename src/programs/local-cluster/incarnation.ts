@@ -389,6 +389,11 @@ class MortalDisk implements Disk {
     return this.disk.readDirectorySync(path);
   }
 
+  closeToOthers(path: string): Promise<boolean> {
+    const closing = this.life.alive ? this.disk.closeToOthers?.(path) : undefined;
+    return this.life.guardDisk(closing ?? Promise.resolve(true));
+  }
+
   removeEmptyDirectory(path: string): Promise<void> {
     const removal = this.life.alive ? this.disk.removeEmptyDirectory?.(path) : undefined;
     return this.life.guardDisk(removal ?? Promise.resolve());

@@ -20,7 +20,7 @@ function headerOf(name: string, size: number, wallMs: number): Buffer {
   const writeOctal = (value: number, position: number, digits: number): void =>
     void header.write(value.toString(8).padStart(digits, '0'), position);
   header.write(name, 0, 100);
-  writeOctal(0o644, 100, 7);
+  writeOctal(0o600, 100, 7);
   // The owner and the group.
   writeOctal(0, 108, 7);
   writeOctal(0, 116, 7);

@@ -30,6 +30,7 @@ import type { SecurityModules } from '../../access/modules/security-modules.ts';
 import { checkKerberos } from '../network/check-kerberos.ts';
 import { requireQuorumTls } from '../network/quorum-tls.ts';
 import { TlsStores } from '../network/tls-stores.ts';
+import { closeDirectories } from '../../membership/close-directories.ts';
 
 export interface KafkaRaftServerOptions {
   /** Called before each request is handled, on every listener. See {@link RequestInterceptor}. */
@@ -229,6 +230,8 @@ export class KafkaRaftServer {
     const { runtime, config, logger, loggers, causes, options, tls, metrics, requests } = this;
     const ofRoles = { loggers, causes, interceptRequest: options.interceptRequest, metrics, requests };
     const identity = loadIdentity(runtime, logger, config);
+    // A slow disk must not hold up the start.
+    void closeDirectories(runtime.disk, logger, config);
     await tls.load(config);
     await checkKerberos(runtime, logger, config);
     if (this.isStopping()) return;

@@ -101,7 +101,7 @@ export function place(
     own(installation, path, ownership);
     return;
   }
-  context.runtime.disk.makeDirectorySync(dirname(path));
+  context.runtime.disk.makeDirectorySync(dirname(path), 'public');
   // A running node reads its keys at any moment, so the file has its owner before it has its name.
   replaceFiles(context, [{ path, content, isPrivate: true }], next => admin.setOwnership(next, ownership));
   installation.changed(`wrote ${path}`);

@@ -16,7 +16,7 @@ const UNFINISHED_FILE = 'unfinished';
 export interface NewFile {
   readonly path: string;
   readonly content: string | Buffer;
-  /** Whether the file holds a secret, so that only its owner may read it. */
+  /** Whether the file holds a secret, so that only its owner may read it. All users may read any other. */
   readonly isPrivate: boolean;
 }
 
@@ -29,10 +29,10 @@ export function writeNewFiles(context: NodeContext, directory: string, files: re
   const absolute = (path: string): string => resolve(context.workingDirectory, path);
   const marker = absolute(join(directory, UNFINISHED_FILE));
   refuseOverwriting(context, directory, files);
-  disk.makeDirectorySync(absolute(directory));
+  disk.makeDirectorySync(absolute(directory), 'public');
   disk.replaceFileSync(marker, Buffer.from('odradek security was interrupted here: run it again\n'));
   for (const file of files) {
-    disk.makeDirectorySync(dirname(absolute(file.path)));
+    disk.makeDirectorySync(dirname(absolute(file.path)), 'public');
     disk.removeFileSync(absolute(file.path));
     writeFile(context, absolute(file.path), file);
   }
@@ -85,7 +85,7 @@ export function checkFinished(context: NodeContext, directory: string): void {
 }
 
 function writeFile(context: NodeContext, path: string, { content, isPrivate }: NewFile): void {
-  const file = context.runtime.disk.openSync(path, isPrivate ? 'create-private' : 'create');
+  const file = context.runtime.disk.openSync(path, isPrivate ? 'create-private' : 'create-public');
   try {
     file.writeSync([Buffer.from(content)], 0);
     file.syncSync();

@@ -7,6 +7,12 @@ import { configurationDocument } from './configuration-document.ts';
 
 const { disk } = new NodeRuntime();
 const directory = resolve(process.argv[2] ?? 'docs/reference');
-disk.makeDirectorySync(directory);
-disk.replaceFileSync(resolve(directory, 'CONFIGURATION.md'), Buffer.from(configurationDocument()));
-disk.replaceFileSync(resolve(directory, 'PROTOCOL.md'), Buffer.from(protocolDocument()));
+const pages = { 'CONFIGURATION.md': configurationDocument(), 'PROTOCOL.md': protocolDocument() };
+disk.makeDirectorySync(directory, 'public');
+for (const [name, text] of Object.entries(pages)) {
+  const path = resolve(directory, name);
+  disk.removeFileSync(path);
+  const file = disk.openSync(path, 'create-public');
+  file.writeSync([Buffer.from(text)], 0);
+  file.closeSync();
+}

@@ -33,6 +33,7 @@ import type { BrokerServices } from '../../services/broker-services.ts';
 import { type BrokerBackup, createBackup } from './broker-backup.ts';
 import { BrokerCatalogChannel } from '../../../tiered/catalog/broker-catalog-channel.ts';
 import type { BrokerTier } from '../../services/broker-tier.ts';
+import { closeStoreFolders } from '../../../tiered/layout/close-store-folders.ts';
 
 export interface RunningTierOptions {
   /** Whether the controller has answered within the broker's session. */
@@ -58,6 +59,8 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   private readonly storeWatch: StoreWatch;
   private readonly backupWriter: BrokerBackup;
   private readonly backupRoot: string;
+  private readonly tierConfig: TierConfig;
+  private hasClosedFolders = false;
 
   /** Does no I/O with the store or with other brokers. */
   constructor(
@@ -142,6 +145,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       cleanUp: log => logManager.cleanupTieredLog(log),
     });
     this.backupRoot = root;
+    this.tierConfig = tierConfig;
     this.backupWriter = createBackup(services, this, tierConfig, hasSession);
   }
 
@@ -213,6 +217,10 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     this.manager.onMetadataUpdate(delta, image);
     this.ownership.onMetadataUpdate();
     this.storeWatch.onMetadataUpdate();
+    if (!this.hasClosedFolders && !this.isReadOnly) {
+      this.hasClosedFolders = true;
+      void closeStoreFolders(this.services.runtime.disk, this.tierConfig);
+    }
     this.backupWriter.onMetadataUpdate(delta.topics);
   }
 

@@ -15,6 +15,7 @@ import type {
 } from '../../runtime.ts';
 import { takeLock } from '../platform/directory-lock.ts';
 import { placeOf } from '../platform/directory-place.ts';
+import { closeToOthers, directoryMode, fileMode, leaveToOwnerOfDirectory, parentMode } from '../platform/permissions.ts';
 import { removeFileSync, removeTreeSync } from '../platform/remove-files.ts';
 import { lateFrees } from './late-frees.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
@@ -36,6 +37,7 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   write: O_RDWR | O_CREAT,
   create: O_RDWR | O_CREAT | O_EXCL,
   'create-private': O_RDWR | O_CREAT | O_EXCL,
+  'create-public': O_RDWR | O_CREAT | O_EXCL,
   existing: O_RDWR,
   durable: O_RDWR | O_CREAT | (HAS_DURABLE_WRITES ? O_DSYNC : 0),
 };
@@ -96,8 +98,9 @@ export class NodeDisk implements Disk {
 
   replaceFileSync(path: string, content: Uint8Array): void {
     const temporary = `${path}.tmp`;
-    const fd = spareDescriptors.openSync(() => fs.openSync(temporary, 'w', 0o644));
+    const fd = spareDescriptors.openSync(() => fs.openSync(temporary, 'w', fileMode()));
     try {
+      leaveToOwnerOfDirectory(fd, temporary);
       let done = 0;
       while (done < content.length) done += fs.writeSync(fd, content, done, content.length - done, done);
       if (this.isDurable) fs.fsyncSync(fd);
@@ -144,10 +147,15 @@ export class NodeDisk implements Disk {
     }));
   }
 
-  makeDirectorySync(path: string): void {
-    if (this.makeOneDirectory(path)) return;
-    this.makeDirectorySync(dirname(path));
-    if (this.makeOneDirectory(path)) return;
+  makeDirectorySync(path: string, access?: 'public'): void {
+    if (access === 'public') this.makeWithParents(path, 0o777, 0o777);
+    else this.makeWithParents(path, directoryMode(), parentMode());
+  }
+
+  private makeWithParents(path: string, mode: number, ofParents: number): void {
+    if (this.makeOneDirectory(path, mode)) return;
+    this.makeWithParents(dirname(path), ofParents, ofParents);
+    if (this.makeOneDirectory(path, mode)) return;
     throw Object.assign(new Error(`ENOENT: no directory can be made at '${path}'`), {
       code: 'ENOENT',
       syscall: 'mkdir',
@@ -159,9 +167,9 @@ export class NodeDisk implements Disk {
    * Creates one directory. Returns whether it exists now; `false` if its parent is missing. (With `recursive`, Node
    * retries forever where mkdir fails with ENOENT, as in /proc.)
    */
-  private makeOneDirectory(path: string): boolean {
+  private makeOneDirectory(path: string, mode: number): boolean {
     try {
-      fs.mkdirSync(path);
+      fs.mkdirSync(path, mode);
       return true;
     } catch (error) {
       if ((error as { code?: string }).code === 'ENOENT') return false;
@@ -171,7 +179,7 @@ export class NodeDisk implements Disk {
   }
 
   makeDirectory(path: string): Promise<void> {
-    return fs.promises.mkdir(path);
+    return fs.promises.mkdir(path, directoryMode());
   }
 
   renameSync(from: string, to: string): void {
@@ -211,6 +219,10 @@ export class NodeDisk implements Disk {
 
   share(path: string, model: string, isNew: boolean): Promise<void> {
     return shareLike(path, model, isNew);
+  }
+
+  closeToOthers(path: string): Promise<boolean> {
+    return closeToOthers(path);
   }
 
   removeEmptyDirectory(path: string): Promise<void> {
@@ -268,7 +280,8 @@ function openNow(path: string, mode: OpenMode): number {
 }
 
 function permissionsOf(mode: OpenMode): number {
-  return mode === 'create-private' ? 0o600 : 0o644;
+  if (mode === 'create-private') return 0o600;
+  return mode === 'create-public' ? 0o644 : fileMode();
 }
 
 function statOf(stat: fs.Stats): DiskStat {

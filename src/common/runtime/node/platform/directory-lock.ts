@@ -22,6 +22,7 @@ import {
   ownSystem,
   systemFileOf,
 } from './lock-system.ts';
+import { fileMode } from './permissions.ts';
 import { blockFor } from './refusals.ts';
 
 /*
@@ -85,12 +86,12 @@ function tryHold(path: string, file: LockedFile | undefined, wasMissing: boolean
   try {
     const system = ownSystem(path);
     const flush = system.fileSystem !== 'local';
-    fs.writeFileSync(systemFileOf(path, own), formatSystem(system), { mode: 0o644, flush });
+    fs.writeFileSync(systemFileOf(path, own), formatSystem(system), { mode: fileMode(), flush });
     const earlier = earlierSystemFiles(path, own);
     // A description without its claim shows that somebody has removed the lock, possibly under its running holder.
     const mayBeRemoved = earlier.length > 0;
     // A running holder answers a ping by touching the lock file, so the lock file must exist.
-    if (mayBeRemoved && wasMissing) fs.appendFileSync(path, '', { mode: 0o644 });
+    if (mayBeRemoved && wasMissing) fs.appendFileSync(path, '', { mode: fileMode() });
     const found = readClaim(path);
     if (mayBeRemoved && !isRemovedHolderSilent(path, found, wasMissing)) return undefined;
     if (!tryClaim(path, own, found, file?.fd)) return undefined;
@@ -179,7 +180,7 @@ function visibleHolder(path: string): number | undefined {
 function tryClaim(path: string, own: Claim, found: Claim | undefined, fd: number | undefined): boolean {
   const draft = `${path}.${randomBytes(8).toString('hex')}.tmp`;
   try {
-    fs.writeFileSync(draft, formatClaim(own), { flag: 'wx', mode: 0o644 });
+    fs.writeFileSync(draft, formatClaim(own), { flag: 'wx', mode: fileMode() });
     return found === undefined
       ? fd === undefined && tryLink(draft, path)
       : trySucceed(path, draft, found, fd);

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { constants } from 'node:os';
 import { loadKoffi } from '../koffi.ts';
+import { fileMode } from './permissions.ts';
 
 /*
  * Linux's lock of an open file description: `fcntl(F_OFD_SETLK)`. It conflicts with the `fcntl` lock that Apache Kafka
@@ -98,7 +99,7 @@ export function lockFile(
 ): LockedFile | 'held' | 'unavailable' {
   if (lockers.length > 0) {
     if (process.platform === 'win32') return lockOnWindows(path);
-    const fd = fs.openSync(path, flags, 0o644);
+    const fd = fs.openSync(path, flags, fileMode());
     let outcome: LockOutcome = 'unavailable';
     try {
       for (const locker of lockers) if (outcome === 'unavailable') outcome = locker(fd);

@@ -4,6 +4,7 @@ import { wallMs } from '../real-time.ts';
 import { type Claim, readClaim } from './lock-claim.ts';
 import { blockFor, outlastRefusalsSync } from './refusals.ts';
 import { removeFileSync } from './remove-files.ts';
+import { fileMode } from './permissions.ts';
 
 /*
  * Two systems can share a folder without sharing its locks, as Docker Desktop's containers and their host do. To learn
@@ -61,7 +62,7 @@ export function pingHolder(path: string, claim: Claim): 'answered' | 'silent' | 
 function renew(ping: string): void {
   removeFileSync(ping);
   try {
-    outlastRefusalsSync(() => fs.writeFileSync(ping, '', { flag: 'wx' }));
+    outlastRefusalsSync(() => fs.writeFileSync(ping, '', { flag: 'wx', mode: fileMode() }));
   } catch (error) {
     if ((error as DiskError).code !== 'EEXIST') throw error;
   }
