@@ -13,6 +13,7 @@ import { shellWord } from '../../common/runtime/shell-word.ts';
 import { isDiskError } from '../log/disk/log-directory-state.ts';
 import { METADATA_DIRECTORY } from '../quorum/metadata-log-names.ts';
 import { incarnationIdAt } from '../metadata/incarnation-id.ts';
+import { defaultLogDirOf, refuseDefaultLogDir } from './default-log-dir.ts';
 import { describeUnownedData, findUnownedData, registeredNodes } from './unowned-data.ts';
 
 /** The file beside the metadata log that lists the other log directories that the node has used, one path per line. */
@@ -74,6 +75,7 @@ export function loadIdentity(runtime: Runtime, logger: Logger, config: KafkaConf
       unreadable.set(logDir, lostDirectoryError(logDir, used.has(logDir), clusterId, config));
       continue;
     }
+    refuseDefaultLogDir(disk, config);
     const directoryId = newId();
     try {
       disk.makeDirectorySync(logDir);
@@ -95,6 +97,13 @@ export function loadIdentity(runtime: Runtime, logger: Logger, config: KafkaConf
   }
   const added = [...directoryIds.keys(), ...lost].filter(path => path !== metadataLogDir && !used.has(path));
   if (added.length > 0) writeUsedLogDirs(disk, logger, metadataLogDir, [...used, ...added]);
+  const logDir = defaultLogDirOf(config);
+  if (logDir !== undefined) {
+    logger.warn('log.dirs is not set, and a reboot may empty its default', {
+      logDir,
+      advice: 'stop the node, move the directory to a place that lasts, and set log.dirs to that place',
+    });
+  }
   const place = disk.placeOfSync(metadataLogDir);
   return {
     nodeId,

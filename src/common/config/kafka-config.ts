@@ -125,6 +125,8 @@ export class KafkaConfig {
   readonly interBrokerListenerName: string;
   /** Absolute. */
   readonly logDirs: readonly string[];
+  /** Whether neither `log.dirs` nor `log.dir` names a directory. */
+  readonly hasDefaultLogDirs: boolean;
   /** The {@link logDirs} that get no new partitions. */
   readonly cordonedLogDirs: readonly string[];
   /** The directory that holds `__cluster_metadata-0`. Absolute. */
@@ -188,6 +190,7 @@ export class KafkaConfig {
 
     const directories = this.optionalList('log.dirs');
     this.logDirs = (directories.length > 0 ? directories : this.list('log.dir')).map(absolute);
+    this.hasDefaultLogDirs = directories.length === 0 && !this.isSet('log.dir');
     const cordoned = this.list('cordoned.log.dirs');
     const isAll = cordoned.includes('*');
     this.cordonedLogDirs = this.logDirs.filter(path => isAll || cordoned.map(absolute).includes(path));

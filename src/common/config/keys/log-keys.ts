@@ -15,7 +15,12 @@ import { INTERNAL, THREADS } from './statuses.ts';
 
 /** Where and how records are stored. */
 export const LOG_KEYS = [
-  list('log.dir', '/tmp/kafka-logs', 'HIGH', 'The directory for records, if log.dirs is not given.'),
+  list(
+    'log.dir',
+    '/tmp/kafka-logs',
+    'HIGH',
+    'The directory for records, if log.dirs is not given. The default is not formatted, because a reboot may empty it: a new node must set one of the two keys.',
+  ),
   list('log.dirs', null, 'HIGH', 'The directories for records. The default is log.dir.'),
   list(
     'cordoned.log.dirs',

@@ -10,6 +10,7 @@ import { inUseError, notFormattedError } from './storage-errors.ts';
 import { FormatError, formatStorage, type InitialVoters } from './storage-formatter.ts';
 import type { NodeContext } from '../node-context.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
+import { refuseDefaultLogDir } from '../../../broker/membership/default-log-dir.ts';
 
 /**
  * Formats the directories that are new, and returns the id of the cluster. A node that is added gets the cluster id of
@@ -27,6 +28,7 @@ export function formatNodes(
   const credentials = common?.scram.map(text => parseScramArgument(text, randomBytes)) ?? [];
   try {
     const known = refuseLostDirectories(context, nodes);
+    for (const { config } of nodes) refuseDefaultLogDir(runtime.disk, config);
     const isNew = known === undefined;
     const clusterId = known ?? common?.clusterId ?? randomUuid(randomBytes);
     const controllers = nodes.filter(({ config }) => config.processRoles.has('controller'));

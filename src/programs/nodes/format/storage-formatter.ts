@@ -33,6 +33,7 @@ import { METADATA_DIRECTORY } from '../../../broker/quorum/metadata-log-names.ts
 import { FIRST_SNAPSHOT_FILE } from '../../../broker/quorum/snapshot-files.ts';
 import { describeUnownedData, findUnownedData } from '../../../broker/membership/unowned-data.ts';
 import { STORAGE_KEYS } from '../configuration-files.ts';
+import { refuseDefaultLogDir } from '../../../broker/membership/default-log-dir.ts';
 
 /** The keys that {@link formatStorage} reads, and the keys against which those are checked. */
 export const FORMAT_KEYS = [
@@ -99,7 +100,8 @@ export interface FormatResult {
  * the first snapshot of the metadata log, which holds the voters, unless they are fixed by configuration, and the first
  * metadata records: feature levels and credentials. Last comes `meta.properties`, which marks the directory as formatted.
  * Formatted directories may be read-only.
- * Throws {@link FormatError}, and {@link MetaPropertiesError} for directories that are another's or hold data.
+ * Throws {@link FormatError}, and {@link MetaPropertiesError} for directories that are another's, hold data or are
+ * the default.
  */
 export function formatStorage(runtime: Runtime, config: KafkaConfig, options: FormatOptions): FormatResult {
   const { disk } = runtime;
@@ -108,6 +110,7 @@ export function formatStorage(runtime: Runtime, config: KafkaConfig, options: Fo
     throw new FormatError('--add-scram needs metadata.version 3.5-IV2 or later');
   }
   checkVoters(config, options.initialVoters);
+  refuseDefaultLogDir(disk, config);
   if (options.mayBeRunning !== true) refuseRunningNode(runtime, config);
   const { empty, unreadable, hasFormatted } = surveyDirectories(runtime, config, options);
   const locks: DiskLock[] = [];

@@ -14,6 +14,8 @@ import { type RehearsalArguments, rehearse } from './rehearsal.ts';
 import { printReport, printVerification, restoreProgress, verificationProgress } from './restore-output.ts';
 import { beginTakeOver, type StoreArguments } from './take-over.ts';
 import { untilMsOf } from './until-option.ts';
+import { refuseDefaultLogDir } from '../../../../broker/membership/default-log-dir.ts';
+import { MetaPropertiesError } from '../../../../broker/log/directories/meta-properties.ts';
 
 export interface RestoreArguments extends StoreArguments, RehearsalArguments {
   readonly node: readonly string[];
@@ -35,6 +37,12 @@ export async function restore(context: ToolContext, args: RestoreArguments): Pro
   const configured = readNodes(context, args.configs, args.override);
   // The paths of the store and the key may differ between machines, so the file of a local broker is preferred.
   const local = configured.filter(({ config }) => args.node.includes(String(config.nodeId)));
+  const written = args.rehearse ? [] : args.node.length > 0 ? local : configured;
+  try {
+    for (const { config } of written) refuseDefaultLogDir(context.runtime.disk, config);
+  } catch (error) {
+    throw error instanceof MetaPropertiesError ? new ToolError(error.message) : error;
+  }
   return await withBackupStore(
     context.runtime,
     [...local, ...configured],

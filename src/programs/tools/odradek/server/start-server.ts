@@ -30,6 +30,7 @@ import { receiveStopSignals } from '../../../../common/runtime/node/platform/sto
 import { enlistNode, hasProcDirectory } from '../../../nodes/node-list.ts';
 import { ServiceReporter, type StatusChannel } from '../../../nodes/service/service-reporter.ts';
 import { startFailure } from '../../../nodes/service/start-failures.ts';
+import { refuseDefaultLogDir } from '../../../../broker/membership/default-log-dir.ts';
 
 export { startFailure };
 
@@ -209,6 +210,7 @@ async function prepareStorage(
     refuseLostDirectories(context, [{ ...file, config }]);
     refuseSecondCluster(context, [{ ...file, config }]);
   }
+  refuseDefaultLogDir(context.runtime.disk, config);
   if (!formatIfNew) throw notFormattedError(config);
   const clusterId = randomUuid(size => context.runtime.random.bytes(size));
   formatStorage(context.runtime, config, {
