@@ -78,7 +78,8 @@ export interface DiskError extends Error {
  *
  * Only the owner and the group may read a new file, except with `create-public`, which is otherwise as `create`.
  */
-export type OpenMode = 'read' | 'write' | 'create' | 'create-private' | 'create-public' | 'existing' | 'durable';
+export type OpenMode =
+  'read' | 'write' | 'create' | 'create-private' | 'create-public' | 'existing' | 'durable';
 
 /** An open file. Positions and sizes are bytes. A write writes all bytes or throws. */
 export interface DiskFile {

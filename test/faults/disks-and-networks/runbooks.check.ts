@@ -321,11 +321,12 @@ describe.each(['static', 'dynamic'] as const)('after the loss of two of three %s
       Promise.all(ids.map(id => run(snippet, id, words)));
     await onAll(snippetWith('# Recovery, step 1\n'), [2, 3]);
     await onAll(snippetWith('# Recovery, step 2\n'));
-    const [plan] = await onAll(snippetWith('# Recovery, step 3\n'), [1]);
+    const withLosses = (snippet: string): string => `${snippet.trim()}; test $? = 2`;
+    const [plan] = await onAll(withLosses(snippetWith('# Recovery, step 3\n')), [1]);
     expect(plan).toMatch(/ 1 .* older\n +2 .* empty\n +3 .* empty\n +4 .* newest\n/);
     expect(plan).toContain('so their newest records may be lost: orders-0\n');
     expect(plan).toContain('No replica of these partitions has survived: risky-0\n');
-    await onAll(snippetWith('# Recovery, step 4\n'));
+    await onAll(withLosses(snippetWith('# Recovery, step 4\n')));
     await onAll(snippetWith('# Recovery, step 5\n'));
     await run(snippetWith('# Recovery, step 6\n'), 1, { orders: 'risky' });
     await cluster.waitUntilHealthy(['orders', 'late', 'risky']);

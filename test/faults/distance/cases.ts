@@ -34,7 +34,10 @@ async function mirrorFailover(): Promise<string> {
   const cutMs = Date.now();
   await sleep(2_000);
   await regions.east.dispose();
-  const rows = (await regions.inWest('mirror promote east --force')).split('\n').map(row => row.split(/\s+/));
+  // The copy may or may not have caught up with the last end that the east has reported.
+  const rows = (await regions.inWest('mirror promote east --force', [2]))
+    .split('\n')
+    .map(row => row.split(/\s+/));
   const completeOf = (topic: string) =>
     rows.filter(([name]) => name === topic).map(row => Date.parse(row[5]!));
   const kept = (await regions.inWest('consume live --from beginning --exit')).trim().split('\n').map(Number);

@@ -113,7 +113,7 @@ test('a copy goes on through failures, fails over with only the printed losses, 
   await shop.sold(4);
   await Promise.all([east.cluster.dispose(), till.kill(), billing.kill()]);
 
-  const losses = lossesIn(await west.follow(STEPS.failOver, variables));
+  const losses = lossesIn(await west.follow(`set +e\n${STEPS.failOver}test $? = 2`, variables));
   expect(losses).toHaveLength(PARTITIONS.length);
   expect(losses[0]!.abortedOffset).toBe(slow.offset);
   const kept = (await west.read('orders')).map(lineOf);

@@ -184,7 +184,10 @@ test('an untidy Apache Kafka 3.9 moves, one application at a time', { timeout: 9
     exitCode: 1,
     stdout: expect.stringMatching(/stuck.*a transaction is open/),
   });
-  expect(await target.must('mirror promote old --force')).toMatch(/warning: .*legacy/);
+  expect(await target.run('mirror promote old --force')).toMatchObject({
+    exitCode: 2,
+    stdout: expect.stringMatching(/warning: .*legacy/),
+  });
   expect((await target.read('stuck')).map(({ value }) => value)).toEqual(['a', 'b', 'c', 'd']);
   // A newcomer with the id of a survivor would make the survivor's next record look like a repetition.
   const newcomers = await SequencedProducer.start(target.bootstrap, 'audit', 30);

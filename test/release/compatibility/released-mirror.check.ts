@@ -41,7 +41,7 @@ test.each(RELEASES.filter(({ format }) => format >= 11))(
     const transaction = await (await east.producer('writer')).transaction();
     await transaction.send({ topic: 'orders', messages: [{ value: 'undecided' }] });
     await must('mirror resume east');
-    await untilOutput('consume orders --from beginning -e', 'undecided');
+    await untilOutput('consume orders --from beginning --uncommitted -e', 'undecided');
     await untilOutput('mirror status east', STOP);
     await must('mirror pause east');
     await released.stop();

@@ -284,7 +284,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       expect(
         await runTool(['produce', 'imported', '--json', '-b', bootstrap()], { input: lines }),
       ).toMatchObject({
-        exitCode: 0,
+        exitCode: 2,
         stderr: expect.stringContaining('export is incomplete'),
       });
     });
@@ -623,6 +623,16 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       );
       const committed = await searched(api, { topic });
       expect(committed.records).toHaveLength(4);
+      expect(committed.end.outcome).toBe('incomplete');
+      const [first, open] = [
+        { partition: 0, offset: '0' },
+        { partition: 0, offset: '6' },
+      ];
+      expect((await api.call('GET /api/record', { topic, ...first })).isUncommitted).toBeUndefined();
+      expect((await api.call('GET /api/record', { topic, ...open })).isUncommitted).toBe(true);
+      expect(await api.problem('POST /api/resend', { topic, records: [first, open] })).toMatchObject({
+        refused: [{ index: 1, reason: expect.stringContaining('an open transaction holds it back') }],
+      });
       expect(committed.end.notes).toEqual([
         expect.stringContaining('An open transaction holds back 1 offset.'),
       ]);

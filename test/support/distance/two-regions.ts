@@ -45,8 +45,8 @@ export class TwoRegions {
     await this.hosts.apart([EAST], isHomeInWest ? [WEST, HOME] : [WEST], distance);
   }
 
-  inWest(line: string): Promise<string> {
-    return this.hosts.command(WEST, this.west, line);
+  inWest(line: string, allowedExitCodes: readonly number[] = []): Promise<string> {
+    return this.hosts.command(WEST, this.west, line, { allowedExitCodes });
   }
 
   /** The bytes a second that the east sends during `work`. */

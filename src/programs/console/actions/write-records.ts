@@ -107,7 +107,8 @@ export async function resendRecords(
   const read = async (place: Resend['records'][number]): Promise<Outgoing> => {
     const name = `The record at offset ${place.offset} of partition ${place.partition}`;
     const record =
-      nearby.get(`${place.partition} ${place.offset}`) ?? (await committedAt(session, { topic, ...place }, name));
+      nearby.get(`${place.partition} ${place.offset}`) ??
+      (await committedAt(session, { topic, ...place }, name));
     return to === 'origin'
       ? { ...(await returned(session, record, name)), name }
       : { ...contentOf(record), ...(to ?? { topic, partition: record.partition }), name };

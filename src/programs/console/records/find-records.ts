@@ -175,7 +175,8 @@ export async function recordAt(
   const wanted = { ...place, offset: parseInt64(place.offset)! };
   // The look for a committed record comes last, so that a new record does not count as aborted.
   const hit = await readRecord(client, decoders, { ...wanted, onlyCommitted: false });
-  if (hit !== undefined) return { ...hit, isCommitted: (await readRecord(client, decoders, wanted)) !== undefined };
+  if (hit !== undefined)
+    return { ...hit, isCommitted: (await readRecord(client, decoders, wanted)) !== undefined };
   throw new ProblemError(
     'not-found',
     `Partition ${place.partition} of ${place.topic} has no record at offset ${place.offset}.`,

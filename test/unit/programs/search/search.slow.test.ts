@@ -210,13 +210,13 @@ test('committed records leave out aborted and open transactions, and a marker is
     if (n === 2) await transaction.commit();
   }
   for (const direction of ['oldest', 'newest'] as const) {
-    expect((await find({ topic: 'bank', onlyCommitted: true, order: direction })).places).toEqual(['0:2']);
+    expect((await find({ topic: 'bank', order: direction })).places).toEqual(['0:2']);
   }
-  expect((await find({ topic: 'bank', onlyCommitted: true })).end.unstableOffsets).toBe(1);
-  expect((await find({ topic: 'bank', onlyCommitted: true, toOffset: 3 })).end.unstableOffsets).toBe(0);
-  expect((await find({ topic: 'bank' })).places).toEqual(['0:0', '0:2', '0:4']);
+  expect((await find({ topic: 'bank' })).end).toMatchObject({ outcome: 'incomplete', unstableOffsets: 1 });
+  expect((await find({ topic: 'bank', toOffset: 3 })).end.unstableOffsets).toBe(0);
+  expect((await find({ topic: 'bank', onlyCommitted: false })).places).toEqual(['0:0', '0:2', '0:4']);
   const at = (offset: number) => readRecord(client, decoders, { topic: 'bank', partition: 0, offset });
-  expect([await at(1), await at(99)]).toEqual([undefined, undefined]);
+  expect([await at(0), await at(1), await at(99)]).toEqual([undefined, undefined, undefined]);
   expect((await at(2))?.record.value).toEqual(order(2).value);
 });
 

@@ -15,7 +15,13 @@ import type {
 } from '../../runtime.ts';
 import { takeLock } from '../platform/directory-lock.ts';
 import { placeOf } from '../platform/directory-place.ts';
-import { closeToOthers, directoryMode, fileMode, leaveToOwnerOfDirectory, parentMode } from '../platform/permissions.ts';
+import {
+  closeToOthers,
+  directoryMode,
+  fileMode,
+  leaveToOwnerOfDirectory,
+  parentMode,
+} from '../platform/permissions.ts';
 import { removeFileSync, removeTreeSync } from '../platform/remove-files.ts';
 import { lateFrees } from './late-frees.ts';
 import { NodeDiskFile } from './node-disk-file.ts';

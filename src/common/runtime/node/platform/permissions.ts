@@ -56,7 +56,8 @@ export function leaveToOwnerOfDirectory(fd: number, path: string): void {
     if (uid === 0 && gid === 0) return;
     // The owner of the directory may have put a link to another file there.
     const named = fs.lstatSync(path);
-    if (named.isFile() && named.nlink === 1 && named.ino === fs.fstatSync(fd).ino) fs.fchownSync(fd, uid, gid);
+    if (named.isFile() && named.nlink === 1 && named.ino === fs.fstatSync(fd).ino)
+      fs.fchownSync(fd, uid, gid);
   } catch {
     // The file stays root's. A user who cannot read it gets an error that names it.
   }

@@ -148,7 +148,8 @@ function heldBackTeller(context: ToolContext): (held: readonly HeldPartition[]) 
   return held => {
     for (const { topic, partition, offset, heldOffsets } of held) {
       const name = partitionKey(topic, partition);
-      if (!told.has(name)) context.complain(heldBackText(heldOffsets, ` of ${name}, from offset ${offset} on`));
+      if (!told.has(name))
+        context.complain(heldBackText(heldOffsets, ` of ${name}, from offset ${offset} on`));
       told.add(name);
     }
   };

@@ -13,7 +13,10 @@ export const ISOLATION_OPTIONS = {
   },
 } as const;
 
-export function readsOnlyCommitted(args: { readonly committed: boolean; readonly uncommitted: boolean }): boolean {
+export function readsOnlyCommitted(args: {
+  readonly committed: boolean;
+  readonly uncommitted: boolean;
+}): boolean {
   if (args.committed && args.uncommitted) throw new ToolError('give either --committed or --uncommitted');
   return !args.uncommitted;
 }

@@ -1,11 +1,12 @@
-import { mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeDisk } from '../../../../../../src/common/runtime/node/disk/node-disk.ts';
 
 let directory: string;
 const disk = new NodeDisk();
+const isRoot = process.getuid!() === 0;
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'odradek-disk-'));
@@ -41,6 +42,44 @@ describe('NodeDisk', () => {
     disk.openSync(path, 'create-private').closeSync();
     expect(statSync(path).mode & 0o777).toBe(0o600);
     expect(() => disk.openSync(path, 'create-private')).toThrow(/EEXIST/);
+  });
+
+  test('gives other users only public files and directories, whatever the umask allows', async () => {
+    const umask = process.umask(0);
+    onTestFinished(() => void process.umask(umask));
+    const at = (name: string): string => join(directory, `modes-${name}`);
+    for (const mode of ['write', 'create', 'durable', 'create-public'] as const)
+      await (await disk.open(at(mode), mode)).close();
+    disk.replaceFileSync(at('replaced'), Buffer.alloc(1));
+    disk.makeDirectorySync(at('parent/folder'));
+    disk.makeDirectorySync(at('public'), 'public');
+    await disk.makeDirectory(at('async'));
+    const ofOthers = (name: string): number => statSync(at(name)).mode & 0o007;
+    expect(['write', 'create', 'durable', 'replaced', 'parent/folder', 'async'].filter(ofOthers)).toEqual([]);
+    expect(['create-public', 'public', 'parent'].map(ofOthers)).toEqual([4, 7, isRoot ? 1 : 0]);
+  });
+
+  test('closes a directory to other users, unless it is sticky', async () => {
+    const path = mkdtempSync(join(directory, 'open-'));
+    for (const [before, after] of [
+      [0o755, 0o750],
+      [0o2775, 0o2770],
+      [0o1777, 0o1777],
+    ] as const) {
+      chmodSync(path, before);
+      expect([await disk.closeToOthers(path), statSync(path).mode & 0o7777]).toEqual([true, after]);
+    }
+  });
+
+  test('leaves a replaced file to the owner of its directory, and not the target of a link', () => {
+    const path = mkdtempSync(join(directory, 'owned-'));
+    if (isRoot) chownSync(path, 4321, 8765);
+    const target = join(directory, 'target');
+    disk.replaceFileSync(target, Buffer.alloc(1));
+    symlinkSync(target, join(path, 'linked.tmp'));
+    for (const name of ['plain', 'linked']) disk.replaceFileSync(join(path, name), Buffer.alloc(1));
+    expect(statSync(join(path, 'plain'))).toMatchObject({ uid: statSync(path).uid, gid: statSync(path).gid });
+    expect(statSync(target).uid).toBe(process.getuid!());
   });
 
   test('writes more chunks than one system call takes, empty ones among them, and reads them back', async () => {

@@ -63,6 +63,15 @@ test('a hit is one line without control characters, and the result is on the err
   expect(exitCode).toBe(0);
 });
 
+test('a second topic is not taken for the text, and the advice finds that text', async () => {
+  await odradek(['produce', 'notes', 'see payments']);
+  const { exitCode, stderr } = await odradek(['search', 'notes', 'payments']);
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining('payments is a topic')]);
+  const advice = /--contains\S+/.exec(stderr)![0];
+  expect((await odradek(['search', 'notes', advice, '--format', '%v'])).stdout).toBe('see payments');
+  expect((await odradek(['search', 'notes', 'see', advice])).stderr).toContain('one topic and one text');
+});
+
 test('--json has the decoded value with all its digits, and the events as JSON', async () => {
   const { stdout, stderr } = await odradek(['search', 'orders', '--to', '0', '--json']);
   expect(stdout).toContain(`"key":"customer-7","keyFormat":"text","value":${ORDER},"valueFormat":"json",`);

@@ -1,0 +1,74 @@
+import { expect, test } from 'vitest';
+import { ProducerTransaction } from '../../../../../../src/common/client/producer/producer-transaction.ts';
+import { RecordProducer } from '../../../../../../src/common/client/producer/record-producer.ts';
+import { ClusterWithClients } from '../../../../../support/mirrored-clusters.ts';
+import { runTool } from '../../../../../support/tool-runner.ts';
+import { until } from '../../../../../support/until.ts';
+
+/** The topic `bank` has an aborted record, a committed one, an open one at offset 4, and a plain one. */
+async function bank() {
+  const site = await ClusterWithClients.start({ topics: { bank: 1 } });
+  const begin = async (value: string) => {
+    // Starting the same transactional id again aborts its open transaction.
+    const transaction = new ProducerTransaction(site.client, 'id', 'bank');
+    const record = { timestamp: Date.now(), key: null, value: Buffer.from(value) };
+    await new RecordProducer(site.client, 'bank', { transaction }).send([record]);
+    return transaction;
+  };
+  await begin('aborted');
+  await (await begin('paid')).commit();
+  const open = await begin('open');
+  await site.must('produce bank plain');
+  return { site, open };
+}
+
+test.each(['consume bank -e', 'search bank --format %v\\n'])(
+  '%s leaves out aborted records, and exits with 2 while a transaction holds records back',
+  async line => {
+    const { site, open } = await bank();
+    expect(await site.run(line)).toEqual({
+      exitCode: 2,
+      stdout: 'paid\n',
+      stderr: expect.stringContaining('An open transaction holds back 2 offsets'),
+    });
+    expect(await site.must(`${line} -n 1`)).toBe('paid\n');
+    expect(await site.must(`${line} --uncommitted`)).toBe('aborted\npaid\nopen\nplain\n');
+    expect((await site.run(`${line} --committed --uncommitted`)).exitCode).toBe(1);
+    await open.commit();
+    const whole = await until('the transaction has ended', () => site.run(line), {
+      holds: ({ exitCode }) => exitCode === 0,
+    });
+    expect(whole.stdout).toBe('paid\nopen\nplain\n');
+  },
+);
+
+test('the newest hit is in doubt while a transaction holds records back', async () => {
+  const { site } = await bank();
+  expect(await site.run('search bank --newest -n 1 --format %v')).toMatchObject({
+    exitCode: 2,
+    stdout: 'paid',
+  });
+});
+
+test.each([
+  'consume bank --from end -n 2',
+  'consume bank --from end -g tellers -n 2',
+  'search bank --follow -n 2 --format %v\\n',
+])('%s says once that it waits, and then gets the whole transaction', async line => {
+  const { site, open } = await bank();
+  const complaints: string[] = [];
+  const running = runTool([...line.split(' '), '-b', site.cluster.bootstrapServers], {
+    complain: text => void complaints.push(text),
+  });
+  await until('the command says that it waits', () => complaints.length > 0);
+  await open.commit();
+  expect(await running).toMatchObject({ exitCode: 0, stdout: 'open\nplain\n' });
+  expect(complaints.filter(text => text.includes('holds back 2 offsets'))).toHaveLength(1);
+});
+
+test("Kafka's console consumer still reads all records", async () => {
+  const { site } = await bank();
+  const words = ['--bootstrap-server', site.cluster.bootstrapServers, '--topic', 'bank', '--from-beginning'];
+  const { stdout } = await runTool(['kafka-console-consumer', ...words, '--max-messages', '4']);
+  expect(stdout).toBe('aborted\npaid\nopen\nplain\n');
+});
