@@ -55,6 +55,13 @@ export class ClusterWithClients {
     return stdout;
   }
 
+  /** As {@link must}, for a command that reports a loss. */
+  async lossy(line: string): Promise<string> {
+    const { exitCode, stdout, stderr } = await this.run(line);
+    expect(exitCode, `${line}\n${stdout}${stderr}`).toBe(2);
+    return stdout;
+  }
+
   async connected<T extends { connect(): Promise<void>; disconnect(): Promise<void> }>(
     client: T,
   ): Promise<T> {

@@ -138,10 +138,10 @@ function lossesOf(
   );
 }
 
-/** Whether the report names any records that the restored cluster or topic lacks, for whatever reason. */
+/** Whether the report names records that the restore lacks, other than those that the operator keeps out of the backup. */
 export function lacksRecords(report: RestoreReport): boolean {
   const { lost, keptStates, newest } = report;
-  return hasLosses(report) || lost.length > 0 || keptStates.some(({ until }) => until < newest);
+  return hasLosses(report) || lost.some(({ reason }) => reason !== 'left-out') || keptStates.some(({ until }) => until < newest);
 }
 
 /** Whether the report names anything that the backup should have and lacks. */

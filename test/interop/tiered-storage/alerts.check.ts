@@ -180,9 +180,9 @@ function flipBit({ services }: KafkaRaftServer): void {
   writeFileSync(path, bytes, { flag: 'r+' });
 }
 
-async function succeed(line: string): Promise<void> {
+async function succeed(line: string, expectedCode = 0): Promise<void> {
   const { exitCode, stdout, stderr } = await site.run(line);
-  expect(exitCode, stdout + stderr).toBe(0);
+  expect(exitCode, stdout + stderr).toBe(expectedCode);
 }
 
 beforeAll(async () => {
@@ -421,7 +421,7 @@ describe('a node with a store', () => {
   trouble('a restored copy starts', ['KafkaTierReadOnly'], {
     cause: async () => {
       target.address = await configure('copy', [ports[1]!], storeSettings(store));
-      await succeed('odradek cluster restore copy');
+      await succeed('odradek cluster restore copy', 2);
       await site.start('copy');
     },
     lasts: true,
@@ -431,7 +431,7 @@ describe('a node with a store', () => {
     cause: async () => {
       target.address = original;
       await configure('heir', [ports[2]!], storeSettings(store));
-      await succeed('odradek cluster restore heir --take-over --force');
+      await succeed('odradek cluster restore heir --take-over --force', 2);
     },
   });
 });

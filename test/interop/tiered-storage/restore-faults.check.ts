@@ -236,7 +236,8 @@ test('a partition whose first copy has failed is reported as not covered, not as
   await site.start('rotten.properties');
   for (let round = 0; round < 3; round++) await awaitBackup(other, [1]);
   await loseDisks();
-  const { stdout } = await site.run('odradek cluster restore rotten.properties --json');
+  const { exitCode, stdout } = await site.run('odradek cluster restore rotten.properties --json');
+  expect(exitCode).toBe(2);
   expect(JSON.parse(stdout)).toMatchObject({ notCovered: ['rotten-0'] });
 });
 

@@ -34,7 +34,8 @@ test('the console shows a mirror, and explains why its topics cannot be changed'
   await tab.sees('The mirror east copies it again');
   await tab.page.keyboard.press('Escape');
 
-  await west.must('mirror promote east --force');
+  // The exit code depends on whether a checkpoint has skipped the stopped partition by now.
+  expect((await west.run('mirror promote east --force')).stdout).toContain('Promoted 2 topics');
   await expect.poll(() => tab.button('Produce').isEnabled()).toBe(true);
   await tab.go('/');
   await tab.sees(/east Promoted/);

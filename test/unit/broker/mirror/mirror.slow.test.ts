@@ -141,7 +141,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
     });
 
     await east.cluster.brokers[0]!.kill();
-    expect(await west.must('mirror promote east --force')).toMatch(/orders +0 +3 +3 +2 +\d{4}-\S+ +\d{4}-/);
+    expect(await west.lossy('mirror promote east --force')).toMatch(/orders +0 +3 +3 +2 +\d{4}-\S+ +\d{4}-/);
     await west.must('produce orders c');
     expect(await valuesOf(west, 'orders')).toEqual(['a', 'b', 'c']);
     expect(await west.offsetsOf('billing')).toEqual({ 'orders-0': 1 });
@@ -161,7 +161,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
     expect(status).toContain(warning);
 
     await east.cluster.brokers[0]!.kill();
-    const report = await west.must('mirror promote east --force');
+    const report = await west.lossy('mirror promote east --force');
     expect(report).toMatch(/legacy +0 +1 +1 +0 +\d{4}-\S+ +never\norders +0 +2 +2 +- +\d{4}-\S+ +\d{4}-/);
     expect(report).toContain(warning);
     expect(await west.offsetsOf('billing')).toEqual({ 'orders-0': 2 });
@@ -281,7 +281,7 @@ describe('a mirror', { timeout: 120_000 }, () => {
     expect(await valuesOf(west, 'orders')).toEqual(['a']);
     const stoppedMs = Date.now();
     await west.checkpoint();
-    await west.must('mirror promote east --topic orders --force');
+    await west.lossy('mirror promote east --topic orders --force');
     // Checkpoints have gone on without the partition, so they do not date its copy.
     expect((await west.status()).topics[0]!.ends[0]!.completeMs).toBeLessThan(stoppedMs);
     await west.must('produce orders b');

@@ -37,7 +37,7 @@ test('commands give advice that works for a copy', { timeout: 120_000 }, async (
   ]);
 
   await east.cluster.brokers[0]!.kill();
-  await west.must('mirror promote east --force');
+  await west.lossy('mirror promote east --force');
   await expect.poll(verdict, PATIENCE).toEqual([]);
   expect(await west.must('topic describe orders')).not.toContain('copy');
   const wayBack = () => west.run('migrate status --back --allow-pause');

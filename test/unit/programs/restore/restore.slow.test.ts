@@ -67,9 +67,9 @@ async function transaction(transactionalId: string, keys: string[], value = '') 
   };
 }
 
-async function succeed(line: string): Promise<string> {
+async function succeed(line: string, expectedCode = 0): Promise<string> {
   const { exitCode, stdout, stderr } = await site.run(atBroker(line, address));
-  expect(exitCode, stdout + stderr).toBe(0);
+  expect(exitCode, stdout + stderr).toBe(expectedCode);
   return stdout;
 }
 
@@ -200,7 +200,7 @@ test('a missing remote segment is named as a gap', async () => {
   const path = remoteSegments()[1]!;
   const content = readFileSync(path);
   rmSync(path);
-  const { gaps } = JSON.parse(await succeed(`${RESTORE} --override log.dirs=gap --json`));
+  const { gaps } = JSON.parse(await succeed(`${RESTORE} --override log.dirs=gap --json`, 2));
   writeFileSync(path, content);
   expect(gaps).toEqual([{ partition: 'events-0', firstOffset: 2, lastOffset: 2 }]);
 });
@@ -209,7 +209,7 @@ test('a missing first remote segment is named', async () => {
   const path = remoteSegments()[0]!;
   const content = readFileSync(path);
   rmSync(path);
-  const output = await succeed(`${RESTORE} --override log.dirs=start`);
+  const output = await succeed(`${RESTORE} --override log.dirs=start`, 2);
   writeFileSync(path, content);
   expect(output).toMatch(/lacks these oldest offsets.*\n {2}events-0: 0 to 1\n/);
 });
@@ -230,7 +230,7 @@ test('a corrupt object stops the restore; the node does not start until a second
   await site.stop();
 
   const holes = await site.configure(['holes.properties'], 'holes', [...SETTINGS, ...OTHER_SETTINGS]);
-  expect(await succeed('odradek cluster restore holes.properties --skip-damaged')).toContain(
+  expect(await succeed('odradek cluster restore holes.properties --skip-damaged', 2)).toContain(
     'Damaged, and not used',
   );
   await site.start('holes.properties');

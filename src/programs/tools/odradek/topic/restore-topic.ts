@@ -112,7 +112,7 @@ async function run(job: Job): Promise<number> {
     printRestored(job, plan, restored);
   }
   if (restored.positions.some(({ problem }) => problem !== undefined)) return 1;
-  return lacksRecords(report) || plan.groupsNotCovered.length > 0 ? INCOMPLETE : 0;
+  return !isWhole(report) || lacksRecords(report) || plan.groupsNotCovered.length > 0 ? INCOMPLETE : 0;
 }
 
 /** `advice` may be to delete the topic, so it is given only while the topic is known to be incomplete. */

@@ -45,9 +45,9 @@ let client: ClusterClient;
 const run = (line: string) => site.run(`odradek ${line} -b ${address}`);
 const restore = (topic: string, options = '') => run(`topic restore ${topic} server.properties ${options}`);
 
-async function succeed(line: string): Promise<string> {
+async function succeed(line: string, expectedCode = 0): Promise<string> {
   const { exitCode, stdout, stderr } = await run(line);
-  expect(exitCode, stdout + stderr).toBe(0);
+  expect(exitCode, stdout + stderr).toBe(expectedCode);
   return stdout;
 }
 
@@ -277,7 +277,7 @@ test('a deleted tiered topic comes back from its remote segments, and a corrupt 
   );
   await succeed('topic delete part');
   const { lost } = JSON.parse(
-    await succeed('topic restore clicks server.properties --as part --skip-damaged --json'),
+    await succeed('topic restore clicks server.properties --as part --skip-damaged --json', 2),
   );
   expect(lost).toEqual([{ partition: 'clicks-0', firstOffset: 1, lastOffset: 1, reason: 'damaged' }]);
   expect(await keysIn('part')).toEqual(['a', 'c', 'd']);

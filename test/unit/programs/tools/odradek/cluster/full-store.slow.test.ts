@@ -91,7 +91,7 @@ test.each([false, true])(
     const restore = 'odradek cluster restore server.properties';
     expect(
       await run(`${restore} --override log.dirs=earlier --until ${before} --skip-damaged`),
-    ).toMatchObject({ exitCode: 0 });
+    ).toMatchObject({ exitCode: 2 });
     const store = Object.entries(s3.properties).map(entry => entry.join('='));
     address = await site.configure(['server.properties'], 'restored', [...store, `backup.key=${BACKUP_KEY}`]);
     expect(await run(restore)).toMatchObject({ exitCode: 0 });
