@@ -138,7 +138,7 @@ function lossesOf(
   );
 }
 
-/** Whether the report names records that the restore lacks, other than those that the operator keeps out of the backup. */
+/** Whether the report names records that the restore lacks. Topics that the operator has excluded do not count. */
 export function lacksRecords(report: RestoreReport): boolean {
   const { lost, keptStates, newest } = report;
   return hasLosses(report) || lost.some(({ reason }) => reason !== 'left-out') || keptStates.some(({ until }) => until < newest);
