@@ -141,7 +141,11 @@ function lossesOf(
 /** Whether the report names records that the restore lacks. Topics that the operator has excluded do not count. */
 export function lacksRecords(report: RestoreReport): boolean {
   const { lost, keptStates, newest } = report;
-  return hasLosses(report) || lost.some(({ reason }) => reason !== 'left-out') || keptStates.some(({ until }) => until < newest);
+  return (
+    hasLosses(report) ||
+    lost.some(({ reason }) => reason !== 'left-out') ||
+    keptStates.some(({ until }) => until < newest)
+  );
 }
 
 /** Whether the report names anything that the backup should have and lacks. */

@@ -1,3 +1,4 @@
+import type { Offset } from '../../base/int64.ts';
 import { fetchFrom, type PartitionAnswer } from '../cluster/fetch.ts';
 import { FetchSize } from '../cluster/fetch-size.ts';
 import { addressKey, type HostAndPort } from '../connection/network-client.ts';
@@ -16,6 +17,8 @@ export interface ReaderOptions {
   readonly heldBack?: HeldBack;
   /** Where to continue if a position is out of range. Default: {@link EARLIEST}. */
   readonly reset?: typeof EARLIEST | typeof LATEST;
+  /** Called when the reader continues at `to`, because the position `from` is out of range. */
+  readonly onReset?: (from: Position, to: Offset) => void;
 }
 
 const PARTITION_BYTES = 1024 * 1024;
@@ -107,6 +110,7 @@ export class RecordReader {
       const { reset = EARLIEST } = this.options;
       const [next] = await positionsAt(this.client, [{ topic, partition }], reset, this.options);
       this.positions.set(key, next!);
+      this.options.onReset?.(position, next!.offset);
       return [];
     }
     if (errorCode !== Errors.NONE) {

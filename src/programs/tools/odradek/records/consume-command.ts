@@ -1,4 +1,5 @@
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
+import { min64, type Offset } from '../../../../common/base/int64.ts';
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { command } from '../../frame/command.ts';
 import { parseTime } from '../../../../common/base/text/time-text.ts';
@@ -94,6 +95,14 @@ export const consumeCommand = command({
     const options: ConsumeOptions = {
       onlyCommitted: readsOnlyCommitted(args),
       heldBack,
+      onReset({ topic, partition, offset }, to) {
+        // The offset 0 stands for the beginning.
+        if (offset === 0) return;
+        context.complain(
+          `${partitionKey(topic, partition)} has no offset ${offset}, and is read on from ${to}.`,
+        );
+        if (to > offset) exitCode ||= INCOMPLETE;
+      },
       isOver: () => isOver || taken >= limit,
       async take(records) {
         if (!args.exit) tell(heldBack.partitions);
@@ -159,7 +168,7 @@ function heldBackTeller(context: ToolContext): (held: readonly HeldPartition[]) 
  * The parsed value of `--from`: an offset, a timestamp, or Kafka's special timestamp for the earliest or latest offset.
  */
 interface Start {
-  readonly offset?: number;
+  readonly offset?: Offset;
   readonly timestamp: number;
 }
 
@@ -182,5 +191,7 @@ async function startPositions(
   const partitions = all.filter(each => partition === undefined || each.partition === partition);
   if (partitions.length === 0) throw new ToolError(`--partition: there is no partition ${partition}`);
   if (offset === undefined) return positionsAt(client, partitions, timestamp, options);
-  return partitions.map(each => ({ ...each, offset }));
+  // A reader beyond the end of a shorter partition would go back to its beginning.
+  const ends = await positionsAt(client, partitions, LATEST);
+  return ends.map(end => ({ ...end, offset: min64(offset, end.offset) }));
 }

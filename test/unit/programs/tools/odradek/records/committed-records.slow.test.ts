@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { deleteRecords } from '../../../../../../src/common/client/admin/delete-records.ts';
 import { ProducerTransaction } from '../../../../../../src/common/client/producer/producer-transaction.ts';
 import { RecordProducer } from '../../../../../../src/common/client/producer/record-producer.ts';
 import { ClusterWithClients } from '../../../../../support/mirrored-clusters.ts';
@@ -64,6 +65,20 @@ test.each([
   await open.commit();
   expect(await running).toMatchObject({ exitCode: 0, stdout: 'open\nplain\n' });
   expect(complaints.filter(text => text.includes('holds back 2 offsets'))).toHaveLength(1);
+});
+
+test('consume names the records that were deleted before it, and repeats none of a shorter partition', async () => {
+  const site = await ClusterWithClients.start({ topics: { log: 2 } });
+  await site.must('produce log a b c d -p 0');
+  await site.must('produce log short -p 1');
+  expect(await site.must('consume log --from 3 -e')).toBe('d\n');
+  await deleteRecords(site.client, [{ topic: 'log', partition: 0, offset: 3 }]);
+  expect(await site.must('consume log -p 0 --from 0 -e')).toBe('d\n');
+  expect(await site.run('consume log -p 0 --from 1 -e')).toEqual({
+    exitCode: 2,
+    stdout: 'd\n',
+    stderr: 'log-0 has no offset 1, and is read on from 3.\n',
+  });
 });
 
 test("Kafka's console consumer still reads all records", async () => {
