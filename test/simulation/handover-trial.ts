@@ -22,7 +22,7 @@ interface TrialLayout {
 }
 
 /** Each node leads one partition. */
-const THREE_NODES: TrialLayout = {
+export const THREE_NODES: TrialLayout = {
   nodes: [1, 2, 3].map(id => testNode(id, { isBroker: true, isController: true })),
   assignments: [0, 1, 2].map(index => [0, 1, 2].map(step => ((index + step) % 3) + 1)),
 };

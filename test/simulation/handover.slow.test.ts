@@ -2,17 +2,20 @@ import { describe, expect, test } from 'vitest';
 import { invariant } from '../../src/common/base/assert.ts';
 import { Errors } from '../../src/common/protocol/errors.ts';
 import { localLogOf } from '../support/local-log-of.ts';
-import { HandoverTrial } from './handover-trial.ts';
+import { HandoverTrial, THREE_NODES } from './handover-trial.ts';
 import { mutants } from './mutants/index.ts';
 import { SICKNESSES, type SicknessKind } from './sick-broker.ts';
 import type { ClusterNode } from './sim-node.ts';
 import { brokersAndController } from './test-world.ts';
+import type { NodeOptions } from './world-options.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const LIMIT_MS = 10_000;
 const SICK_MS = 16_000;
 const RECOVERY_MS = 8_000;
 const RECOVERY = { 'healing.handover.recovery.ms': `${RECOVERY_MS}` };
+const SHORT_TIMEOUT = { 'healing.handover.timeout.ms': '1000' };
+const LONG_SESSION = { 'broker.session.timeout.ms': '30000' };
 
 function victimOf({ world }: HandoverTrial, role: 'controller' | 'follower'): ClusterNode {
   return world.nodes.find(node => (node === world.activeController()) === (role === 'controller'))!;
@@ -68,6 +71,13 @@ describe('a sick leader', { timeout: 120_000 }, () => {
     SICKNESSES.incoming(trial.world, victim);
     expect(await trial.timeUntil(() => !trial.leads(victim))).toBeLessThan(LIMIT_MS);
     expect(trial.smallestIsr).toBe(3);
+  });
+
+  test('is replaced sooner with a timeout below the interval of heartbeats', async () => {
+    const trial = await HandoverTrial.start(SEED, SHORT_TIMEOUT);
+    const victim = victimOf(trial, 'follower');
+    SICKNESSES.incoming(trial.world, victim);
+    expect(await trial.timeUntil(() => !trial.leads(victim))).toBeLessThan(1_500);
   });
 
   test('at each end of a link that loses packets hands over to the third broker', async () => {
@@ -152,6 +162,34 @@ describe('a leader that is not sick', { timeout: 120_000 }, () => {
       await trial.run(30);
     }
     expect(trial.leaderChanges).toEqual([]);
+  });
+
+  test.each<[string, readonly NodeOptions[], number[], number, Record<string, string>]>([
+    ['a broker', brokersAndController(3), [1], 6_800, {}],
+    ['a broker, in spite of a short timeout,', brokersAndController(3), [1], 3_000, SHORT_TIMEOUT],
+    ['all other brokers', brokersAndController(3), [2, 3], 6_800, {}],
+    ['a broker together with the only controller', brokersAndController(3), [1, 4], 8_000, {}],
+    ['a broker with a long session', brokersAndController(3), [1], 25_000, LONG_SESSION],
+  ])('stays during repeated pauses of %s within the session', async (_, nodes, ids, ms, properties) => {
+    const trial = await HandoverTrial.start(SEED, properties, { ...THREE_NODES, nodes });
+    const paused = ids.map(id => trial.world.node(id).process);
+    for (const runsMs of [300, 2_000, 6_000]) {
+      for (const process of paused) process.pause();
+      await trial.run(ms);
+      for (const process of paused) process.resume();
+      await trial.run(runsMs);
+    }
+    expect([trial.leaderChanges, trial.hasServedSince(trial.world.nowMs - 500)]).toEqual([[], true]);
+  });
+
+  test('stays during a pause of the active controller in its process', async () => {
+    const trial = await HandoverTrial.start(SEED);
+    const { process } = victimOf(trial, 'controller');
+    process.pause();
+    await trial.run(8_000);
+    process.resume();
+    await trial.run(6_000);
+    expect([trial.leaderChanges, trial.hasServedSince(trial.world.nowMs - 500)]).toEqual([[], true]);
   });
 
   test('hands over an unfit replica, which stays in sync and leads again when it is fit', async () => {

@@ -120,11 +120,11 @@ class Trial {
 }
 
 describe('records that are acknowledged with acks=1', { timeout: 120_000 }, () => {
-  test.each([5_200, 5_400, 5_600, 7_000])('survive a pause of their leader of %i ms', async ms => {
+  test.each([7_200, 8_000, 8_800, 9_400, 11_000])('survive a pause of their leader of %i ms', async ms => {
     const trial = await Trial.start(brokersAndController(3), [1, 2, 3]);
     await trial.pause(trial.world.node(1), ms);
     expect(await trial.lost()).toBe(0);
-    if (ms >= 7_000) expect(trial.state.leader).not.toBe(1);
+    if (ms > 9_000) expect(trial.state.leader).not.toBe(1);
   });
 
   test('are lost in a failover only if the leader had not sent them before its pause', async () => {
@@ -141,7 +141,7 @@ describe('records that are acknowledged with acks=1', { timeout: 120_000 }, () =
     trial.write(node, () => node.process.pause());
     await trial.run(5);
     trial.isWriting = true;
-    await trial.run(7_000);
+    await trial.run(11_000);
     expect([trial.state.leader === 1, acknowledged.filter(({ epoch }) => epoch === 0).length]).toEqual([
       false,
       count,
@@ -177,7 +177,7 @@ describe('records that are acknowledged with acks=1', { timeout: 120_000 }, () =
     const node = world.node(1);
     // Each message gets a random part of this delay.
     world.network.link(world.node(4).host, node.host).extraDelayMs = 3_600_000;
-    await trial.pause(node, 7_000);
+    await trial.pause(node, 11_000);
     await trial.run(6_000);
     expect([trial.state.leader === 1, trial.on(node)!.isLeader]).toEqual([false, true]);
     expect(await trial.lost()).toBe(0);

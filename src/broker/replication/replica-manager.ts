@@ -152,7 +152,7 @@ export class ReplicaManager {
     });
     this.guard =
       options.leadership &&
-      new AcknowledgementGuard(runtime, options.leadership, () => this.advice?.timeoutMs);
+      new AcknowledgementGuard(runtime, options.leadership, config().int('broker.session.timeout.ms'));
     this.creations = new PostponedWork(runtime.turns.answers);
     this.deletions = new PostponedWork(runtime.turns.answers);
     const slots = config().int('max.incremental.fetch.session.cache.slots');

@@ -19,6 +19,8 @@ export interface Fault extends TestbedOptions {
   readonly name: string;
   /** Whether the victim goes on running, but cannot do a leader's work. */
   readonly isHandedOver?: boolean;
+  /** Whether its heartbeats stop too, so that it leads until its session ends. */
+  readonly isSilent?: boolean;
   /** The victim is a voter, and leads partitions of the clients. `peer` is another voter, and not the active controller. */
   strike(bed: Testbed, victim: ClusterNode, peer: ClusterNode): Promise<Heal>;
 }
@@ -32,12 +34,12 @@ const othersOf = (victim: ClusterNode) => FOUR_NODES.nodes.filter(id => id !== v
 /** Drops packets at the victim. `match` gets the victim's listening ports and the other nodes, as sets of nftables. */
 function partition(
   name: string,
-  { isHandedOver }: { isHandedOver: boolean },
+  effects: Pick<Fault, 'isHandedOver' | 'isSilent'>,
   match: (sets: { ports: string; others: string; peer: string }) => Parameters<typeof Cut.make>[1],
 ): Fault {
   return {
     name,
-    isHandedOver,
+    ...effects,
     async strike(_, victim, peer) {
       const cut = await Cut.make(
         victim.id,
@@ -77,11 +79,11 @@ export const FAULTS: readonly Fault[] = [
       return async () => process.resume();
     },
   },
-  partition('partition-full', { isHandedOver: true }, ({ others }) => ({
+  partition('partition-full', { isHandedOver: true, isSilent: true }, ({ others }) => ({
     incoming: `ip saddr ${others}`,
     outgoing: `ip daddr ${others}`,
   })),
-  partition('partition-outgoing', { isHandedOver: true }, ({ others, ports }) => ({
+  partition('partition-outgoing', { isHandedOver: true, isSilent: true }, ({ others, ports }) => ({
     outgoing: `ip daddr ${others} tcp sport != ${ports}`,
   })),
   partition('partition-incoming', { isHandedOver: true }, ({ others, ports }) => ({

@@ -14,6 +14,8 @@ import { Testbed } from './testbed.ts';
 /** The promises of docs/operators/RELIABILITY.md. */
 const SERVICE_LIMIT_MS = 30_000;
 const HANDOVER_LIMIT_MS = 10_000;
+/** The default session of 9 s, which begins anew if the victim was the active controller. */
+const SILENCE_LIMIT_MS = 15_000;
 /** Longer than a broker's session and than a follower may lag, so that the cluster has to react to the fault. */
 const FAULT_MIN_MS = 7_000;
 
@@ -91,7 +93,7 @@ async function strikeAndHeal(
         figures.push('NOT served during the fault');
       }),
       // In the other phases there may be no healthy replica in sync.
-      fault.isHandedOver && phase === load ? watchHandover(bed, victim, findings) : undefined,
+      fault.isHandedOver && phase === load ? watchHandover(bed, victim, fault, findings) : undefined,
     ]);
     await heal();
     if (victim.process.unexpectedExit !== undefined) {
@@ -112,8 +114,10 @@ async function strikeAndHeal(
 async function watchHandover(
   bed: Testbed,
   victim: ClusterNode,
+  { isSilent }: Fault,
   { figures, problems }: Findings,
 ): Promise<void> {
+  const limitMs = isSilent ? SILENCE_LIMIT_MS : HANDOVER_LIMIT_MS;
   const since = performance.now();
   let wasAlone = false;
   const leadsNothing = async () => {
@@ -125,8 +129,8 @@ async function watchHandover(
     wasAlone ||= partitions.some(({ isrNodes }) => `${isrNodes}` === `${victim.id}`);
     return partitions.every(({ leaderId }) => leaderId >= 0 && leaderId !== victim.id);
   };
-  if (await lastSeen(leadsNothing, { ...FAULT_PATIENCE, timeout: HANDOVER_LIMIT_MS }))
+  if (await lastSeen(leadsNothing, { ...FAULT_PATIENCE, timeout: limitMs }))
     figures.push(`handed over in ${secondsOf(performance.now() - since)}`);
-  else problems.push(`node ${victim.id} still leads ${HANDOVER_LIMIT_MS} ms after the fault`);
+  else problems.push(`node ${victim.id} still leads ${limitMs} ms after the fault`);
   if (wasAlone) problems.push(`node ${victim.id} has shrunk an ISR to itself`);
 }

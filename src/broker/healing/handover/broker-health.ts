@@ -14,6 +14,7 @@ import type { ReplicaId } from '../../controller/partitions/partition-changes.ts
 import type { PartitionIndex } from '../../controller/partitions/partition-index.ts';
 import { concerns, diagnose, type Finding } from './diagnosis.ts';
 import { ProbePlan } from '../health/probe-plan.ts';
+import { SilentBrokers } from './silent-brokers.ts';
 
 const RETURNED: Finding = { condition: Condition.DOUBTFUL, reason: 'it was fenced while it was running' };
 
@@ -42,6 +43,7 @@ export class BrokerHealth {
   private readonly returned = new Map<number, number>();
   /** The epoch in which each broker was last heard while it was unfenced. */
   private readonly unfencedIn = new Map<number, BrokerEpoch>();
+  private readonly silent = new SilentBrokers();
   /** A bad link is diagnosed many times while the brokers stay the same. */
   private plan: ProbePlan | undefined;
   private diagnosed:
@@ -56,6 +58,7 @@ export class BrokerHealth {
     this.reports.clear();
     this.returned.clear();
     this.unfencedIn.clear();
+    this.silent.clear();
     this.diagnosed = undefined;
   }
 
@@ -79,7 +82,13 @@ export class BrokerHealth {
    * Notes a heartbeat. A broker that comes back after it was fenced is doubtful for `recoveryMs`: its first heartbeats
    * may have been under way since before its trouble.
    */
-  noteContact({ id, epoch, fenced }: BrokerRegistration, nowMs: number, recoveryMs: number): void {
+  noteContact(
+    cluster: ClusterImage,
+    { id, epoch, fenced }: BrokerRegistration,
+    nowMs: number,
+    { timeoutMs, recoveryMs }: Pick<HealthAdvice, 'timeoutMs' | 'recoveryMs'>,
+  ): void {
+    if (this.silent.hear(id, cluster.brokers.keys(), nowMs, timeoutMs)) this.diagnosed = undefined;
     const wasDoubtful = this.returned.has(id);
     if (this.unfencedIn.get(id) !== epoch) this.returned.delete(id);
     else if (fenced) this.returned.set(id, nowMs + recoveryMs);
@@ -96,7 +105,7 @@ export class BrokerHealth {
       const active = [...this.reports].filter(([id]) => cluster.isActive(id));
       const reports = new Map(active.map(([id, { report }]) => [id, report]));
       if (this.plan?.cluster !== cluster) this.plan = new ProbePlan(cluster);
-      const findings = diagnose(this.plan, reports);
+      const findings = diagnose(this.plan, reports, this.silent.ids);
       for (const id of this.returned.keys()) {
         if (cluster.isActive(id)) findings.set(id, [...(findings.get(id) ?? []), RETURNED]);
       }

@@ -38,17 +38,18 @@ interface BadLink {
  * "Most" is at least two, and more than half of the probed links. Each host has the same weight in that, however many
  * brokers it runs. Doubtful links count too, so that the blame does not depend on the order in which the links fail or
  * recover. Late answers of a busy broker are no evidence. In a cluster too large for all links to be probed, a broker
- * with mostly bad links is taken to have no good ones.
+ * with mostly bad links is taken to have no good ones. A link to a `silent` broker is never more than doubtful.
  */
 export function diagnose(
   plan: ProbePlan,
   reports: ReadonlyMap<number, HealthReport>,
+  silent: readonly number[],
 ): Map<number, Finding[]> {
   const findings = new Map<number, Finding[]>();
   const add = (brokerId: number, finding: Finding): void => {
     findings.set(brokerId, [...(findings.get(brokerId) ?? []), finding]);
   };
-  for (const [id, finding] of blame(plan, badLinks(plan.cluster, reports))) add(id, finding);
+  for (const [id, finding] of blame(plan, badLinks(plan.cluster, reports, silent))) add(id, finding);
   for (const [id, { directories }] of reports) {
     for (const { id: directory, fullness, stall } of directories) {
       const condition = known(Math.max(fullness, stall));
@@ -100,7 +101,11 @@ export function concerns(finding: Finding, directory: Uuid | undefined): boolean
   return finding.directory === directory || isReservedDirectory(directory);
 }
 
-function badLinks(cluster: ClusterImage, reports: ReadonlyMap<number, HealthReport>): BadLink[] {
+function badLinks(
+  cluster: ClusterImage,
+  reports: ReadonlyMap<number, HealthReport>,
+  silent: readonly number[],
+): BadLink[] {
   const links: BadLink[] = [];
   for (const [from, report] of reports) {
     for (const { brokerId: to, silence, delay } of report.links.slice(0, PROBED_MAX)) {
@@ -111,7 +116,7 @@ function badLinks(cluster: ClusterImage, reports: ReadonlyMap<number, HealthRepo
       links.push({
         from,
         to,
-        condition,
+        condition: silent.includes(to) ? Condition.DOUBTFUL : condition,
         trouble: silence === Condition.HEALTHY ? 'late answers' : 'no answers',
       });
     }

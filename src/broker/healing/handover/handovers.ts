@@ -60,7 +60,7 @@ export class Handovers {
     const broker = cluster?.broker(brokerId);
     if (cluster === undefined || broker?.epoch !== epoch)
       return { ...times, sickBrokers: [], soundDirectories: [] };
-    health.noteContact(broker, this.clock.monotonicMs(), recoveryMs);
+    health.noteContact(cluster, broker, this.clock.monotonicMs(), times);
     const isNews = health.record(brokerId, epoch, report);
     if (isNews || this.clock.monotonicMs() - this.checkedMs >= RECHECK_MS) this.handOver();
     return { ...times, ...health.followersOf(cluster, brokerId) };

@@ -35,8 +35,11 @@ export interface HealthMonitorOptions {
   readonly probe: (brokerId: number, timeoutMs: number) => Promise<unknown>;
   /** Whether large messages may fill the queues of this broker's links, where probes then wait. */
   readonly hasBulkTraffic: () => boolean;
-  /** Called when the report has changed, so that the controller need not wait for the next heartbeat. */
-  readonly onChange: () => void;
+  /**
+   * Asks for a heartbeat now. The report has changed, or the last one is half a timeout old: the controller would soon
+   * take this broker for a silent one.
+   */
+  readonly onReportDue: () => void;
 }
 
 /**
@@ -58,6 +61,8 @@ export class HealthMonitor {
   private sequence = 0;
   /** The observations of the last report, as JSON. */
   private reported = '';
+  /** Monotonic clock, ms. */
+  private reportedMs = 0;
 
   constructor(runtime: Pick<Runtime, 'clock' | 'timers'>, options: HealthMonitorOptions) {
     this.runtime = runtime;
@@ -83,6 +88,7 @@ export class HealthMonitor {
     if (this.advice === null || this.timer === undefined) return null;
     const observations = this.observations(this.advice);
     this.reported = JSON.stringify(observations);
+    this.reportedMs = this.runtime.clock.monotonicMs();
     return { sequence: this.sequence++, ...observations };
   }
 
@@ -121,7 +127,8 @@ export class HealthMonitor {
     if (!this.wasBusy) this.busyRounds = Math.max(0, this.busyRounds - 1);
     this.wasBusy = false;
     this.ticks = 0;
-    if (JSON.stringify(this.observations(advice)) !== this.reported) this.options.onChange();
+    const isOld = nowMs - this.reportedMs >= advice.timeoutMs / 2;
+    if (isOld || JSON.stringify(this.observations(advice)) !== this.reported) this.options.onReportDue();
   }
 
   /** A broker that was fenced or has restarted begins without a history. */

@@ -5,7 +5,7 @@ import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { HighWatermarkCallback } from '../partition/partition-waits.ts';
 
-/** A time without a tick that counts as a pause, in ms. It is less if handovers have a short timeout. */
+/** A time without a tick that counts as a pause, in ms. It is less if sessions are short. */
 const PAUSE_MS = 1_000;
 /** For this long after a pause or a reassignment, in ms, an election may still be on its way. */
 const ELECTION_MS = 2_000;
@@ -52,11 +52,10 @@ interface Deferral {
 export class AcknowledgementGuard {
   private readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   private readonly evidence: LeadershipEvidence;
-  private readonly handoverTimeoutMs: () => number | undefined;
+  private readonly pauseMs: number;
   private readonly deferrals = new Map<Partition, Deferral>();
   /** The latest doubt about a partition that other nodes were asked about, and did not bear out. */
   private readonly cleared = new WeakMap<Partition, Doubt>();
-  private pauseMs = Number.POSITIVE_INFINITY;
   /** When the process was last seen running, on both clocks: the monotonic one stops in a suspended machine. */
   private seenMs = 0;
   private seenWallMs = 0;
@@ -64,14 +63,10 @@ export class AcknowledgementGuard {
   private wokeMs: number | undefined;
   private ticker: Timer | undefined;
 
-  constructor(
-    runtime: Pick<Runtime, 'clock' | 'timers'>,
-    evidence: LeadershipEvidence,
-    handoverTimeoutMs: () => number | undefined,
-  ) {
+  constructor(runtime: Pick<Runtime, 'clock' | 'timers'>, evidence: LeadershipEvidence, sessionMs: number) {
     this.runtime = runtime;
     this.evidence = evidence;
-    this.handoverTimeoutMs = handoverTimeoutMs;
+    this.pauseMs = Math.min(PAUSE_MS, sessionMs / 2);
   }
 
   /** Watches for pauses, and for the metadata after them, until {@link close}. */
@@ -81,7 +76,6 @@ export class AcknowledgementGuard {
       this.wokeMs = undefined;
       for (const partition of this.deferrals.keys()) if (!this.isInDoubt(partition)) this.release(partition);
     }
-    this.pauseMs = Math.min(PAUSE_MS, (this.handoverTimeoutMs() ?? Number.POSITIVE_INFINITY) / 2);
     this.ticker = this.runtime.timers.after(Math.ceil(this.pauseMs / 2), this.watch);
   };
 
@@ -124,7 +118,8 @@ export class AcknowledgementGuard {
     const { clock } = this.runtime;
     const nowMs = clock.monotonicMs();
     const wallMs = clock.wallMs();
-    if (Math.max(nowMs - this.seenMs, wallMs - this.seenWallMs) >= this.pauseMs) this.wokeMs = nowMs;
+    const unseenMs = Math.max(nowMs - this.seenMs, wallMs - this.seenWallMs);
+    if (this.ticker !== undefined && unseenMs >= this.pauseMs) this.wokeMs = nowMs;
     this.seenMs = nowMs;
     this.seenWallMs = wallMs;
   }

@@ -83,7 +83,7 @@ export class HealingFeature implements BrokerFeature {
       unfit: replicaManager.unfit,
       probe: (id, timeoutMs) => probeBroker(probes, nodeId, addressOf(id), timeoutMs),
       hasBulkTraffic: () => this.context.bulk.isUnderWay,
-      onChange: () => lifecycle.onHealthChanged(),
+      onReportDue: () => lifecycle.onHealthChanged(),
     });
     declareCorruptUnfit(logManager, replicaManager.unfit);
   }

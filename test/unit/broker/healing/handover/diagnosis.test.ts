@@ -32,7 +32,7 @@ function clusterOf(sizes: readonly number[], hostsPerRack = sizes.length) {
         .filter(to => isBad(from, to))
         .map(brokerId => ({ brokerId, silence: Condition.FAILING, delay: Condition.HEALTHY })),
     });
-    return [...diagnose(plan, new Map(ids.map(id => [id, reportOf(id)]))).keys()].sort((a, b) => a - b);
+    return [...diagnose(plan, new Map(ids.map(id => [id, reportOf(id)])), []).keys()].sort((a, b) => a - b);
   };
   return { ids, plan, blamed };
 }
