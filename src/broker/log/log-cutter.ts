@@ -7,6 +7,7 @@ import type { EpochEntry } from './state/leader-epoch-file-cache.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { type DeletionCause, reportDeletion, reportRemovedStart } from './segment/deletion-report.ts';
 import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
+import { setAsideFrom } from './recovery/set-aside-tail.ts';
 import { decide, situationOf } from './recovery/startup-rules.ts';
 import { checkedSteps, type ReadSteps } from './segment/read-steps.ts';
 
@@ -50,7 +51,7 @@ export class LogCutter {
   // Truncation.
 
   /** See `UnifiedLog.truncationSteps`. */
-  *truncationSteps(target: Offset, isWanted: () => boolean): ReadSteps<boolean> {
+  *truncationSteps(target: Offset, isWanted: () => boolean, keepsCommitted: boolean): ReadSteps<boolean> {
     const { log } = this;
     const { leaderEpochCache } = log;
     log.prepareToTruncate();
@@ -59,13 +60,14 @@ export class LogCutter {
       leaderEpochCache.truncateFromEnd(log.stagedEndOffset);
       return false;
     }
-    if (target < log.segments.first!.baseOffset) {
+    const plan = yield* this.planSteps(target, isWanted, keepsCommitted);
+    if (plan === undefined) {
       // The producer state inside the remote part is unknown, so a tiered log starts again at its log start.
       const start = min64(target, log.logStartOffset);
       this.truncateFullyAndStartAt(start, start);
       return true;
     }
-    const { cut, replayed } = yield* this.planSteps(target, isWanted);
+    const { cut, replayed } = plan;
     log.dir.onDisk(() => {
       const { offset } = cut;
       const lowered = this.lowerCheckpoints(offset);
@@ -94,13 +96,18 @@ export class LogCutter {
   }
 
   /**
-   * Does the reads of a truncation. The log stays whole and usable meanwhile. Throws NOT_LEADER_OR_FOLLOWER if it
-   * changes in a way that the result depends on.
+   * Does the reads of a truncation, and sets records aside. Returns `undefined` if no segment stays. The log stays whole
+   * and usable meanwhile. Throws NOT_LEADER_OR_FOLLOWER if it changes in a way that the result depends on.
    */
-  private *planSteps(target: Offset, isWanted: () => boolean): ReadSteps<TruncationPlan> {
+  private *planSteps(
+    target: Offset,
+    isWanted: () => boolean,
+    keepsCommitted: boolean,
+  ): ReadSteps<TruncationPlan | undefined> {
     const { log } = this;
     const { life, stagedEndOffset, segments } = log;
-    let needed = [segments.floor(target)!];
+    const holder = segments.floor(target);
+    let needed = holder === undefined ? [] : [holder];
     const check = (): void => {
       log.checkOnline();
       const isSame = log.life === life && log.stagedEndOffset === stagedEndOffset;
@@ -123,8 +130,21 @@ export class LogCutter {
       yield* replaySteps(replayed, segments, cut.offset, cut.position);
       return { cut, replayed };
     }
+    function* setAside(): ReadSteps<void> {
+      const from = max64(target, log.localLogStartOffset);
+      if (from >= log.highWatermark) return;
+      const segment = segments.floor(from)!;
+      needed = [...needed, ...segments.all.slice(segments.all.indexOf(segment))];
+      const { offset, position } = yield* segment.findCut(from, segments.endOf(segment, stagedEndOffset));
+      const evidence = `the leader lacks the committed records up to offset ${log.highWatermark}`;
+      // A topic that allows unclean elections has given such records up, so they expire.
+      const isLost = !log.config.uncleanLeaderElection;
+      yield* setAsideFrom(log.environment, log, { segment, position, firstOffset: offset, evidence }, isLost);
+    }
     try {
-      return yield* checkedSteps(plan(), check);
+      const planned = holder === undefined ? undefined : yield* checkedSteps(plan(), check);
+      if (keepsCommitted) yield* checkedSteps(setAside(), check);
+      return planned;
     } catch (error) {
       throw log.dir.storageError(error);
     }

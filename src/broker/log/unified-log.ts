@@ -400,9 +400,12 @@ export class UnifiedLog {
    *
    * All reads come first, and the log changes in the last step. Throws NOT_LEADER_OR_FOLLOWER, and removes nothing, if
    * the log changes or `isWanted` turns false during a read.
+   *
+   * With `keepsCommitted`, a cut below the high watermark first sets the removed records aside, and throws
+   * KAFKA_STORAGE_ERROR if the disk has no room for them.
    */
-  *truncationSteps(offset: Offset, isWanted: () => boolean): ReadSteps<boolean> {
-    const isCut = yield* this.cutter.truncationSteps(offset, isWanted);
+  *truncationSteps(offset: Offset, isWanted: () => boolean, keepsCommitted = false): ReadSteps<boolean> {
+    const isCut = yield* this.cutter.truncationSteps(offset, isWanted, keepsCommitted);
     if (isCut) this.local.removals.truncateTo(this.stagedEndOffset);
     return isCut;
   }

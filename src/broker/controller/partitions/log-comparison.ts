@@ -13,6 +13,13 @@ export function mostCompleteLog<T extends LogEnd>(last: T, others: readonly T[])
   return bestLog(longer) ?? bestLog(others.filter(log => supersedes(log, last))) ?? last;
 }
 
+/** Whether `log` has committed records from a later time than the end of `last`. */
+export function outdates(log: LogEnd, last: LogEnd): boolean {
+  // The high watermark of an empty copy of a mirrored log can be ahead of its leader's.
+  const hasMore = log.highWatermark > last.endOffset && epochBelow(log, log.highWatermark) !== undefined;
+  return (hasMore && contains(log, last)) || supersedes(log, last);
+}
+
 /**
  * Whether `log` has all committed records of `last`, and committed records of a later epoch in place of its end. Then
  * `last` is not the log that has led: a copy of its machine had the broker's id meanwhile.

@@ -8,7 +8,7 @@ import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/image/partition-registration.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
 import { PARTITIONS_PER_STEP } from '../controller-result.ts';
-import { bestLog, contains, lastEpochOf, mostCompleteLog } from './log-comparison.ts';
+import { bestLog, contains, lastEpochOf, mostCompleteLog, outdates } from './log-comparison.ts';
 import type { LastResort } from './partition-change-builder.ts';
 import type { PartitionIndex } from './partition-index.ts';
 import { UncleanElection } from './unclean-election.ts';
@@ -34,6 +34,8 @@ interface Wait {
   /** The replicas that have not told of their logs, or have the best one and cannot lead now. */
   readonly missing: readonly number[];
   readonly isLossKnown: boolean;
+  /** Set if the last leader runs on an old copy of its disk, and the original may have records that no told log has. */
+  readonly copiedLeader: number | undefined;
 }
 
 /** The logs of one partition, for as long as it has no leader. They do not change in that time. */
@@ -49,6 +51,9 @@ interface Comparison extends WantedLog {
  * leader may have lost the end of its log, and the other replicas would truncate to it. So the controller asks all
  * replicas for the ends of their logs, in the answers to their heartbeats, and elects the most complete one (like the
  * unclean recovery of KIP-966). Nothing is stored: a new controller asks again, and waits anew.
+ *
+ * A last leader that has lost nothing, and yet lacks committed records, runs on an old copy of its disk. The election
+ * then needs so many other logs that one of them has each committed record. Otherwise it waits for the original.
  *
  * An unclean election compares the logs too, but waits only for the replicas that have been up since it began.
  */
@@ -87,6 +92,7 @@ export class LongestLogs {
     const comparison = this.comparisons.get(keyOf(log));
     const [lastLeader, ...others] = leaderlessIn(image, log)?.lastKnownElr ?? [];
     if (comparison === undefined || lastLeader === undefined || others.length > 0) return false;
+    if (comparison.wait?.copiedLeader !== undefined) return false;
     const [last, elected] = [lastLeader, leader].map(id => currentLog(image, comparison, id));
     return last !== undefined && elected !== undefined && isComplete(last) && contains(elected, last);
   }
@@ -211,7 +217,7 @@ export class LongestLogs {
     lastLeader: number,
     image: MetadataImage,
     comparison: Comparison,
-    { replicas, candidates, isAcceptable }: LastResort,
+    { replicas, minInSync, candidates, isAcceptable }: LastResort,
   ): number | undefined {
     const { topic, partition } = comparison;
     const logs = replicas.flatMap(id => comparison.logs.get(id) ?? []);
@@ -228,11 +234,16 @@ export class LongestLogs {
     const brokerEpoch = image.cluster.broker(lastLeader)?.epoch;
     const earlier = comparison.wait?.brokerEpoch === brokerEpoch ? comparison.wait : undefined;
     const isCut = chosen?.isCut === true || comparison.logs.get(lastLeader)?.isCut === true;
+    const last = currentLog(image, comparison, lastLeader);
+    const isCopy = last !== undefined && isComplete(last) && logs.some(log => outdates(log, last));
+    const witnesses = current.filter(log => log !== last && log.endOffset >= 0);
+    const needsOriginal = isCopy && replicas.length - witnesses.length >= minInSync;
     const wait = {
       brokerEpoch,
       sinceMs: earlier?.sinceMs ?? nowMs,
       missing,
       isLossKnown: isCut || better !== undefined,
+      copiedLeader: needsOriginal ? lastLeader : undefined,
     };
     comparison.wait = wait;
     if (candidates.length === 0 && !this.isOver(image, wait)) return undefined;
@@ -247,8 +258,7 @@ export class LongestLogs {
       missing,
       waitedMs,
     };
-    const last = currentLog(image, comparison, lastLeader);
-    const mayLose = missing.length > 0 && (last === undefined || !isComplete(last));
+    const mayLose = needsOriginal || (missing.length > 0 && (last === undefined || !isComplete(last)));
     if (leader === lastLeader && !mayLose) {
       this.logger.info('the last leader leads again: no replica continues its log', evidence);
     } else {
@@ -278,7 +288,8 @@ export class LongestLogs {
     return [...due];
   }
 
-  private isOver(image: MetadataImage, { sinceMs, missing, isLossKnown }: Wait): boolean {
+  private isOver(image: MetadataImage, { sinceMs, missing, isLossKnown, copiedLeader }: Wait): boolean {
+    if (copiedLeader !== undefined) return !this.isEnabled;
     const { cluster } = image;
     const mayTell = (id: number): boolean =>
       cluster.broker(id) !== undefined && !(this.isMute(image, id) && cluster.isActive(id));
@@ -312,18 +323,32 @@ export class LongestLogs {
   private *open(): Iterable<OpenHealing> {
     for (const { topic, partition, logs, wait, unclean } of this.comparisons.values()) {
       const missing = wait?.missing ?? (unclean?.isPending() ? unclean.missing : []);
-      if (missing.length === 0) continue;
+      if (missing.length === 0 && wait?.copiedLeader === undefined) continue;
       const rival = wait === undefined ? 'the other candidates' : 'the last leader';
       yield {
         act: 'election',
-        state: 'working',
         subject: { type: 'topic', name: topic },
-        message: `an election waits for replicas that may have more records than ${rival}`,
         evidence: { topic, partition, missing, logs: Array.from(logs.values(), describe) },
-        advice: 'Start the missing brokers. To give them more time, raise healing.election.wait.ms.',
+        ...(wait?.copiedLeader === undefined
+          ? {
+              state: 'working',
+              message: `an election waits for replicas that may have more records than ${rival}`,
+              advice: 'Start the missing brokers. To give them more time, raise healing.election.wait.ms.',
+            }
+          : waitForOriginal(wait.copiedLeader)),
       };
     }
   }
+}
+
+function waitForOriginal(brokerId: number): Pick<OpenHealing, 'state' | 'message' | 'advice'> {
+  return {
+    state: 'blocked',
+    message: `an election waits, because the last leader, broker ${brokerId}, runs on an old copy of its disk`,
+    advice:
+      `Stop the copy, restart the original broker ${brokerId}, and start any missing broker. If the original is gone ` +
+      'for good, request an unclean election, which loses the records that only it had (docs/operators/HEALING.md).',
+  };
 }
 
 /** The log that the broker's present process has told of. A restart may have cost records again. */

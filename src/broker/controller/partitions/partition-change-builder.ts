@@ -36,6 +36,8 @@ export interface LastResort {
   /** Whether the last leader is still in the ISR, so that it leads if it is the only candidate. */
   readonly isInSync: boolean;
   readonly replicas: readonly number[];
+  /** The number of replicas that have each committed record, at least. */
+  readonly minInSync: number;
   readonly isAcceptable: (brokerId: number) => boolean;
   readonly conditionOf: (brokerId: number) => number;
   /** The log directory of each of `replicas`. */
@@ -253,7 +255,11 @@ export class PartitionChangeBuilder {
   }
 
   private hasEnoughInSync(): boolean {
-    return this.targetIsr.length >= Math.min(this.options.minInsyncReplicas, this.targetReplicas.length);
+    return this.targetIsr.length >= this.minInSync();
+  }
+
+  private minInSync(): number {
+    return Math.min(this.options.minInsyncReplicas, this.targetReplicas.length);
   }
 
   private elect(): { readonly leader: number; readonly unclean: boolean } {
@@ -305,6 +311,7 @@ export class PartitionChangeBuilder {
       lastLeader,
       isInSync: this.targetIsr.includes(first),
       replicas: this.targetReplicas,
+      minInSync: this.minInSync(),
       isAcceptable: id => this.isAcceptable(id),
       conditionOf: id => this.conditionOf(id),
       directories: this.targetDirectories(),

@@ -3,6 +3,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { MAGIC_POSITION, MAGIC_V2, RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
+import { isDiskError } from '../disk/log-directory-state.ts';
 import { BLOCK_BYTES } from '../segment/batch-reader.ts';
 import { reportHealing } from '../segment/deletion-report.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
@@ -52,15 +53,18 @@ export function* setAsideFrom(
   // Each attempt that cannot succeed would fill the disk for the other partitions.
   const bytes = ranges.reduce((sum, each) => sum + each.endPosition - each.position, 0);
   let hasRoom = bytes <= disk.spaceSync(directory.slice(0, directory.lastIndexOf('/'))).usableBytes;
+  let isCopied = false;
   try {
     for (const range of hasRoom ? ranges : []) {
       const path = yield* setAsideRange(disk, directory, range, isLost);
       if (path !== undefined) setAside.push(path);
     }
+    isCopied = true;
   } catch (error) {
     if (!isNoRoom(error)) throw error;
-    for (const path of setAside.splice(0)) disk.removeFileSync(path);
     hasRoom = false;
+  } finally {
+    if (!isCopied) for (const path of setAside.splice(0)) discard(disk, path);
   }
   for (const range of hasRoom ? [] : ranges) {
     if (yield* mayHaveValidBatch(range))
@@ -75,7 +79,7 @@ export function* setAsideFrom(
   reportHealing(
     { logger, healing },
     'repair',
-    'the end of a log was incomplete, and is truncated: its bytes are set aside',
+    'the end of a log is truncated: its bytes are set aside',
     { ...topicPartition, firstOffset: String(from.firstOffset), evidence: from.evidence, setAside },
     'routine',
   );
@@ -97,6 +101,7 @@ export function* setAsideRange(
   const zeros = Buffer.alloc(Math.min(WINDOW_BYTES, end - from));
   const window = new FileWindow(segment.log.pin(), { to: end, readBytes: 0, passesBadBlocks: true });
   let copy: ReturnType<Disk['openSync']> | undefined;
+  let isWhole = false;
   try {
     for (let at = from; at < end; at += WINDOW_BYTES) {
       const bytes = yield* readableBytes(window, at);
@@ -105,14 +110,23 @@ export function* setAsideRange(
       yield async () => void (await copy!.write([bytes], at - from));
     }
     yield () => copy?.sync();
+    isWhole = true;
     return copy && path;
-  } catch (error) {
-    if (isNoRoom(error)) disk.removeFileSync(path);
-    throw error;
   } finally {
     copy?.closeSync();
     window.release();
     segment.log.unpin();
+    if (!isWhole) discard(disk, path);
+  }
+}
+
+/** Removes the copy of bytes that stay in their log after all. */
+function discard(disk: Disk, path: string): void {
+  try {
+    disk.removeFileSync(path);
+  } catch (error) {
+    // The file was not created, or its log has gone with it, or its disk has failed.
+    if (!isDiskError(error)) throw error;
   }
 }
 

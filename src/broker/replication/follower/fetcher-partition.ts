@@ -214,7 +214,7 @@ export class FetcherPartition {
     if (offset <= leaderStart && log.logStartOffset < leaderStart) log.truncateFullyAndStartAt(leaderStart);
   }
 
-  /** Removes the records at and after `offset` (R8). */
+  /** Removes the records at and after `offset` (R8). Committed ones are set aside first. */
   *truncate(offset: Offset, logger: Logger): ReadSteps<void> {
     const { log } = this;
     this.checkFollows();
@@ -229,7 +229,7 @@ export class FetcherPartition {
     const { lastFetchedEpoch } = this;
     // `installBatches` moves an empty log's start, and so its high watermark, before the next leader may have followed.
     const hasCommitted = !(isRestoring(log) || isMirrored(log)) || log.highWatermark > log.logStartOffset;
-    yield* log.truncationSteps(offset, () => this.status !== 'removed');
+    yield* log.truncationSteps(offset, () => this.status !== 'removed', !this.isReplacement);
     if (offset < fields.highWatermark && hasCommitted) {
       this.isUnclean = true;
       // The election may be long past. Any epoch after those of this log has begun without the records.
