@@ -312,6 +312,10 @@ export class MountedDisk implements Disk {
     return this.use(directory, false).placeOfSync(directory);
   }
 
+  siteOfSync(directory: string): string {
+    return this.use(directory, false).siteOfSync(directory);
+  }
+
   lockSync(path: string): DiskLock {
     return this.use(path, true).lockSync(path);
   }

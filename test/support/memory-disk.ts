@@ -556,6 +556,10 @@ export class MemoryDisk implements Disk {
     return `${this.machine} ${this.boots} ${directory}`;
   }
 
+  siteOfSync(directory: string): string {
+    return `${this.machine} ${directory}`;
+  }
+
   /** The disk as the next process finds it. Handles of this one must not be used any more. */
   crash(mode: CrashMode): void {
     this.crashes++;

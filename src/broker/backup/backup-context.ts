@@ -24,6 +24,8 @@ export interface BackupWriterOptions {
   metadata(): MetadataImage;
   /** Whether the controller has answered within the session. Otherwise the metadata may be old. */
   hasSession(): boolean;
+  /** Whether deletions in the store wait, because the broker has started in a new place. */
+  isOnProbation(): boolean;
   partitions(): Iterable<Partition>;
   lineageOf(log: UnifiedLog): Lineage | undefined;
 }
@@ -37,4 +39,6 @@ export interface BackupContext extends BackupWriterOptions {
   pause(): Promise<void>;
   /** False once the broker stops, the store is read-only, or the backup has another name. Ask before each write. */
   mayWrite(): boolean;
+  /** Like {@link mayWrite}, and false during a probation too. Ask before each deletion. */
+  mayDelete(): boolean;
 }

@@ -201,6 +201,7 @@ export class BackupWriter {
       folder: new BackupFolder(options.store, options.root, name),
       pause: runtime.turns.background.pause,
       mayWrite: () => this.work === work && !isStoreReadOnly(options.metadata()),
+      mayDelete: () => context.mayWrite() && !options.isOnProbation(),
     };
     const rounds = new BackupRounds(context, this.leaderships);
     const sweeper = new BackupSweeper(context);

@@ -246,6 +246,11 @@ export interface Disk {
    * one that has booted from a snapshot. After a reboot, the directory itself has another place too.
    */
   placeOfSync(directory: string): string;
+  /**
+   * Names this very directory on this machine, also after a reboot. It is weaker than the place: a copy of a machine
+   * has the same site if it has the same names and hardware addresses.
+   */
+  siteOfSync(directory: string): string;
 }
 
 /** Another process holds the lock of a directory. */

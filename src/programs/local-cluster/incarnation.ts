@@ -447,6 +447,10 @@ class MortalDisk implements Disk {
     return this.disk.placeOfSync(directory);
   }
 
+  siteOfSync(directory: string): string {
+    return this.disk.siteOfSync(directory);
+  }
+
   lockSync(path: string): DiskLock {
     const { life } = this;
     if (!life.alive) return { release() {} };

@@ -85,12 +85,9 @@ class Node {
   }
 }
 
-const [original, copy, clone, older] = ['original', 'copy', 'clone', 'older'].map(name => new Node(name)) as [
-  Node,
-  Node,
-  Node,
-  Node,
-];
+const NAMES = ['original', 'copy', 'clone', 'older', 'staging', 'moved'];
+const nodes = NAMES.map(name => new Node(name));
+const [original, copy, clone, older, staging, moved] = nodes as [Node, Node, Node, Node, Node, Node];
 const segments = (): string[] =>
   filesIn(store).filter(path => path.includes('/payments-') && !path.includes('/odradek/'));
 /** Several rounds of the tier and of the backup. */
@@ -99,7 +96,7 @@ let firstBackup: string;
 
 beforeAll(async () => {
   mkdirSync(store);
-  for (const node of [original, copy, clone, older]) await node.configure();
+  for (const node of nodes) await node.configure();
   site.format(original.file);
   await original.start();
   const configs = new Map([
@@ -181,4 +178,37 @@ test('a restore of the first backup with --take-over fences the later owner befo
   await older.write('of the older one');
   await older.untilRemote();
   expect(await older.read()).toEqual(['first', 'of the older one']);
+});
+
+test('a snapshot that starts before its original deletes nothing, and the original takes the store back', async () => {
+  await older.server.stop();
+  cpSync(join(site.root, older.name), join(site.root, staging.name), { recursive: true });
+  const stored = (): string[] => filesIn(store).filter(path => !path.includes('/odradek-check/'));
+  const before = stored();
+  await staging.start();
+  await staging.run('topic delete payments');
+  await awaitBackup(store, [1]);
+  for (let round = 0; round < 5; round++) await someRounds();
+  expect(await staging.run('why tier')).toContain('has started in a new place');
+  expect(await staging.run(`cluster purge-topic payments ${staging.file} --execute`, 1)).toContain(
+    'new place',
+  );
+  expect(staging.tier.backup.warnings).toEqual([]);
+  await staging.server.stop();
+  expect(stored()).toEqual(expect.arrayContaining(before));
+  await older.start();
+  await expect.poll(() => older.tier.ownership.problem).toContain('one of the two disks is a copy');
+  await older.takeOver();
+  expect(await older.read()).toEqual(['first', 'of the older one']);
+});
+
+test('a cluster that has moved deletes as soon as it takes the store over', async () => {
+  await older.server.stop();
+  cpSync(join(site.root, older.name), join(site.root, moved.name), { recursive: true });
+  await moved.start();
+  const remove = () => moved.tier.store.objects.remove(['anything']);
+  await expect(remove()).rejects.toThrow('new place');
+  await moved.takeOver();
+  await remove();
+  expect(await moved.run('why tier')).not.toContain('new place');
 });

@@ -65,7 +65,7 @@ export class BackupInspector {
   }
 
   private async inspect(): Promise<void> {
-    const { store, mayWrite, logger } = this.context;
+    const { store, mayDelete, logger } = this.context;
     await this.rounds.lostRecords.refresh();
     const survey = await this.rounds.survey();
     this.objectCount = survey.objects.length;
@@ -75,7 +75,7 @@ export class BackupInspector {
     this.warnings = warnings;
     const unpublished = await this.leftovers.unpublished(survey);
     const keys = this.leftovers.due(unpublished, own => this.rounds.unused(own));
-    if (keys.length > 0 && mayWrite()) await store.remove(keys);
+    if (keys.length > 0 && mayDelete()) await store.remove(keys);
   }
 
   /** Names a corrupt manifest, or the leaders that make no backup. They cannot report that themselves. */

@@ -42,6 +42,7 @@ export interface SegmentKeeperOptions {
   readonly root: string;
   metadata(): MetadataImage;
   isReadOnly(): boolean;
+  isOnProbation(): boolean;
 }
 
 /**
@@ -286,7 +287,7 @@ export class SegmentKeeper {
   }
 
   private mayWrite(): boolean {
-    return !this.isClosed && !this.options.isReadOnly();
+    return !this.isClosed && !this.options.isReadOnly() && !this.options.isOnProbation();
   }
 }
 

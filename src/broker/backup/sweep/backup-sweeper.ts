@@ -10,7 +10,7 @@ import { removeUnkept } from './unkept-objects.ts';
 
 export type SweepContext = Pick<
   BackupContext,
-  'runtime' | 'logger' | 'brokerId' | 'config' | 'folder' | 'metadata' | 'pause' | 'mayWrite'
+  'runtime' | 'logger' | 'brokerId' | 'config' | 'folder' | 'metadata' | 'pause' | 'mayWrite' | 'mayDelete'
 >;
 
 /**
@@ -81,7 +81,7 @@ export class BackupSweeper {
     const gradeOf = (point: Point) => history.gradeOf(point);
     const kept = keptPoints({ points, settings, clockMs: ageByMs, isReplaced: false, gradeOf });
     invariant(last === undefined || kept.has(last), 'B4', () => `the newest point ${last!.key} is not kept`);
-    await attempt(() => removeUnkept(history, kept, ageByMs - settings.historyMs, context.mayWrite));
+    await attempt(() => removeUnkept(history, kept, ageByMs - settings.historyMs, context.mayDelete));
     if (errors.length > 0) throw errors[0];
   }
 

@@ -30,7 +30,7 @@ export interface OwnBackup {
 export class ReplacedBackups {
   private readonly context: Pick<
     BackupContext,
-    'runtime' | 'logger' | 'brokerId' | 'folder' | 'metadata' | 'pause' | 'mayWrite'
+    'runtime' | 'logger' | 'brokerId' | 'folder' | 'metadata' | 'pause' | 'mayWrite' | 'mayDelete'
   >;
   /** The replaced backups that the last sweep has left; `undefined` before the search. */
   private found: readonly string[] | undefined;
@@ -63,7 +63,7 @@ export class ReplacedBackups {
     before: ReplacedBackup | undefined,
     { settings, clockMs, ageByMs, isComplete }: OwnBackup,
   ): Promise<ReplacedBackup | undefined> {
-    const { runtime, logger, brokerId, mayWrite } = this.context;
+    const { runtime, logger, brokerId, mayWrite, mayDelete } = this.context;
     const { folder, points, pins, survey } = history;
     const { name } = folder;
     const last = points.at(-1);
@@ -86,9 +86,10 @@ export class ReplacedBackups {
     const kept = keptPoints({ points, settings, clockMs: agedToMs, isReplaced: true, gradeOf });
     if (kept.size > 0 || pins.length > 0 || ageByMs - before.sinceClockMs < settings.historyMs) {
       const stays = { has: (point: Point) => kept.has(point) || point === last };
-      await removeUnkept(history, stays, agedToMs - settings.historyMs, mayWrite);
+      await removeUnkept(history, stays, agedToMs - settings.historyMs, mayDelete);
       return before;
     }
+    if (!mayDelete()) return before;
     await folder.removeAll(survey);
     logger.info('removed a backup that this one has replaced', { backup: name });
     return undefined;

@@ -11,15 +11,15 @@ export async function removeUnkept(
   history: BackupHistory,
   kept: { has(point: Point): boolean },
   historyFromMs: number,
-  mayWrite: () => boolean,
+  mayDelete: () => boolean,
 ): Promise<void> {
   const { folder, doubles, pins, survey, pause } = history;
   const [first] = history.points;
   // The states before the very first point stay as long as that point is in the history.
-  if (first === undefined || (first.sequence === 1 && first.clockMs > historyFromMs)) return;
+  if (!mayDelete() || first === undefined || (first.sequence === 1 && first.clockMs > historyFromMs)) return;
   const points = history.points.filter(point => kept.has(point));
   const remove = async (all: readonly { readonly key: string }[]): Promise<void> => {
-    if (all.length > 0 && mayWrite()) await folder.store.remove(all.map(({ key }) => key));
+    if (all.length > 0 && mayDelete()) await folder.store.remove(all.map(({ key }) => key));
   };
   // The points go first, so that no restore chooses a state that is being removed.
   await remove([...doubles, ...history.points.filter(point => !kept.has(point))]);

@@ -213,6 +213,10 @@ export class DirectoryLanes implements Disk {
     return this.disk.placeOfSync(directory);
   }
 
+  siteOfSync(directory: string): string {
+    return this.disk.siteOfSync(directory);
+  }
+
   lockSync(path: string): DiskLock {
     return this.disk.lockSync(path);
   }

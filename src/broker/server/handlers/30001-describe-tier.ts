@@ -61,6 +61,7 @@ export const describeTier = defineHandler({
       isReadOnly: tier.isReadOnly,
       ownerProblem: shown(tier.ownership.problem),
       isWatchingOwner: tier.ownership.isWatching,
+      probationLeftMs: tier.ownership.probationLeftMs,
       ...(seesCluster ? { ownerChain: tier.ownership.chain ?? null, incarnationId: tier.incarnationId } : {}),
       ...(backup.state === 'on'
         ? {

@@ -19,7 +19,7 @@ export interface BrokerTier {
   readonly storeProblem: string | undefined;
   /** Whether the broker writes and deletes nothing in the store, because its cluster was restored from there. */
   readonly isReadOnly: boolean;
-  readonly ownership: Pick<StoreOwnership, 'problem' | 'chain' | 'isWatching'>;
+  readonly ownership: Pick<StoreOwnership, 'problem' | 'chain' | 'isWatching' | 'probationLeftMs'>;
   /** The id of this process. */
   readonly incarnationId: string;
   /** For leaders and followers. `undefined` if the topic is not tiered and has no remote segments. */

@@ -77,7 +77,7 @@ export class DeletedTopics {
     const { partition } = deletion;
     const isDue =
       this.deletions.get(keyOf(partition)) === deletion && deletion.dueMs <= runtime.clock.monotonicMs();
-    if (!isDue || context.isReadOnly()) return false;
+    if (!isDue || context.isReadOnly() || context.isOnProbation()) return false;
     await catalog.catchUp(partition);
     if (!this.isDeleting(partition)) {
       if ((catalog.of(partition)?.segments.length ?? 0) === 0) return false;

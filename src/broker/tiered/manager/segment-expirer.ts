@@ -142,7 +142,7 @@ export class SegmentExpirer {
     const { context } = this;
     const { log, remote } = term;
     const segments = context.catalog.of(remote.partition)?.segments ?? [];
-    if (segments.length === 0 || !this.mayDelete(term)) return [];
+    if (segments.length === 0 || !this.mayDelete(term) || context.isOnProbation()) return [];
     const lineage = remote.soundLineage;
     if (lineage === undefined) return [];
     const { remoteStorageEnable, remoteDeleteOnDisable } = log.config;

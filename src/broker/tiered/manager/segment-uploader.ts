@@ -148,7 +148,7 @@ export class SegmentUploader {
       const stored = catalog.of(partition)?.segments.findLast(each => each.id === id);
       if (stored?.state !== SegmentState.COPY_STARTED || !term.isCurrent) {
         // Another leader has deleted the attempt during the upload, or will delete it.
-        await store.remove(segment);
+        if (!this.context.isOnProbation()) await store.remove(segment);
         term.uploaded = undefined;
         throw new Superseded();
       }

@@ -31,6 +31,8 @@ export interface TierContext {
   readonly catalog: SegmentCatalog;
   /** Whether the store belongs to another cluster: this one is restored and has not taken it over, or is fenced. */
   readonly isReadOnly: () => boolean;
+  /** Whether deletions in the store wait, because the broker has started in a new place. */
+  readonly isOnProbation: () => boolean;
   /** Whether the controller has answered within the broker's session. Otherwise the metadata may be old. */
   readonly hasSession: () => boolean;
   /** Reads which segments this cluster has deleted, although the store keeps their objects for a backup. */

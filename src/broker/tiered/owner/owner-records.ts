@@ -1,17 +1,19 @@
 import { type ObjectStore, StoreError } from '../store/object-store.ts';
 import { checkFolderOf } from '../store/store-check.ts';
+import type { Testimony } from './probation.ts';
 
 /*
  * The objects that name the owner of a store. No object is ever changed, and the highest one wins. So a late request
  * cannot undo a newer one, and no write has to be conditional.
  *
  *     <folder>claims/<number>.<cluster id>                 a take-over; it lists the topic ids of the cluster
- *     <folder>tokens/<chain>/<number>.<incarnation id>     a sign of life of one process of a broker
+ *     <folder>tokens/<chain>/<number>.<incarnation id>     a sign of life of a process, with its testimony
  */
 
 /** A broker changes the store only this long after it has begun a look at the owner. A take-over waits as long. */
 export const LEASE_MS = 3_000;
 const CLAIM_MAX_BYTES = 64 * 1024 * 1024;
+const TOKEN_MAX_BYTES = 1024 * 1024;
 
 /** A claim or a token. */
 export interface Mark {
@@ -98,8 +100,21 @@ export class OwnerRecords {
     return this.objects.put(this.claimKey(claim), Buffer.from(content));
   }
 
-  putToken(chain: string, token: Mark): Promise<void> {
-    return this.objects.put(this.tokenKey(chain, token), Buffer.from('\n'));
+  putToken(chain: string, token: Mark, testimony?: Testimony): Promise<void> {
+    return this.objects.put(this.tokenKey(chain, token), Buffer.from(`${JSON.stringify(testimony) ?? ''}\n`));
+  }
+
+  /** Resolves with `undefined` if the token cannot be read, or is from a take-over or an earlier release. */
+  async testimonyOf(chain: string, token: Mark): Promise<Testimony | undefined> {
+    try {
+      const content = await this.objects.get(this.tokenKey(chain, token), TOKEN_MAX_BYTES);
+      const { members, probationMs } = JSON.parse(String(content)) ?? {};
+      const isValid = Array.isArray(members) && (probationMs === null || Number.isFinite(probationMs));
+      return isValid ? { members, probationMs } : undefined;
+    } catch (error) {
+      if (error instanceof StoreError || error instanceof SyntaxError) return undefined;
+      throw error;
+    }
   }
 
   removeTokens(chain: string, tokens: readonly Mark[]): Promise<void> {

@@ -1,10 +1,9 @@
-import type { Logger } from '../../../common/base/logger.ts';
-import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
-import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
+import { durationText } from '../../../common/base/text/time-text.ts';
+import type { Timer } from '../../../common/runtime/runtime.ts';
 import { StoreError } from '../store/object-store.ts';
 import type { StoreChange } from '../store/read-only-guard.ts';
 import { holderOf, LEASE_MS, type Mark, type OwnerMarks, type OwnerRecords } from './owner-records.ts';
-import { TOKEN_INTERVAL_MAX_MS, TokenChain, tokenIntervalMs } from './token-chain.ts';
+import { TOKEN_INTERVAL_MAX_MS, TokenChain, type TokenChainOptions, tokenIntervalMs } from './token-chain.ts';
 
 /** The number of intervals for which a broker watches after a crash whether its previous process still runs. */
 const WAIT_AFTER_CRASH = 2;
@@ -18,16 +17,15 @@ const TOKENS_OF_ABSENCE = 30;
 /** Older tokens are removed. A list of a directory is not atomic, and must find a token while they change. */
 const KEPT_TOKENS = 3;
 
-export interface StoreOwnershipOptions {
-  readonly runtime: Runtime;
-  readonly logger: Logger;
-  readonly config: () => KafkaConfig;
+interface Registration {
+  readonly incarnationId: string;
+  readonly fenced: boolean;
+}
+
+export interface StoreOwnershipOptions extends TokenChainOptions {
   readonly records: OwnerRecords;
-  /** The directory of the file with the broker's tokens. */
-  readonly directory: string;
   readonly clusterId: string;
   readonly brokerId: number;
-  readonly incarnationId: string;
   /** Whether the cluster was restored and has not taken the store over. */
   readonly isReadOnly: () => boolean;
   readonly hasSession: () => boolean;
@@ -35,8 +33,10 @@ export interface StoreOwnershipOptions {
   readonly catalogId: () => string | undefined;
   /** The ids of the cluster's topics, and of the deleted topics that still have remote segments. */
   readonly topicIds: () => Iterable<string>;
-  /** The registration of a broker in this cluster. */
-  readonly registrationOf: (brokerId: number) => { incarnationId: string; fenced: boolean } | undefined;
+  /** The registrations of this cluster, by broker id. */
+  readonly registrations: () => Pick<ReadonlyMap<number, Registration>, 'get'> & {
+    values(): Iterable<Registration>;
+  };
 }
 
 /** A process that holds the chain of another broker, and that this cluster does not know. */
@@ -54,7 +54,8 @@ interface Stranger {
  * - The highest token of this broker is unknown to its disk: a copy of the disk has gone on.
  * - Another broker's tokens keep coming from a process that is not registered here: a copy of the cluster runs.
  *
- * Each look decides anew, so a take-over lifts the fence without a restart.
+ * Each look decides anew, so a take-over lifts the fence without a restart. A broker that is not fenced still deletes
+ * nothing during its `Probation`.
  */
 export class StoreOwnership {
   private readonly options: StoreOwnershipOptions;
@@ -64,6 +65,9 @@ export class StoreOwnership {
   /** The findings of the latest look, as sentences. */
   private found: Partial<Record<'claim' | 'token' | 'stranger' | 'corruption', string | undefined>> = {};
   private hasOwnClaim = false;
+  /** By broker id, the last token that was read for its testimony, and whether that concerned this process. */
+  private readonly witnesses = new Map<number, Mark & { readonly hasTestified: boolean }>();
+  private isProbationLogged = false;
   /** The start of the latest look that has succeeded. The times are on the monotonic clock. */
   private lookedMs = Number.NEGATIVE_INFINITY;
   /** The end of the watch for another process; `undefined` until the tokens were read. */
@@ -81,12 +85,7 @@ export class StoreOwnership {
 
   constructor(options: StoreOwnershipOptions) {
     this.options = options;
-    this.tokens = new TokenChain(
-      options.runtime.disk,
-      options.logger,
-      options.directory,
-      options.incarnationId,
-    );
+    this.tokens = new TokenChain(options);
   }
 
   /** Whether the store names another owner. */
@@ -107,6 +106,11 @@ export class StoreOwnership {
   /** Whether the broker has yet to find out if a copy of it or of its cluster uses the store. */
   get isWatching(): boolean {
     return this.hasWork && !this.isSettled;
+  }
+
+  /** The time for which the broker will delete nothing, because it has started in a new place, in ms. */
+  get probationLeftMs(): number {
+    return this.hasWork ? this.tokens.probation.leftMs : 0;
   }
 
   /** The name of this broker's tokens; `undefined` while the cluster has no catalog. */
@@ -170,6 +174,7 @@ export class StoreOwnership {
     }
     if (change === 'write') return;
     if (this.found.corruption !== undefined) throw refusal('denied', this.found.corruption);
+    if (this.probationLeftMs > 0) throw refusal('denied', 'this broker has started in a new place');
     if (!this.hasLease)
       throw refusal('unavailable', `the store takes over ${LEASE_MS / 1000} s to name its owner`);
   }
@@ -187,10 +192,40 @@ export class StoreOwnership {
     // StoreWatch reports a store that fails.
     await this.lookAndAdvance().catch(() => {});
     for (const wake of this.waiting.splice(0)) wake();
+    await this.hearWitnesses();
     if (this.isClosed) return;
+    this.logProbation();
     const leftMs = (this.waitUntilMs ?? 0) - runtime.clock.monotonicMs();
     const delayMs = Math.min(tokenIntervalMs(config()), leftMs > 0 ? Math.ceil(leftMs) : Infinity);
     this.timer = runtime.timers.after(delayMs, () => void this.round());
+  }
+
+  /** No original knows the processes of its copy, so a token that names this process is from its own cluster. */
+  private async hearWitnesses(): Promise<void> {
+    const { records, incarnationId } = this.options;
+    for (const { brokerId, top } of this.peers()) {
+      if (this.isClosed || this.probationLeftMs === 0) return;
+      const last = this.witnesses.get(brokerId);
+      if (last?.holder === top.holder && (last.hasTestified || last.number === top.number)) continue;
+      const testimony = await records.testimonyOf(`${this.tokens.family}/${brokerId}`, top);
+      const hasTestified = testimony?.members.includes(incarnationId) === true;
+      this.witnesses.set(brokerId, { ...top, hasTestified });
+      if (hasTestified) this.tokens.probation.follow(testimony);
+    }
+  }
+
+  private logProbation(): void {
+    const { logger } = this.options;
+    const leftMs = this.probationLeftMs;
+    if (!this.isSettled || this.isProbationLogged === leftMs > 0) return;
+    this.isProbationLogged = leftMs > 0;
+    if (leftMs === 0) logger.info('this broker deletes in the store again');
+    else {
+      logger.info(
+        'this broker has started in a new place, and deletes nothing in the store until another broker or odradek cluster take-over confirms the owner',
+        { atMost: durationText(leftMs) },
+      );
+    }
   }
 
   private async lookAndAdvance(): Promise<void> {
@@ -208,12 +243,13 @@ export class StoreOwnership {
   }
 
   private async advance(): Promise<void> {
-    const { records } = this.options;
+    const { records, registrations } = this.options;
     const chain = this.chain!;
     this.tokens.peers = new Map(this.peers().map(({ brokerId, top }) => [brokerId, top.number]));
     const token = this.isClosed ? undefined : await this.tokens.next();
     if (token === undefined || this.isClosed) return;
-    await records.putToken(chain, token);
+    const members = Array.from(registrations().values(), ({ incarnationId }) => incarnationId);
+    await records.putToken(chain, token, { members, probationMs: this.tokens.probation.servedMs });
     const stored = this.marks.chains.get(chain) ?? [];
     if (stored.length > 2 * KEPT_TOKENS) await records.removeTokens(chain, stored.slice(KEPT_TOKENS));
   }
@@ -277,6 +313,8 @@ export class StoreOwnership {
     const hasStrangerAdvanced = this.noteStrangers(nowMs);
     const top = this.marks.chains.get(chain)?.[0];
     const verdict = top && tokens.accept(top);
+    // The first broker of a cluster to use the store has no original.
+    if (isNewDisk && top === undefined && this.peers().length === 0) tokens.probation.end();
     const after = (intervals: number): number => nowMs + intervals * tokenIntervalMs(config());
     if (verdict === 'unknown' || (isNewDisk && this.strangers.size > 0)) {
       this.waitUntilMs = after(WAIT_OF_NEW_DISK);
@@ -315,12 +353,12 @@ export class StoreOwnership {
 
   /** Returns whether a known stranger has written another token. */
   private noteStrangers(nowMs: number): boolean {
-    const { hasSession, registrationOf } = this.options;
+    const { hasSession, registrations } = this.options;
     const strangers = new Map<number, Stranger>();
     let hasAdvanced = false;
     // Without a session the registrations may be old.
     for (const { brokerId, top } of hasSession() ? this.peers() : []) {
-      const registration = registrationOf(brokerId);
+      const registration = registrations().get(brokerId);
       // The metadata of a copy has the registrations of the originals, fenced, until their copies have started.
       if (top.holder === registration?.incarnationId && !(this.isReturning && registration.fenced)) continue;
       const known = this.strangers.get(brokerId);

@@ -1,10 +1,13 @@
 import { join } from 'node:path';
 import type { Logger } from '../../../common/base/logger.ts';
+import { isUuid } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { CheckpointFile } from '../../log/disk/checkpoint-file.ts';
 import { ReplacedFile } from '../../log/disk/replaced-file.ts';
-import type { Disk } from '../../../common/runtime/runtime.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+import { hasRunAt } from '../../metadata/incarnation-id.ts';
 import { type Mark, markName, parseMark } from './owner-records.ts';
+import { Probation, siteMarkOf } from './probation.ts';
 
 /** The file in which a broker notes its tokens. */
 export const OWNER_FILE = 'tiered-owner-checkpoint';
@@ -20,6 +23,15 @@ export function tokenIntervalMs(config: KafkaConfig): number {
   return Math.min(Math.max(roundMs, TOKEN_INTERVAL_MIN_MS), TOKEN_INTERVAL_MAX_MS);
 }
 
+export interface TokenChainOptions {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly config: () => KafkaConfig;
+  /** The metadata directory, which has the file with the broker's tokens. */
+  readonly directory: string;
+  readonly incarnationId: string;
+}
+
 /**
  * The tokens that a broker's disk knows. A token is on the disk before it is in the store, so a crash never leaves the
  * store with a token that the disk lacks. A copy of the disk lacks all later tokens, and is told by that.
@@ -31,12 +43,13 @@ export class TokenChain {
   readonly wasStopped: boolean;
   /** The number of each other broker's highest token when this disk made its last one, by broker id. */
   peers: ReadonlyMap<number, number>;
+  readonly probation: Probation;
   /** The highest token that was seen in the store, and then the tokens that may have been sent since. */
   private known: readonly Mark[];
   private readonly incarnationId: string;
   private readonly file: ReplacedFile;
 
-  constructor(disk: Disk, logger: Logger, directory: string, incarnationId: string) {
+  constructor({ runtime: { disk, clock }, logger, config, directory, incarnationId }: TokenChainOptions) {
     this.incarnationId = incarnationId;
     this.file = new ReplacedFile(disk, join(directory, OWNER_FILE));
     let lines: string[] = [];
@@ -53,6 +66,11 @@ export class TokenChain {
     this.known = lines.flatMap(line => parseMark(line) ?? []);
     const peers = lines.map(line => PEER_LINE.exec(line)).filter(match => match !== null);
     this.peers = new Map(peers.map(([, id, number]) => [Number(id), Number(number)]));
+    const place = disk.placeOfSync(directory);
+    const siteMark = siteMarkOf(disk.siteOfSync(directory), config());
+    const holder = this.known.at(-1)?.holder;
+    const hasRunHere = holder !== undefined && isUuid(holder) && hasRunAt(place, holder);
+    this.probation = new Probation(clock, config, siteMark, lines, hasRunHere);
   }
 
   /**
@@ -61,6 +79,9 @@ export class TokenChain {
    */
   accept(top: Mark): 'own' | 'unknown' | 'foreign' {
     const others = this.known.filter(token => markName(token) !== markName(top));
+    // This process notes its tokens before it sends them, so only a take-over can have written a higher one.
+    if (top.holder === this.incarnationId && this.known.every(({ number }) => number < top.number))
+      this.probation.end();
     if (top.holder === this.incarnationId || others.length < this.known.length) {
       this.known = [top, ...others.filter(({ number }) => number >= top.number)];
       return 'own';
@@ -98,6 +119,12 @@ export class TokenChain {
 
   private content(...more: string[]): Buffer {
     const peers = Array.from(this.peers, ([id, number]) => `peer ${id} ${number}`);
-    return CheckpointFile.format([this.family!, ...this.known.map(markName), ...peers, ...more]);
+    return CheckpointFile.format([
+      this.family!,
+      ...this.known.map(markName),
+      ...peers,
+      ...this.probation.lines,
+      ...more,
+    ]);
   }
 }

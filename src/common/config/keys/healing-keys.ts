@@ -17,8 +17,8 @@ export const HEALING_KEYS = [
     'healing.handover.timeout.ms',
     5000,
     'LOW',
-    "The time in ms for which a broker's network or disk must fail before its leaderships are moved. The active " +
-      'controller reads it.',
+    "The time in ms for which a broker's network or disk must fail before its leaderships are moved. A broker " +
+      'that sends no heartbeats keeps them for broker.session.timeout.ms. The active controller reads it.',
     { check: between(100, 3_600_000) },
   ),
   int(
@@ -82,7 +82,8 @@ export const HEALING_KEYS = [
     604_800_000,
     'MEDIUM',
     'The time in ms after which a broker deletes bytes that it has set aside, and stray replicas of partitions that ' +
-      'are in sync elsewhere. It deletes them sooner if their disk is short of space. Brokers read it.',
+      'are in sync elsewhere. It deletes them sooner if their disk is short of space. A cluster that starts in a new ' +
+      'place deletes nothing in its store for this long. Brokers read it.',
     { check: atLeast(0) },
   ),
   boolean(

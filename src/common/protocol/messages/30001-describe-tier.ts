@@ -92,6 +92,8 @@ export const DescribeTierResponse = message(
     incarnationId: f('uuid', '0+', { tag: 12, tagged: '0+' }),
     /** The broker has yet to find out whether a copy uses the store, so a missing `ownerProblem` confirms nothing. */
     isWatchingOwner: f('bool', '0+', { tag: 13, tagged: '0+' }),
+    /** The time for which the broker will delete nothing in the store, because it has started in a new place. */
+    probationLeftMs: f('int64', '0+', { tag: 14, tagged: '0+' }),
     /** The topics whose restore is not complete, if all topics are asked for. A name that ACLs hide is empty. */
     restoringTopics: f(array('string'), '0+', { nullable: '0+', default: null, tag: 31, tagged: '0+' }),
   },

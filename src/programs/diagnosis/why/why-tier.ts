@@ -63,6 +63,7 @@ export function explainTier(
   const partitions = tiers.flatMap(state => state.partitions);
   const reasons = [
     ...brokerReasons(reports, suggest),
+    ...probationReasons(tiers, suggest),
     ...partitionReasons(partitions, tiers, suggest),
     ...keptCopyReasons(reports, suggest),
     ...(tiers.length > 0 ? leaderlessReasons(leaderless, suggest) : []),
@@ -142,6 +143,22 @@ function* reasonsOfBroker({ state, error }: BrokerTierReport, suggest: Suggest):
         : 'a restore may lose whole partitions';
     yield { answer: loss + why };
   }
+}
+
+/** The wait of a single broker ends as soon as another one confirms it. */
+function probationReasons(tiers: readonly DescribeTierResponse[], suggest: Suggest): Reason[] {
+  const leftMs = Math.min(
+    ...tiers.map(each => (each.ownerProblem === null ? Number(each.probationLeftMs) : 0)),
+  );
+  if (tiers.length === 0 || leftMs === 0) return [];
+  return [
+    {
+      answer: `The cluster has started in a new place, so it deletes nothing in the store for another ${durationText(leftMs)}.`,
+      advice:
+        'If this cluster is a copy, take the store out of its configuration. Otherwise no action is needed. To free space ' +
+        `sooner, run with the file of a broker: ${suggest('odradek cluster take-over', ['server.properties'])}`,
+    },
+  ];
 }
 
 function* partitionReasons(

@@ -49,6 +49,7 @@ export async function backedUpLog(config: Partial<LogConfig> = {}) {
     config: settings,
     currentConfig: () => settings,
     hasSession: () => true,
+    isOnProbation: () => false,
     key: new BackupKey('k'.repeat(32)),
     store,
     root: '',

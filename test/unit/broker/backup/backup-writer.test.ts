@@ -35,6 +35,7 @@ function start(brokerId: number, ...records: MetadataRecord[]): BackupWriter {
     holds: new CleanerHolds(runtime.clock, 30_000),
     currentConfig: () => config,
     hasSession: () => true,
+    isOnProbation: () => false,
     partitions: () => [],
     lineageOf: () => undefined,
   });

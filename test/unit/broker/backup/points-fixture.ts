@@ -76,6 +76,7 @@ export class SweptCluster {
   readonly folder: BackupFolder;
   records: readonly MetadataRecord[];
   metadataOffset = 10;
+  isOnProbation = false;
   sweeper!: BackupSweeper;
   keeper!: SegmentKeeper;
   private readonly world: World;
@@ -112,9 +113,22 @@ export class SweptCluster {
     const shared = { runtime, logger: silentLogger, brokerId: 1, config, metadata: () => this.image };
     const folder = new BackupFolder(store, ROOT, this.folder.name);
     this.config = config;
-    this.sweeper = new BackupSweeper({ ...shared, folder, pause: noPause, mayWrite: () => true });
+    this.sweeper = new BackupSweeper({
+      ...shared,
+      folder,
+      pause: noPause,
+      mayWrite: () => true,
+      mayDelete: () => !this.isOnProbation,
+    });
     const place = { store: segments, keyPrefix: '', root: ROOT };
-    this.keeper = new SegmentKeeper({ ...shared, ...place, clusterId, catalog, isReadOnly: () => false });
+    this.keeper = new SegmentKeeper({
+      ...shared,
+      ...place,
+      clusterId,
+      catalog,
+      isReadOnly: () => false,
+      isOnProbation: () => this.isOnProbation,
+    });
   }
 
   /** Writes the next manifest of a broker. `new` in `objects` stands for an object of this round. */

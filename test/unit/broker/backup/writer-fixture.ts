@@ -116,6 +116,7 @@ export class BackupSite {
       holds: new CleanerHolds(runtime.clock, 30_000),
       metadata: () => this.image,
       hasSession: () => broker.hasSession,
+      isOnProbation: () => false,
       partitions: () => replicas as unknown as Partition[],
       lineageOf: () => undefined,
     });

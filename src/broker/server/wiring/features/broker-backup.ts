@@ -1,5 +1,6 @@
 import { backupRootOf } from '../../../backup/format/backup-folder.ts';
 import { backupKeyOf } from '../../../backup/format/backup-key.ts';
+import type { BackupWriterOptions } from '../../../backup/backup-context.ts';
 import { BackupWriter } from '../../../backup/backup-writer.ts';
 import { CleanerHolds } from '../../../backup/upload/cleaner-holds.ts';
 import type { TierConfig } from '../../../../common/config/tier/tier-config.ts';
@@ -16,7 +17,7 @@ export function createBackup(
   services: BrokerServices,
   tier: Pick<BrokerTier, 'store' | 'lineageOf'>,
   tierConfig: TierConfig,
-  hasSession: () => boolean,
+  { hasSession, isOnProbation }: Pick<BackupWriterOptions, 'hasSession' | 'isOnProbation'>,
 ): BrokerBackup {
   const { runtime, config } = services;
   const logger = services.logger.child('backup');
@@ -45,6 +46,7 @@ export function createBackup(
     holds,
     metadata: () => services.metadata(),
     hasSession,
+    isOnProbation,
     partitions: () => services.replicaManager.partitions(),
     lineageOf: log => tier.lineageOf(log),
   });

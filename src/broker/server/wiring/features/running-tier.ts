@@ -75,6 +75,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     const logger = services.logger.child('tier');
     const config = () => services.config;
     const isReadOnly = () => this.isReadOnly || this.ownership.isFenced;
+    const isOnProbation = () => this.ownership.probationLeftMs > 0;
     const directory = services.config.metadataLogDir;
     const catalog = new TopicCatalog(runtime, services.logger.child('tier-catalog'), {
       brokerId,
@@ -94,7 +95,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       permit,
       broker,
     });
-    const shared = { runtime, logger, config, store, isReadOnly, clusterId, brokerId };
+    const shared = { runtime, logger, config, store, isReadOnly, isOnProbation, clusterId, brokerId };
     this.ownership = new StoreOwnership({
       ...shared,
       records: new OwnerRecords(store.objects, keyPrefix),
@@ -103,7 +104,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       directory,
       isReadOnly: () => this.isReadOnly,
       catalogId: () => metadata().topics.topic(InternalTopic.REMOTE_LOG_METADATA)?.id,
-      registrationOf: id => metadata().cluster.broker(id),
+      registrations: () => metadata().cluster.brokers,
       *topicIds() {
         for (const { id } of metadata().topics.topics()) yield id;
         for (const { topicId } of catalog.partitions()) yield topicId;
@@ -146,7 +147,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     });
     this.backupRoot = root;
     this.tierConfig = tierConfig;
-    this.backupWriter = createBackup(services, this, tierConfig, hasSession);
+    this.backupWriter = createBackup(services, this, tierConfig, { hasSession, isOnProbation });
   }
 
   get backup(): BackupStatus {

@@ -14,7 +14,7 @@ import type {
   Paging,
 } from '../../runtime.ts';
 import { takeLock } from '../platform/directory-lock.ts';
-import { placeOf } from '../platform/directory-place.ts';
+import { placeOf, siteOf } from '../platform/directory-place.ts';
 import {
   closeToOthers,
   directoryMode,
@@ -273,6 +273,10 @@ export class NodeDisk implements Disk {
 
   placeOfSync(directory: string): string {
     return placeOf(directory);
+  }
+
+  siteOfSync(directory: string): string {
+    return siteOf(directory);
   }
 }
 

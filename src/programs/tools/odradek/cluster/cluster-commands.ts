@@ -154,7 +154,7 @@ const restore = command({
 
 const takeOver = command({
   usage: 'take-over <configs..>',
-  summary: 'make a running cluster that is restored or fenced the owner of its store',
+  summary: 'make a running cluster that is restored, moved or fenced the owner of its store',
   positionals: {
     configs: {
       type: 'string',

@@ -116,7 +116,7 @@ async function confirmOwner(context: ToolContext, client: ClusterClient): Promis
     const reports = await describeTier(client);
     requireOwner(reports);
     const broker = reports.find(({ state }) => state!.isWatchingOwner)?.broker;
-    if (broker === undefined) return reports;
+    if (broker === undefined) return refuseProbation(reports);
     if (retry.isExpired)
       throw new ToolError(
         `broker ${broker} has not found out whether this cluster owns the store. 'odradek why tier' names the problems of the store`,
@@ -125,6 +125,14 @@ async function confirmOwner(context: ToolContext, client: ClusterClient): Promis
       context.complain(`Waiting while broker ${broker} watches whether a copy of it uses the store`);
     await retry.pause();
   }
+}
+
+/** One broker that has stayed in its place shows that the cluster is no copy. */
+function refuseProbation(reports: BrokerTierReport[]): BrokerTierReport[] {
+  if (reports.some(({ state }) => state!.probationLeftMs <= 0)) return reports;
+  throw new ToolError(
+    "this cluster has started in a new place, so it may be a copy whose original needs the topic. If it owns the store, run 'odradek cluster take-over' first",
+  );
 }
 
 /** A cluster that was restored from this one, or its original, may still have the topic. */

@@ -36,7 +36,7 @@ export interface TakeOverOptions {
   readonly force: boolean;
 }
 
-/** `odradek cluster take-over`: makes a running cluster, which is restored or fenced, the owner of its store. */
+/** `odradek cluster take-over`: makes a running cluster, which is restored, fenced or in a new place, the owner of its store. */
 export async function takeOver(context: ToolContext, args: StoreArguments): Promise<number> {
   const configured = readNodes(context, args.configs, args.override);
   await withCluster(context, args, async client => {
@@ -57,7 +57,7 @@ export async function takeOver(context: ToolContext, args: StoreArguments): Prom
       context.complain(`Warning: ${problem}. When it answers, check it with odradek why tier`);
     }
     const states = reports.flatMap(({ state }) => state ?? []);
-    if (name === undefined && !args.force && states.every(({ ownerProblem }) => ownerProblem === null)) {
+    if (name === undefined && !args.force && states.every(isOwner)) {
       context.print('This cluster writes to its store already.');
       return;
     }
@@ -130,6 +130,10 @@ export async function beginTakeOver(
   return claim;
 }
 
+function isOwner({ ownerProblem, probationLeftMs }: NonNullable<BrokerTierReport['state']>): boolean {
+  return ownerProblem === null && probationLeftMs <= 0;
+}
+
 /** A broker of Apache Kafka cannot answer, and is never fenced. */
 function isSilent({ error }: BrokerTierReport): boolean {
   return error !== undefined && error.code !== Errors.UNSUPPORTED_VERSION;
@@ -142,7 +146,7 @@ export async function awaitOwnership(
   skipped: ReadonlySet<number>,
 ): Promise<void> {
   const isBehind = (report: BrokerTierReport): boolean =>
-    isSilent(report) ? !skipped.has(report.broker) : (report.state?.ownerProblem ?? null) !== null;
+    isSilent(report) ? !skipped.has(report.broker) : report.state !== undefined && !isOwner(report.state);
   for (const endMs = clock.monotonicMs() + 3 * TOKEN_INTERVAL_MAX_MS; ; await client.pause(POLL_MS)) {
     const reports = await describeTier(client);
     const fenced = reports.find(isBehind);
@@ -153,7 +157,7 @@ export async function awaitOwnership(
         'no broker is serving, so none has confirmed the take-over. Run this again when one is',
       );
     throw new ToolError(
-      `broker ${fenced.broker} has not seen the take-over: ${fenced.error?.message ?? fenced.state!.ownerProblem}. Check that the configuration ` +
+      `broker ${fenced.broker} has not seen the take-over: ${fenced.error?.message ?? fenced.state!.ownerProblem ?? 'its deletions still wait'}. Check that the configuration ` +
         "file names the brokers' store, and that they reach it. Then run this again",
     );
   }

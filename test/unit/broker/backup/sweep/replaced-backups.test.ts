@@ -39,6 +39,21 @@ test('the backup from which a cluster was restored goes a history after the new 
   expect(first.names()).toEqual([]);
 });
 
+test('no object of any backup and no segment goes during a probation, and all that is due after it', async () => {
+  await first.run(HOUR, STEP);
+  const second = restoredFrom(first, 'second');
+  const segment = await second.tier(0);
+  await second.run(HOUR, STEP);
+  await second.expire(segment);
+  const before = world.store.keys();
+  second.isOnProbation = true;
+  await second.run(5 * HOUR, 3 * STEP);
+  expect(world.store.keys()).toEqual(expect.arrayContaining(before));
+  second.isOnProbation = false;
+  await second.run(HOUR, STEP);
+  expect([await backups(), world.has(segment)]).toEqual([['second'], false]);
+});
+
 test('a replaced backup without points, as of an earlier release, goes too', async () => {
   await first.publish(1);
   const second = restoredFrom(first, 'second');

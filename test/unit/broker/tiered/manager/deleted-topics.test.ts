@@ -69,6 +69,17 @@ describe('the objects of a topic', () => {
     });
   });
 
+  test('are removed only after a probation', async () => {
+    const cluster = await copied();
+    cluster.isOnProbation = true;
+    tell(cluster, 1, 101, false);
+    await cluster.rounds(ROUNDS);
+    expect(cluster.bucket.keys()).toHaveLength(6);
+    cluster.isOnProbation = false;
+    await cluster.rounds(ROUNDS);
+    expect(cluster.bucket.keys()).toEqual([]);
+  });
+
   test('are removed if it was deleted while the broker was down, with any cluster id', async () => {
     const cluster = await copied();
     cluster.clusterId = 'kafka prod';

@@ -40,6 +40,7 @@ export class TieredCluster extends TestCluster {
   readonly stores = new Map<number, SegmentStore>();
   isReadOnly = false;
   hasSession = true;
+  isOnProbation = false;
   /** Only for the settings that a restore makes. */
   restoredImage = MetadataImage.EMPTY;
   clusterId = 'b2RyYWRlay10ZXN0LWNsdQ';
@@ -118,6 +119,7 @@ export class TieredCluster extends TestCluster {
       directory: '/data',
       replicas: replicaManager,
       hasSession: () => this.hasSession,
+      isOnProbation: () => this.isOnProbation,
       readOrigins: partition => origins.of(partition),
       cleanUp: log => logManager.cleanupTieredLog(log),
     });

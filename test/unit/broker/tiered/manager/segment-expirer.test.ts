@@ -166,6 +166,18 @@ describe('nothing is deleted', () => {
     expect(cluster.bucket.keys()).toEqual([]);
   });
 
+  test('during a probation, in which retention goes on without a problem', async () => {
+    const cluster = await allRemote();
+    cluster.isOnProbation = true;
+    cluster.configure({ retentionBytes: 0 });
+    await cluster.rounds(3);
+    expect(cluster.finished).toHaveLength(3);
+    expect([cluster.broker(1).log.logStartOffset, cluster.status(1).problem]).toEqual([30, undefined]);
+    cluster.isOnProbation = false;
+    await cluster.rounds(3);
+    expect(cluster.bucket.keys()).toEqual([]);
+  });
+
   test('by a leader that was replaced without knowing it, and has an old configuration', async () => {
     const cluster = await allRemote();
     cluster.reachable = id => id === 2;

@@ -1,5 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
+import { incarnationIdAt } from '../../../../../src/broker/metadata/incarnation-id.ts';
+import { CheckpointFile } from '../../../../../src/broker/log/disk/checkpoint-file.ts';
 import { StoreClaim } from '../../../../../src/programs/restore/store-claim.ts';
 import { LEASE_MS, OwnerRecords } from '../../../../../src/broker/tiered/owner/owner-records.ts';
 import { StoreOwnership } from '../../../../../src/broker/tiered/owner/store-ownership.ts';
@@ -11,7 +13,8 @@ import { MemoryDisk } from '../../../../support/memory-disk.ts';
 import { MemoryStore } from '../../../../support/memory-store.ts';
 
 const INTERVAL_MS = TOKEN_INTERVAL_MAX_MS;
-const config = brokerConfig();
+const KEEP_MS = 60 * INTERVAL_MS;
+const config = brokerConfig(`healing.keep.ms=${KEEP_MS}`);
 let runtime: ManualRuntime;
 let bucket: MemoryStore;
 let starts: number;
@@ -40,7 +43,8 @@ function clusterOf(clusterId: string, ...topicIds: string[]) {
 }
 
 function start(cluster = clusterOf('original', 'catalog', 'orders'), disk = newDisk(), brokerId = 1) {
-  const incarnationId = `process-${100 + ++starts}`;
+  const random = Buffer.alloc(16, ++starts).toString('base64url');
+  const incarnationId = incarnationIdAt(disk.placeOfSync('/data'), random);
   const link = bucket.connect();
   const logger = new MemoryLogger();
   const state = { hasSession: true };
@@ -54,7 +58,7 @@ function start(cluster = clusterOf('original', 'catalog', 'orders'), disk = newD
     hasSession: () => state.hasSession,
     catalogId: () => cluster.topicIds[0],
     topicIds: () => cluster.topicIds,
-    registrationOf: id => cluster.registered.get(id),
+    registrations: () => cluster.registered,
   });
   ownership.start();
   const store = guardedStore(
@@ -301,6 +305,105 @@ describe('a copy of a disk', () => {
     await expectOwner(original);
     await takeOver(clone, added);
     await expectOwner(added);
+  });
+});
+
+describe('a cluster in a new place', () => {
+  let machines = 0;
+  const elsewhere = (disk: MemoryDisk): MemoryDisk =>
+    Object.assign(disk.clone(), { machine: `machine-${++machines}` });
+
+  async function stoppedCluster(): Promise<[Broker, Broker]> {
+    const first = start();
+    const brokers: [Broker, Broker] = [first, start(first.cluster, newDisk(), 2)];
+    await pass(2 * INTERVAL_MS);
+    for (const broker of brokers) broker.stop();
+    return brokers;
+  }
+
+  async function copiedCluster(): Promise<Broker[]> {
+    const originals = await stoppedCluster();
+    const cluster = copyOf(originals[0]);
+    const copies = originals.map(({ disk }, index) => start(cluster, elsewhere(disk), index + 1));
+    await pass(4 * INTERVAL_MS);
+    return copies;
+  }
+
+  async function expectProbation(broker: Broker): Promise<void> {
+    expect([await broker.write(), await broker.remove()]).toEqual([
+      'done',
+      expect.stringContaining('new place'),
+    ]);
+    expect(broker.ownership).toMatchObject({ problem: undefined, trustsCopies: true });
+    expect([...broker.logger.messages('warn'), ...broker.logger.messages('error')]).toEqual([]);
+  }
+
+  test('deletes nothing for healing.keep.ms of running time, also with a new broker or after a crash', async () => {
+    const [first, second] = (await copiedCluster()) as [Broker, Broker];
+    await pass(KEEP_MS / 2);
+    const added = start(first.cluster, newDisk(), 3);
+    await pass(4 * INTERVAL_MS);
+    const disks = [first, second, added].map(broker => broker.crash());
+    await pass(KEEP_MS);
+    const brokers = disks.map((disk, index) => start(first.cluster, disk, index + 1));
+    await pass(KEEP_MS / 2 - 10 * INTERVAL_MS);
+    for (const broker of brokers) await expectProbation(broker);
+    await pass(4 * INTERVAL_MS);
+    for (const broker of brokers) await expectOwner(broker);
+  });
+
+  test('deletes after a take-over, also on a broker that was down then, and after a restart', async () => {
+    const [first, second] = (await copiedCluster()) as [Broker, Broker];
+    second.stop();
+    await takeOver(first);
+    await expectOwner(first);
+    const late = start(first.cluster, second.disk, 2);
+    await pass(4 * INTERVAL_MS);
+    await expectOwner(late);
+    for (const broker of [first, late]) broker.stop();
+    await expectOwner(start(first.cluster, first.disk));
+  });
+
+  test('takes no confirmation from a broker of its original', async () => {
+    const [first, second] = await stoppedCluster();
+    const running = start(first.cluster, first.disk);
+    const clone = start(copyOf(running), elsewhere(second.disk), 2);
+    await pass(6 * INTERVAL_MS);
+    await expectProbation(clone);
+  });
+
+  test('is not one whose brokers move one after the other', async () => {
+    const [first, second] = await stoppedCluster();
+    const staying = start(first.cluster, first.disk);
+    const moved = start(first.cluster, elsewhere(second.disk), 2);
+    await pass(2 * INTERVAL_MS);
+    staying.stop();
+    const last = start(first.cluster, elsewhere(first.disk));
+    await pass(2 * INTERVAL_MS);
+    for (const broker of [moved, last]) await expectOwner(broker);
+  });
+
+  test('is not one that has rebooted', async () => {
+    const [{ cluster, disk }] = await stoppedCluster();
+    const place = disk.placeOfSync('/data');
+    disk.crash('lose');
+    expect(disk.placeOfSync('/data')).not.toBe(place);
+    const broker = start(cluster, disk);
+    await pass(3 * INTERVAL_MS);
+    await expectOwner(broker);
+  });
+
+  test('is told from an upgraded one by its place, if an earlier release has written its file', async () => {
+    const [first, second] = await stoppedCluster();
+    const path = `/data/${OWNER_FILE}`;
+    for (const { disk } of [first, second]) {
+      const lines = CheckpointFile.read(disk, path)!.filter(line => !line.startsWith('site '));
+      disk.replaceFileSync(path, CheckpointFile.format(lines));
+    }
+    const upgraded = start(first.cluster, first.disk);
+    await expectOwner(upgraded);
+    upgraded.stop();
+    await expectProbation(start(copyOf(second), elsewhere(second.disk), 2));
   });
 });
 

@@ -26,6 +26,7 @@ const WELL: DescribeTierResponse = {
   isReadOnly: false,
   ownerProblem: null,
   isWatchingOwner: false,
+  probationLeftMs: 0,
   ownerChain: null,
   incarnationId: 'id',
   backupAgeMs: 30_000,
