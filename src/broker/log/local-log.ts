@@ -701,7 +701,8 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     if (!this.queue.isWritten || this.queue.isPaused) await this.queue.settled();
     this.checkOnline();
     const target = upTo === undefined ? this.stagedEnd : min64(upTo, this.stagedEnd);
-    if (target <= this.recoveryPointOffset) return;
+    const { snapshots } = this.producerState;
+    if (target <= this.recoveryPointOffset && snapshots.unsyncedOffsets.size === 0) return;
     const { rewindCount } = this;
     const isOver = (): boolean => this.closed || this.rewindCount !== rewindCount;
     const hasRolled = this.recoveryPointOffset < this.segments.active.baseOffset;
@@ -722,6 +723,12 @@ export class LocalLog extends LogState implements AppendQueueOwner {
         if (mayRaise && segment.syncedBytes >= segment.stagedBytes && segment.removeRollMark())
           this.names.onChanged();
       }
+      // Once the older segments are deleted, only a snapshot has their producers.
+      for (const offset of snapshots.unsyncedOffsets) {
+        if (isOver()) return;
+        this.names.onChanged();
+        await snapshots.sync(offset);
+      }
       if (isOver()) return;
       await this.persistBesideSegments();
       // Index files may have been created meanwhile.
@@ -735,16 +742,6 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     if (hasRolled && !this.isClosing) void this.manifest.write();
     this.lastFlushTimeMs = this.environment.runtime.clock.monotonicMs();
     if (this.recoveryPointOffset >= this.stagedEnd) this.queue.resetUnsyncedRecords();
-  }
-
-  /** Makes the content of the producer snapshot at `offset` durable, but not its name. Rejects with a `DiskError`. */
-  async syncSnapshot(offset: Offset): Promise<void> {
-    const file = this.environment.disk.openSync(this.producerState.snapshotPath(offset), 'existing');
-    try {
-      await file.sync();
-    } finally {
-      file.closeSync();
-    }
   }
 
   /** Makes the leader epochs durable. Rejects with a `DiskError`. */

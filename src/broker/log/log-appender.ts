@@ -95,7 +95,8 @@ export class LogAppender {
     const around =
       stagedEndOffset === logStartOffset ? startOfBatchAround(records, logStartOffset) : undefined;
     const whole = validateReplicated(records, around ?? stagedEndOffset);
-    if (around !== undefined) this.cutter.truncateFullyAndStartAt(around, logStartOffset);
+    if (around !== undefined)
+      this.cutter.truncateFullyAndStartAt(around, logStartOffset, local.producerState.activeProducers.values());
     const nowMs = local.environment.runtime.clock.wallMs();
     if (leaderHighWatermark === undefined || stagedEndOffset < leaderHighWatermark)
       local.producerState.onCatchingUp(stagedEndOffset);

@@ -1,9 +1,11 @@
 import { invariant } from '../../common/base/assert.ts';
 import { max64, min64, type Offset } from '../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import { unlessFull } from './disk/log-dir-space.ts';
 import type { LocalLog } from './local-log.ts';
 import { replaySteps } from './producers/log-replay.ts';
 import type { EpochEntry } from './state/leader-epoch-file-cache.ts';
+import type { ProducerStateEntry } from './producers/producer-state-entry.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { type DeletionCause, reportDeletion, reportRemovedStart } from './segment/deletion-report.ts';
 import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
@@ -150,8 +152,8 @@ export class LogCutter {
     }
   }
 
-  /** See `UnifiedLog.truncateFullyAndStartAt`. */
-  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset): void {
+  /** See `UnifiedLog.truncateFullyAndStartAt`. `known` are producers whose batches below `offset` are committed. */
+  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset, known?: Iterable<ProducerStateEntry>): void {
     const { log } = this;
     const { leaderEpochCache } = log;
     log.prepareToTruncate();
@@ -164,7 +166,8 @@ export class LogCutter {
       if (log.highWatermark > offset) log.updateHighWatermark(offset);
       leaderEpochCache.clear();
       this.finishTruncation(lowered);
-      log.producerState.truncateFullyAndStartAt(offset);
+      log.producerState.truncateFullyAndStartAt(offset, known);
+      unlessFull(() => log.producerState.takeSnapshot());
       log.updateFirstUnstableOffset();
     });
   }
@@ -264,7 +267,7 @@ export class LogCutter {
       log.deleteCopied(removed);
       for (const segment of removed) {
         segment.log.close();
-        log.producerState.removeSnapshot(segment.baseOffset);
+        log.producerState.snapshots.remove(segment.baseOffset);
       }
       void log.syncStart();
     } catch (error) {
@@ -345,7 +348,7 @@ export class LogCutter {
     this.report(copied, cause);
     log.dir.onDisk(() => {
       log.deleteCopied(copied);
-      for (const segment of copied) log.producerState.removeSnapshot(segment.baseOffset);
+      for (const segment of copied) log.producerState.snapshots.remove(segment.baseOffset);
     });
     if (copied.length > 0) void log.manifest.write();
     return copied.length;
@@ -374,7 +377,7 @@ export class LogCutter {
     for (const segment of deletable) segments.remove(segment);
     this.maybeIncrementLogStartOffset(segments.first!.baseOffset, 'segment deletion');
     log.deleteSegmentFiles(deletable);
-    for (const segment of deletable) log.producerState.removeSnapshot(segment.baseOffset);
+    for (const segment of deletable) log.producerState.snapshots.remove(segment.baseOffset);
     void log.syncStart();
   }
 
@@ -396,7 +399,7 @@ export class LogCutter {
     log.dir.onDisk(() => {
       log.replaceSegments(old, baseOffset, files);
       for (const segment of old) {
-        if (segment.baseOffset !== baseOffset) log.producerState.removeSnapshot(segment.baseOffset);
+        if (segment.baseOffset !== baseOffset) log.producerState.snapshots.remove(segment.baseOffset);
       }
     });
     void log.manifest.write();

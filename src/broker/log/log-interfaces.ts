@@ -67,7 +67,7 @@ export type LogRepairs = Pick<
 /** The files that `tiered/` must make durable before it moves the local start of a log (S14). */
 export type LogDurability = Pick<
   LocalLog,
-  'checkpointedStartOffset' | 'persistBesideSegments' | 'syncNames' | 'syncSnapshot'
+  'checkpointedStartOffset' | 'persistBesideSegments' | 'syncNames'
 >;
 
 /** The two ways in which `tiered/` moves the local start of a log. */

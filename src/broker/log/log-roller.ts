@@ -3,7 +3,7 @@ import type { LocalLog } from './local-log.ts';
 import { ProducerSnapshotFile } from './producers/producer-snapshot-file.ts';
 
 /** A snapshot of more producers takes over a millisecond, so it is prepared in the background. */
-const SNAPSHOT_NOW_PRODUCERS = 4096;
+const SNAPSHOT_NOW_PRODUCERS = 1024;
 
 /**
  * Begins new segments of one log. Each gets a producer snapshot at its base offset, from which a later start can
@@ -52,15 +52,15 @@ export class LogRoller {
     const { active } = local.segments;
     const entries = [...producerState.activeProducers.values()];
     this.isSnapshotPending = true;
-    const content = await ProducerSnapshotFile.formatInTurns(
+    const content = await ProducerSnapshotFile.contentInTurns(
       entries,
       local.environment.runtime.turns.background,
     );
     this.isSnapshotPending = false;
     local.checkOnline();
-    if (local.life !== life || active.deleted || producerState.snapshotOffsets.includes(active.baseOffset))
+    if (local.life !== life || active.deleted || producerState.snapshots.offsets.includes(active.baseOffset))
       return;
-    local.dir.onDiskWithRoom(() => producerState.addSnapshot(active.baseOffset, content));
+    local.dir.onDiskWithRoom(() => producerState.snapshots.add(active.baseOffset, content));
   }
 
   /** Begins a new segment if `segment.ms` is over, even without an append, so that the old one can go. */

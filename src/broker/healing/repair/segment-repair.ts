@@ -112,7 +112,7 @@ export class SegmentRepair {
     const rest = repaired.corruption.at(-1);
     if (!isFull || rest?.firstOffset !== endOffset) return undefined;
     // Without a snapshot, each further segment would be replayed from this one on.
-    log.producerState.addSnapshot(endOffset, rebuild.state.snapshotContent());
+    log.producerState.snapshots.add(endOffset, rebuild.state.snapshotContent());
     if (isFromStart) repaired.corruption = repaired.corruption.with(-1, { ...rest, foundBy: 'start' });
     return moveLostEnd(log, repaired, endOffset);
   }

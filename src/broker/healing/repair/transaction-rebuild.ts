@@ -139,13 +139,13 @@ export class TransactionRebuild {
     if (!transactions.isKnownToEqual(rebuilt) && !transactions.replace(rebuilt))
       throw new RepairRefusedError('a transaction index cannot be written now');
     if (!isWhole) return segment.flush().then(() => next);
-    const { producerState } = log;
-    for (const offset of [...producerState.snapshotOffsets])
+    const { snapshots } = log.producerState;
+    for (const offset of [...snapshots.offsets])
       if (offset > segment.baseOffset && offset < (next?.baseOffset ?? Infinity))
-        producerState.removeSnapshot(offset);
+        snapshots.remove(offset);
     if (next === undefined) log.repairs.takeProducerState(state);
-    else producerState.addSnapshot(next.baseOffset, state.snapshotContent());
-    await Promise.all([segment.flush(), next && log.durability.syncSnapshot(next.baseOffset)]);
+    else snapshots.add(next.baseOffset, state.snapshotContent());
+    await Promise.all([segment.flush(), next && snapshots.sync(next.baseOffset)]);
     return next;
   }
 }

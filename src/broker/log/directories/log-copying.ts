@@ -1,4 +1,4 @@
-import { min64 } from '../../../common/base/int64.ts';
+import { min64, type Offset } from '../../../common/base/int64.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
 import { logDirectoryName } from '../format/log-file-names.ts';
@@ -39,6 +39,15 @@ export function createSuccessor(
       throw error;
     }
   });
+}
+
+/**
+ * Empties `successor`, which continues at `offset`. It takes the producers of the deleted batches from `current`, unless
+ * that log has missed some of them. Throws KAFKA_STORAGE_ERROR.
+ */
+export function startCopyAt(current: UnifiedLog, successor: UnifiedLog, offset: Offset): void {
+  const known = offset <= current.highWatermark ? current.producerState.activeProducers.values() : undefined;
+  successor.cutter.truncateFullyAndStartAt(offset, offset, known);
 }
 
 /** Opens the closed `successor` as the log in place of `current`, after its rename. The caller gives it its producers. */

@@ -2,6 +2,7 @@ import type { Disk, Paging } from '../../../common/runtime/runtime.ts';
 import type { DirectoryLane } from '../disk/directory-lane.ts';
 import { listDirectory } from '../disk/list-directory.ts';
 import {
+  LAST_BATCHES_SUFFIX,
   LEADER_EPOCH_CHECKPOINT,
   LOG_SUFFIX,
   MANIFEST,
@@ -77,7 +78,9 @@ export class LogPreloader {
       load(name, Math.max(0, size - bytes), bytes);
 
     const snapshot = names.findLast(name => name.endsWith(PRODUCER_SNAPSHOT_SUFFIX));
-    for (const name of [MANIFEST, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, snapshot])
+    const lastBatches = snapshot?.replace(PRODUCER_SNAPSHOT_SUFFIX, LAST_BATCHES_SUFFIX);
+    const producers = names.find(name => name === lastBatches) ?? snapshot;
+    for (const name of [MANIFEST, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, producers])
       if (name !== undefined && names.includes(name)) await load(name, 0, SHORT_SEGMENT_BYTES);
     let last: { name: string; size: number } | undefined;
     for (const name of names.filter(each => each.endsWith(LOG_SUFFIX))) {

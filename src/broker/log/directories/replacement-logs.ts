@@ -9,7 +9,7 @@ import {
   strayDirectoryName,
 } from '../format/log-file-names.ts';
 import type { UnifiedLog, UnifiedLogEnvironment } from '../unified-log.ts';
-import { createSuccessor, reopenSuccessor, takeOver, uniqueId } from './log-copying.ts';
+import { createSuccessor, reopenSuccessor, startCopyAt, takeOver, uniqueId } from './log-copying.ts';
 import type { KeptFiles } from './kept-files.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
@@ -104,7 +104,7 @@ export class ReplacementLogs {
    * Enough other replicas must be in sync, and this one must not. Throws KAFKA_STORAGE_ERROR.
    */
   emptyForResync(current: UnifiedLog, startOffset: Offset, bytes: number): void {
-    current.truncateFullyAndStartAt(startOffset);
+    startCopyAt(current, current, startOffset);
     this.admittedBeside(current).set(current, bytes);
   }
 
@@ -121,7 +121,7 @@ export class ReplacementLogs {
     const path = `${state.path}/${deleteDirectoryName(current.topicPartition, uniqueId(this.environment))}`;
     const log = createSuccessor(this.environment, current, state, path);
     this.replacements.set(current, log);
-    if (startOffset > 0) state.onDiskWithRoom(() => log.truncateFullyAndStartAt(startOffset));
+    if (startOffset > 0) state.onDiskWithRoom(() => startCopyAt(current, log, startOffset));
     return log;
   }
 

@@ -10,6 +10,8 @@ export const PRODUCER_SNAPSHOT_SUFFIX = '.snapshot';
 export const DELETED_SUFFIX = '.deleted';
 /** For a file that compaction has replaced. At startup, a `.log.deleted` shows that the log start was meant to move. */
 export const REPLACED_SUFFIX = `.replaced${DELETED_SUFFIX}`;
+/** See `ProducerSnapshots`. Because of the last suffix, other programs remove it before they can change the log. */
+export const LAST_BATCHES_SUFFIX = `.producers${DELETED_SUFFIX}`;
 /** A segment that the cleaner is still writing. Removed at start. */
 export const CLEANED_SUFFIX = '.cleaned';
 /** A complete segment of the cleaner that is about to replace the old segments. The next start finishes that. */

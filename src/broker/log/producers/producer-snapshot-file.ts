@@ -5,7 +5,7 @@ import { NO_SEQUENCE } from '../../../common/record/record.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
-import { ProducerStateEntry } from './producer-state-entry.ts';
+import { type BatchMetadata, ProducerStateEntry } from './producer-state-entry.ts';
 
 const VERSION = 1;
 const HEADER_BYTES = 10;
@@ -15,6 +15,13 @@ const READ_BYTES = 128 * 1024;
 /** A producer snapshot has a wrong checksum or version. The file is removed, and an older snapshot is used. */
 export class CorruptSnapshotError extends Error {
   override readonly name = 'CorruptSnapshotError';
+}
+
+/** The files of one snapshot. */
+export interface SnapshotContent {
+  readonly snapshot: Buffer;
+  /** Left out if no producer has more than one batch. */
+  readonly lastBatches?: Buffer | undefined;
 }
 
 /**
@@ -27,7 +34,8 @@ export class CorruptSnapshotError extends Error {
  *        producerId int64 | epoch int16 | lastSequence int32 | lastOffset int64 | offsetDelta int32 |
  *        timestamp int64 | coordinatorEpoch int32 | currentTxnFirstOffset int64 (-1: none)
  *
- * Of the batches of a producer only the last one is kept.
+ * It has only the last batch of each producer. `<offset>.producers.deleted` has the same layout, and before each entry
+ * one more for each older batch of that producer.
  */
 export const ProducerSnapshotFile = {
   format(entries: Iterable<ProducerStateEntry>, count: number): Buffer {
@@ -37,11 +45,19 @@ export const ProducerSnapshotFile = {
     return withHeader(bytes, count);
   },
 
-  /** As `format`, in as many turns as that takes. */
-  async formatInTurns(entries: readonly ProducerStateEntry[], share: LoopShare): Promise<Buffer> {
-    const bytes = Buffer.alloc(HEADER_BYTES + entries.length * ENTRY_BYTES);
-    await share.each(entries.keys(), slot => writeEntry(bytes, slot, entries[slot]!));
-    return withHeader(bytes, entries.length);
+  contentOf(entries: readonly ProducerStateEntry[]): SnapshotContent {
+    const steps = contentSteps(entries);
+    for (let step = steps.next(); ; step = steps.next()) if (step.done) return step.value;
+  },
+
+  /** As `contentOf`, in as many turns as that takes. */
+  async contentInTurns(entries: readonly ProducerStateEntry[], share: LoopShare): Promise<SnapshotContent> {
+    let content!: SnapshotContent;
+    function* steps(): Generator<void, void> {
+      content = yield* contentSteps(entries);
+    }
+    await share.each(steps(), () => {});
+    return content;
   },
 
   /** Reads a snapshot. Throws {@link CorruptSnapshotError}. */
@@ -62,14 +78,25 @@ export const ProducerSnapshotFile = {
     let position = yield { file, target: head, length: head.length, position: 0 };
     const bytes = Buffer.concat([head], position < head.length ? position : file.sizeSync());
     const count = take === undefined || bytes.length < HEADER_BYTES ? 0 : bytes.readInt32BE(6);
+    let older: BatchMetadata[] = [];
+    let held: ProducerStateEntry | undefined;
+    const hold = (next: ProducerStateEntry | undefined): void => {
+      if (held?.lastBatch !== undefined && held.producerId === next?.producerId) older.push(held.lastBatch);
+      else if (held !== undefined) {
+        if (older.length > 0) [held.olderBatches, older] = [older, []];
+        take!(held);
+      }
+      held = next;
+    };
     for (let slot = 0; ; position += READ_BYTES) {
       const whole = Math.floor((Math.min(position, bytes.length) - HEADER_BYTES) / ENTRY_BYTES);
-      for (; slot < Math.min(count, whole); slot++) take!(entryAt(bytes, slot));
+      for (; slot < Math.min(count, whole); slot++) hold(entryAt(bytes, slot));
       if (position >= bytes.length) break;
       const target = bytes.subarray(position, position + READ_BYTES);
       yield { file, target, length: target.length, position };
     }
     checkedCount(bytes);
+    hold(undefined);
     return bytes;
   },
 };
@@ -81,15 +108,36 @@ function withHeader(bytes: Buffer, count: number): Buffer {
   return bytes;
 }
 
-function writeEntry(bytes: Buffer, slot: number, entry: ProducerStateEntry): void {
+/** Formats both files. Each step covers one producer. */
+function* contentSteps(entries: readonly ProducerStateEntry[]): Generator<void, SnapshotContent> {
+  const snapshot = Buffer.alloc(HEADER_BYTES + entries.length * ENTRY_BYTES);
+  let count = 0;
+  for (const [slot, entry] of entries.entries()) {
+    writeEntry(snapshot, slot, entry);
+    count += 1 + entry.olderBatches.length;
+    yield;
+  }
+  withHeader(snapshot, entries.length);
+  if (count === entries.length) return { snapshot };
+  const lastBatches = Buffer.alloc(HEADER_BYTES + count * ENTRY_BYTES);
+  let slot = 0;
+  for (const entry of entries) {
+    for (const batch of entry.olderBatches) writeEntry(lastBatches, slot++, entry, batch);
+    writeEntry(lastBatches, slot++, entry);
+    yield;
+  }
+  return { snapshot, lastBatches: withHeader(lastBatches, count) };
+}
+
+function writeEntry(bytes: Buffer, slot: number, entry: ProducerStateEntry, older?: BatchMetadata): void {
   const at = HEADER_BYTES + slot * ENTRY_BYTES;
-  const last = entry.lastBatch;
+  const last = older ?? entry.lastBatch;
   writeInt64(bytes, at, entry.producerId);
   writeInt16BE(bytes, entry.producerEpoch, at + 8);
   writeInt32BE(bytes, last?.lastSequence ?? NO_SEQUENCE, at + 10);
   writeInt64(bytes, at + 14, last?.lastOffset ?? -1);
   writeInt32BE(bytes, last?.offsetDelta ?? 0, at + 22);
-  writeInt64(bytes, at + 26, entry.lastTimestamp);
+  writeInt64(bytes, at + 26, older?.timestamp ?? entry.lastTimestamp);
   writeInt32BE(bytes, entry.coordinatorEpoch, at + 34);
   writeInt64(bytes, at + 38, entry.currentTxnFirstOffset ?? -1);
 }

@@ -20,6 +20,8 @@ export interface BatchMetadata {
 }
 
 const NO_BATCHES: readonly BatchMetadata[] = [];
+/** Stands for the leader epoch of batches that were stored without one. Any further batch may be of a new leader. */
+const FORMER_LEADER = -2;
 
 export function firstOffsetOf(batch: BatchMetadata): Offset {
   return sub64(batch.lastOffset, batch.offsetDelta);
@@ -76,6 +78,21 @@ export class ProducerStateEntry {
   /** The last batches, oldest first. */
   get batches(): readonly BatchMetadata[] {
     return this.lastBatch === undefined ? NO_BATCHES : [...this.earlier, this.lastBatch];
+  }
+
+  /** All remembered batches before {@link lastBatch}, also those of former leaders, oldest first. */
+  get olderBatches(): readonly BatchMetadata[] {
+    const { inherited, earlier, lastBatch } = this;
+    if (inherited.length === 0) return earlier;
+    const { lastOffset } = earlier[0] ?? lastBatch!;
+    return [...inherited.filter(each => each.lastOffset < lastOffset), ...earlier];
+  }
+
+  /** Only for a new entry with one batch. */
+  set olderBatches(batches: readonly BatchMetadata[]) {
+    this.earlier = batches.slice(1 - BATCHES_TO_RETAIN);
+    if (batches.length >= BATCHES_TO_RETAIN) this.inherited = batches.slice(0, 1 - BATCHES_TO_RETAIN);
+    this.leaderEpoch = FORMER_LEADER;
   }
 
   get isEmpty(): boolean {
@@ -136,9 +153,16 @@ export class ProducerStateEntry {
     this.producerEpoch = producerEpoch;
   }
 
+  /** An entry with the last batches below `offset`, and without a transaction; `undefined` if there are none. */
+  below(offset: Offset): ProducerStateEntry | undefined {
+    const entry = new ProducerStateEntry(this.producerId, this.producerEpoch, this.coordinatorEpoch);
+    for (const batch of this.batches) if (batch.lastOffset < offset) entry.addBatch(this.producerEpoch, batch);
+    return entry.isEmpty ? undefined : entry;
+  }
+
   /**
-   * Restores older batches below `endOffset` from `before`, the entry that this one replaces. A snapshot has only the
-   * last batch, and without the others a retry of one would look like a sequence gap.
+   * Restores older batches below `endOffset` from `before`, the entry that this one replaces. A snapshot of Apache Kafka
+   * or from the tier has only the last batch, and without the others a retry of one would look like a sequence gap.
    */
   recall(before: ProducerStateEntry, endOffset: Offset): void {
     const first = this.earlier[0] ?? this.lastBatch;

@@ -1,15 +1,16 @@
 import { invariant } from '../../../common/base/assert.ts';
-import { add64, diff64, INT64_MAX, min64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
+import { add64, diff64, INT64_MAX, max64, min64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { ControlRecordType } from '../../../common/record/control-records.ts';
 import { NO_PRODUCER_ID } from '../../../common/record/record.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import type { Clock, Disk, DiskFile } from '../../../common/runtime/runtime.ts';
+import type { Clock, Disk } from '../../../common/runtime/runtime.ts';
 import type { AppendOrigin } from './append-origin.ts';
-import { offsetPrefix, PRODUCER_SNAPSHOT_SUFFIX } from '../format/log-file-names.ts';
-import { CorruptSnapshotError, ProducerSnapshotFile } from './producer-snapshot-file.ts';
+import { ProducerSnapshotFile, type SnapshotContent } from './producer-snapshot-file.ts';
+import type { ProducerSnapshots } from './producer-snapshots.ts';
 import { type BatchMetadata, ProducerStateEntry } from './producer-state-entry.ts';
+import type { LogSegments } from '../segment/log-segments.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import type { ProducerBudget } from './producer-budget.ts';
 import { ProducerTable } from './producer-table.ts';
@@ -36,7 +37,8 @@ const PRODUCER_EPOCH_MAX = 0x7fff;
  * and open transactions, for the last stable offset. Snapshots of the state keep replays at start short (S7).
  */
 export class ProducerStateManager {
-  private readonly directory: string;
+  readonly snapshots: ProducerSnapshots;
+  private readonly segments: LogSegments;
   private readonly environment: ProducerEnvironment;
   /** Set in a scratch state: the state that the log uses. */
   private live: ProducerStateManager | undefined;
@@ -45,18 +47,17 @@ export class ProducerStateManager {
   private readonly verifications = new Map<ProducerId, VerificationStateEntry>();
   private transactions = new UnstableTransactions();
   private journal = new UndoJournal(0);
-  /** The offsets of the snapshot files, ascending. */
-  private snapshots: Offset[] = [];
   private endOffset: Offset = 0;
-  private lastSnapshot: Offset = 0;
+  /** The end offset at the last check for expired producers. */
+  private checkedOffset: Offset = 0;
   private highWatermark: Offset = 0;
   /** The batches come from the log's files. No other code then drops the state that is no longer needed. */
   private isReplaying = false;
 
-  constructor(environment: ProducerEnvironment, directory: string, snapshots: readonly Offset[]) {
+  constructor(environment: ProducerEnvironment, snapshots: ProducerSnapshots, segments: LogSegments) {
     this.environment = environment;
-    this.directory = directory;
-    this.snapshots = [...snapshots].sort((a, b) => (a < b ? -1 : 1));
+    this.snapshots = snapshots;
+    this.segments = segments;
     this.producers.chargeTo(environment.producerBudget);
   }
 
@@ -69,8 +70,9 @@ export class ProducerStateManager {
     return this.producers.entries;
   }
 
-  get snapshotOffsets(): readonly Offset[] {
-    return this.snapshots;
+  /** The base offset of the log's first segment. */
+  private get firstOffset(): Offset {
+    return this.segments.first?.baseOffset ?? 0;
   }
 
   /** The first offset of the oldest transaction that is open, or whose marker is not replicated yet. */
@@ -294,7 +296,6 @@ export class ProducerStateManager {
   onLogStartOffsetIncremented(logStartOffset: Offset): void {
     this.transactions.forgetBelow(logStartOffset);
     if (this.endOffset < logStartOffset) this.endOffset = logStartOffset;
-    this.lastSnapshot = this.snapshots.at(-1) ?? logStartOffset;
   }
 
   updateMapEndOffset(offset: Offset): void {
@@ -306,7 +307,8 @@ export class ProducerStateManager {
   /** Removes the expired producers. The state may be used and changed at each pause. */
   *expirySteps(nowMs: number): Generator<void, void> {
     const { producers, environment } = this;
-    const isExpired = this.expiryTest(nowMs);
+    const isExpired = this.sparingExpiryTest(this.checkedOffset, nowMs);
+    this.checkedOffset = this.endOffset;
     for (const entry of producers.entries.values()) {
       if (isExpired(entry)) producers.set(entry.producerId, undefined);
       yield;
@@ -326,6 +328,23 @@ export class ProducerStateManager {
       entry.currentTxnFirstOffset === undefined &&
       diff64(nowMs, entry.lastTimestamp) >= expirationMs &&
       this.live?.producers.get(entry.producerId) === undefined;
+  }
+
+  /**
+   * A batch that has just arrived can have an old timestamp, and its retry must still be recognized. So in a log that is
+   * in use, the producers with a batch from `recentOffset` on stay until the next check, unless memory is tight.
+   */
+  private sparingExpiryTest(
+    recentOffset: Offset,
+    nowMs = this.environment.runtime.clock.wallMs(),
+  ): (entry: ProducerStateEntry) => boolean {
+    const { environment, segments } = this;
+    const isExpired = this.expiryTest(nowMs);
+    const writtenMs = segments.size === 0 ? 0 : (segments.active.lastStagedMs ?? segments.active.createdMs);
+    if (this.live !== undefined || nowMs - writtenMs >= environment.producerIdExpirationMs()) return isExpired;
+    return entry =>
+      isExpired(entry) &&
+      ((entry.lastBatch?.lastOffset ?? -1) < recentOffset || environment.producerBudget?.isTight === true);
   }
 
   /**
@@ -356,104 +375,47 @@ export class ProducerStateManager {
 
   // Snapshots.
 
-  /** Writes a snapshot of the state at {@link mapEndOffset}, unless there is one already. */
+  /** Writes a snapshot of the state at {@link mapEndOffset}, unless there is one already, or nothing to record. */
   takeSnapshot(): void {
-    if (this.endOffset > this.lastSnapshot) this.addSnapshot(this.endOffset, this.snapshotContent());
+    const { endOffset, snapshots } = this;
+    if (endOffset <= (snapshots.offsets.at(-1) ?? 0)) return;
+    if (endOffset > this.firstOffset || this.activeProducers.size > 0)
+      snapshots.add(endOffset, this.snapshotContent());
   }
 
-  /** The state in memory, in the format of a snapshot file. */
-  snapshotContent(): Buffer {
-    return ProducerSnapshotFile.format(this.activeProducers.values(), this.activeProducers.size);
+  /** The state in memory, in the format of the files of a snapshot. */
+  snapshotContent(): SnapshotContent {
+    return ProducerSnapshotFile.contentOf([...this.activeProducers.values()]);
   }
 
-  /** Writes `content` as the snapshot at `offset`. The state in memory stays as it is. */
-  addSnapshot(offset: Offset, content: Buffer): void {
-    const file = this.environment.disk.openSync(this.snapshotPath(offset), 'write');
-    try {
-      // No fsync: an incomplete snapshot has a wrong checksum, and the state can be rebuilt from the log.
-      file.writeSync([content], 0);
-      // Cut after the write: ext4 flushes a file that was truncated to 0 when it is closed, and the close waits.
-      file.truncateSync(content.length);
-    } finally {
-      file.closeSync();
-    }
-    if (offset === this.endOffset) this.lastSnapshot = offset;
-    if (this.snapshots.includes(offset)) return;
-    this.snapshots.splice(this.snapshots.findLastIndex(each => each < offset) + 1, 0, offset);
-  }
-
-  /**
-   * The content of the snapshot at `offset`. `take` gets its entries. Returns `undefined` if the file is missing or
-   * corrupt, and those entries must then be discarded.
-   */
-  *readSnapshotSteps(
-    offset: Offset,
-    take?: (entry: ProducerStateEntry) => void,
-  ): ReadSteps<Buffer | undefined> {
-    if (!this.snapshots.includes(offset)) return undefined;
-    const path = this.snapshotPath(offset);
-    let file: DiskFile | undefined;
-    try {
-      file = this.environment.disk.openSync(path, 'read');
-      return yield* ProducerSnapshotFile.readSteps(file, take);
-    } catch (error) {
-      if (!isCorruptSnapshot(error)) throw error;
-      this.environment.logger.warn('a producer snapshot is corrupt; using an older one', {
-        path,
-        reason: error.message,
-      });
-      return undefined;
-    } finally {
-      file?.closeSync();
-    }
+  /** The snapshot of the first segment stays even below the log start: it alone has the producers of older batches. */
+  private isInLog(offset: Offset, logStartOffset: Offset): boolean {
+    return offset > logStartOffset || offset >= this.firstOffset;
   }
 
   private removeSnapshotsOutside(logStartOffset: Offset, logEndOffset: Offset): void {
-    for (const offset of this.snapshots.filter(each => each > logEndOffset || each <= logStartOffset))
-      this.removeSnapshot(offset);
-  }
-
-  /**
-   * Removes all snapshots except those at the base offset of a segment, and the newest one if it is above all of them.
-   */
-  removeStraySnapshots(segmentBaseOffsets: ReadonlySet<Offset>, lastBaseOffset: Offset): void {
-    const newest = this.snapshots.at(-1);
-    for (const offset of [...this.snapshots]) {
-      const keep = segmentBaseOffsets.has(offset) || (offset === newest && offset > lastBaseOffset);
-      if (!keep) this.removeSnapshot(offset);
-    }
-  }
-
-  /** Removes the snapshot of a deleted segment. */
-  removeSnapshot(offset: Offset): void {
-    const slot = this.snapshots.indexOf(offset);
-    if (slot < 0) return;
-    this.environment.disk.removeFileSync(this.snapshotPath(offset));
-    this.snapshots.splice(slot, 1);
-  }
-
-  snapshotPath(offset: Offset): string {
-    return `${this.directory}/${offsetPrefix(offset)}${PRODUCER_SNAPSHOT_SUFFIX}`;
+    this.snapshots.keepOnly(offset => offset <= logEndOffset && this.isInLog(offset, logStartOffset));
   }
 
   // Loading.
 
   /**
    * For a log that is being opened: goes to `logEndOffset` in memory, or else to the latest snapshot in
-   * (`logStartOffset`, `logEndOffset`]. Removes the snapshots outside of that range. The caller must then replay the
-   * batches from {@link mapEndOffset} on, and call {@link finishLoading}.
+   * (`logStartOffset`, `logEndOffset`], or else to the log start. Removes the snapshots outside of the log. The caller
+   * must then replay the batches from {@link mapEndOffset} on, and call {@link finishLoading}.
    */
   *loadSteps(logStartOffset: Offset, logEndOffset: Offset): ReadSteps<void> {
     this.isReplaying = true;
     if (this.canUndoTo(logEndOffset)) return this.truncateTo(logStartOffset, logEndOffset);
     this.removeSnapshotsOutside(logStartOffset, logEndOffset);
-    yield* this.latestSnapshotSteps(logStartOffset, logEndOffset);
+    yield* this.latestSnapshotSteps(min64(logStartOffset, logEndOffset), logEndOffset);
     this.removeSnapshotsOutside(logStartOffset, this.endOffset);
   }
 
   finishLoading(): void {
     this.thinReplayed();
     this.highWatermark = min64(this.highWatermark, this.endOffset);
+    this.checkedOffset = this.endOffset;
     this.isReplaying = false;
   }
 
@@ -462,7 +424,7 @@ export class ProducerStateManager {
    * its {@link mapEndOffset} on. This state and the files stay as they are.
    */
   *scratchSteps(logStartOffset: Offset, offset: Offset): ReadSteps<ProducerStateManager> {
-    const scratch = new ProducerStateManager(this.environment, this.directory, this.snapshots);
+    const scratch = new ProducerStateManager(this.environment, this.snapshots, this.segments);
     scratch.live = this;
     scratch.isReplaying = true;
     scratch.highWatermark = this.highWatermark;
@@ -473,24 +435,48 @@ export class ProducerStateManager {
   private *latestSnapshotSteps(logStartOffset: Offset, endOffset: Offset): ReadSteps<void> {
     // Snapshots lack the unreplicated markers. Without them the last stable offset would rise too early.
     const { transactions } = this.live ?? this;
-    const isExpired = this.expiryTest();
-    for (const offset of this.snapshots
-      .filter(each => each > logStartOffset && each <= endOffset)
-      .reverse()) {
+    const isExpired = this.sparingExpiryTest(0);
+    for (const source of this.snapshots.sources(max64(logStartOffset, endOffset), this.firstOffset)) {
+      const { offset } = source;
+      if (!this.isInLog(offset, logStartOffset)) break;
       this.startEmptyAt(offset);
       const open: Offset[] = [];
-      const content = yield* this.readSnapshotSteps(offset, entry => {
+      const content = yield* this.snapshots.readSteps(source, entry => {
         if (!isExpired(entry)) this.producers.set(entry.producerId, entry);
         if (entry.currentTxnFirstOffset !== undefined) open.push(entry.currentTxnFirstOffset);
       });
-      if (content !== undefined) return this.transactions.rewindTo(offset, open, transactions);
+      if (content === undefined) continue;
+      if (offset <= logStartOffset) return yield* this.deletedBatchesSteps(logStartOffset);
+      return this.transactions.rewindTo(offset, open, transactions);
     }
-    this.startEmptyAt(logStartOffset);
+    this.startEmptyAt(min64(this.firstOffset, logStartOffset));
+    yield* this.deletedBatchesSteps(logStartOffset);
+  }
+
+  /**
+   * Goes on to the log start over the deleted batches that are still on disk, because their producers may retry them.
+   * Nothing repairs those batches, and a bad one may be a marker. So no transaction stays open from there.
+   */
+  private *deletedBatchesSteps(logStartOffset: Offset): ReadSteps<void> {
+    const { segments, endOffset: from } = this;
+    const take = (batch: RecordBatch): boolean => {
+      if (batch.lastOffset >= logStartOffset) return false;
+      const completed = batch.lastOffset < from ? undefined : this.update(batch);
+      if (completed !== undefined) this.completeTxn(completed);
+      return true;
+    };
+    const mayHaveProducers = from < logStartOffset && this.environment.producerBudget !== undefined;
+    for (const segment of mayHaveProducers ? segments.overlapping(from, logStartOffset) : []) {
+      const endOffset = segments.higher(segment.baseOffset)?.baseOffset;
+      if (!segment.deleted) yield* segment.readSteps({ endOffset, take, passes: () => true });
+    }
+    for (const entry of this.activeProducers.values()) entry.currentTxnFirstOffset = undefined;
+    this.transactions = new UnstableTransactions();
+    this.settleAt(logStartOffset);
   }
 
   private startEmptyAt(offset: Offset): void {
     this.replace(new ProducerTable(), new UnstableTransactions(), offset);
-    this.lastSnapshot = offset;
   }
 
   private replace(producers: ProducerTable, transactions: UnstableTransactions, endOffset: Offset): void {
@@ -504,6 +490,7 @@ export class ProducerStateManager {
   /** Sets {@link mapEndOffset}. The batches below it can no longer be undone in memory. */
   settleAt(offset: Offset): void {
     this.endOffset = offset;
+    this.checkedOffset = min64(this.checkedOffset, offset);
     this.journal = new UndoJournal(offset);
   }
 
@@ -515,7 +502,7 @@ export class ProducerStateManager {
     const { endOffset } = this;
     const { producers, transactions } = from;
     // If this write fails, `from` is still whole.
-    if (this.snapshots.includes(endOffset)) this.addSnapshot(endOffset, from.snapshotContent());
+    if (this.snapshots.offsets.includes(endOffset)) this.snapshots.add(endOffset, from.snapshotContent());
     from.startEmptyAt(endOffset);
     this.replace(producers, transactions, endOffset);
     for (const [producerId, entry] of from.verifications) this.verifications.set(producerId, entry);
@@ -538,7 +525,7 @@ export class ProducerStateManager {
   }
 
   /**
-   * Goes to the state at `logEndOffset`, and removes the snapshots outside of (`logStartOffset`, `logEndOffset`].
+   * Goes to the state at `logEndOffset`, and removes the snapshots outside of the log.
    * `replayed` is a scratch state at that offset.
    */
   truncateTo(logStartOffset: Offset, logEndOffset: Offset, replayed?: ProducerStateManager): void {
@@ -565,16 +552,16 @@ export class ProducerStateManager {
     this.endOffset = offset;
   }
 
-  /** Clears the state of a log that was emptied and continues at `offset`. */
-  truncateFullyAndStartAt(offset: Offset): void {
+  /**
+   * Clears the state of a log that was emptied and continues at `offset`. It keeps the batches of `known` below that
+   * offset, which must be committed and complete.
+   */
+  truncateFullyAndStartAt(offset: Offset, known: Iterable<ProducerStateEntry> = []): void {
     this.clearVerifications();
-    for (const snapshot of [...this.snapshots]) this.removeSnapshot(snapshot);
+    this.snapshots.keepOnly(() => false);
     this.startEmptyAt(offset);
+    for (const entry of known) this.producers.set(entry.producerId, entry.below(offset));
   }
-}
-
-function isCorruptSnapshot(error: unknown): error is Error {
-  return error instanceof CorruptSnapshotError || (error as { code?: string }).code === 'ENOENT';
 }
 
 interface EndTxnMarker {

@@ -16,6 +16,7 @@ import {
   CLEANED_SUFFIX,
   DELETED_SUFFIX,
   parseJournalTokenName,
+  LAST_BATCHES_SUFFIX,
   LEADER_EPOCH_CHECKPOINT,
   LOG_SUFFIX,
   MANIFEST,
@@ -23,7 +24,6 @@ import {
   offsetFromFileName,
   PARTITION_METADATA,
   parseRollMarkName,
-  PRODUCER_SNAPSHOT_SUFFIX,
   REMOVAL_CHECKPOINT,
   SWAP_SUFFIX,
   TIME_INDEX_SUFFIX,
@@ -36,6 +36,7 @@ import { LogFile } from '../segment/log-file.ts';
 import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles, type SegmentEnd } from '../segment/log-segment.ts';
 import { LogSegments, openSegment } from '../segment/log-segments.ts';
 import { PartitionMetadataFile } from '../format/partition-metadata-file.ts';
+import { ProducerSnapshots } from '../producers/producer-snapshots.ts';
 import { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import { type ReadSteps, runInTurns, runNow, type WaitStep } from '../segment/read-steps.ts';
 import type { LoadedState } from '../state/log-state.ts';
@@ -258,7 +259,7 @@ class LogLoader {
         cleaned.push(name);
       } else if (name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')) {
         yield this.pause;
-        if (parseRollMarkName(name) === undefined) this.removeFile(name);
+        if (parseRollMarkName(name) === undefined && !name.endsWith(LAST_BATCHES_SUFFIX)) this.removeFile(name);
       } else if (name.endsWith(SWAP_SUFFIX)) {
         swaps.push(name);
       } else if (isSetAside(name)) this.environment.onSetAside?.(this.pathOf(name));
@@ -368,12 +369,14 @@ class LogLoader {
 
   private openProducerState(): ProducerStateManager {
     const { environment, options, segments } = this;
-    const names = [...this.names].filter(name => name.endsWith(PRODUCER_SNAPSHOT_SUFFIX));
-    const snapshots = names.flatMap(name => offsetFromFileName(name) ?? []);
-    const producers = new ProducerStateManager(environment, options.directory, snapshots);
-    producers.onHighWatermarkUpdated(options.highWatermark ?? 0);
+    const snapshots = new ProducerSnapshots(environment, options.directory, [...this.names]);
     const bases = new Set(segments.all.map(segment => segment.baseOffset));
-    if (segments.size > 0) producers.removeStraySnapshots(bases, segments.active.baseOffset);
+    // Only the snapshot of a clean stop lies inside a segment.
+    const newest = snapshots.offsets.at(-1);
+    if (segments.size > 0)
+      snapshots.keepOnly(offset => bases.has(offset) || (offset === newest && offset > segments.active.baseOffset));
+    const producers = new ProducerStateManager(environment, snapshots, segments);
+    producers.onHighWatermarkUpdated(options.highWatermark ?? 0);
     return producers;
   }
 

@@ -2,7 +2,7 @@ import type { Offset } from '../../../common/base/int64.ts';
 import { InvariantError } from '../../../common/base/assert.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { PLEASE_REPORT } from '../../../common/base/please-report.ts';
-import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
+import { appendCopied, copyRestNow, startCopyAt } from '../../log/directories/log-copying.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
 import { runInTurns } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -280,7 +280,7 @@ async function beginAnew(move: Move): Promise<void> {
   move.isSuspect = false;
   move.isClose = false;
   move.isFlushed = false;
-  if (future.logEndOffset > future.logStartOffset) future.truncateFullyAndStartAt(current.logStartOffset);
+  if (future.logEndOffset > future.logStartOffset) startCopyAt(current, future, current.logStartOffset);
   await future.removals.store(current.removals.endOffset, current.cleanerCheckpoint ?? 0);
 }
 
@@ -290,11 +290,11 @@ async function beginAnew(move: Move): Promise<void> {
  */
 function align(current: UnifiedLog, future: UnifiedLog): Offset | undefined {
   const cut = divergence(current, future);
-  if (cut === 'all') future.truncateFullyAndStartAt(current.logStartOffset);
+  if (cut === 'all') startCopyAt(current, future, current.logStartOffset);
   else if (cut !== undefined) return cut;
   // `current` has no epochs below its start, so records that end there cannot be compared (R1).
   const start = current.logStartOffset;
-  if (future.logEndOffset <= start && future.logStartOffset < start) future.truncateFullyAndStartAt(start);
+  if (future.logEndOffset <= start && future.logStartOffset < start) startCopyAt(current, future, start);
   return undefined;
 }
 

@@ -25,13 +25,15 @@ export async function snapshotAt(log: UnifiedLog, offset: Offset): Promise<Buffe
 
 function* snapshotSteps(log: UnifiedLog, offset: Offset): ReadSteps<Buffer> {
   const { producerState } = log;
-  const stored = yield* producerState.readSnapshotSteps(offset);
+  const { snapshots } = producerState;
+  const isLastResort = offset <= log.segments.first!.baseOffset;
+  const stored = yield* snapshots.readSteps({ offset, path: snapshots.pathOf(offset), isLastResort });
   if (stored !== undefined) return stored;
   const state = yield* producerState.scratchSteps(log.logStartOffset, sub64(offset, 1));
   yield* replaySteps(state, log.segments, offset);
   const content = state.snapshotContent();
-  producerState.addSnapshot(offset, content);
-  return content;
+  snapshots.add(offset, content);
+  return content.snapshot;
 }
 
 /** Checks a snapshot from the tier. A missing one counts as empty. Throws KAFKA_STORAGE_ERROR. */

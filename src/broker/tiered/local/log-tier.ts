@@ -221,7 +221,7 @@ export class LogTier implements RemotePart {
         log.durability.checkpointedStartOffset === undefined ? log.start.persistLogStartOffset() : undefined,
       () => log.flush(upTo),
       () => log.durability.persistBesideSegments(),
-      ...starts.flatMap(offset => [() => snapshotAt(log, offset), () => log.durability.syncSnapshot(offset)]),
+      ...starts.flatMap(offset => [() => snapshotAt(log, offset), () => log.producerState.snapshots.sync(offset)]),
       () => environment.disk.syncDirectory(log.directory),
     ];
     for (const step of steps) {
@@ -291,10 +291,10 @@ export class LogTier implements RemotePart {
         () => (log.isFuture ? undefined : log.start.persistLogStartOffset()),
         () => {
           log.epochs.announce(epochs);
-          producerState.addSnapshot(nextOffset, snapshot);
+          producerState.snapshots.add(nextOffset, { snapshot });
           return log.durability.persistBesideSegments();
         },
-        () => log.durability.syncSnapshot(nextOffset),
+        () => producerState.snapshots.sync(nextOffset),
         () => environment.disk.syncDirectory(log.directory),
         async () => {
           producers = await runInTurns(producerState.scratchSteps(logStartOffset, nextOffset));
@@ -312,7 +312,7 @@ export class LogTier implements RemotePart {
         // A truncation has removed both already, and another start may have put its own in their place.
         if (log.life === life && !log.dir.isOffline) {
           log.epochs.announce([]);
-          producerState.removeSnapshot(nextOffset);
+          producerState.snapshots.remove(nextOffset);
         }
         throw error;
       }

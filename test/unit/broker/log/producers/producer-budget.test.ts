@@ -133,7 +133,7 @@ describe('the snapshot of many producers', () => {
     const opened = await openLog();
     for (let id = 0; id < 5000; id++) opened.log.appendAsLeader(batchFrom(id), 0);
     opened.log.roll();
-    expect(opened.log.producerState.snapshotOffsets).toEqual([]);
+    expect(opened.log.producerState.snapshots.offsets).toEqual([]);
     return opened;
   }
 
@@ -141,7 +141,7 @@ describe('the snapshot of many producers', () => {
     const { log, runtime } = await rolled();
     log.appendAsLeader(batchFrom(4999, { baseSequence: 1 }), 0);
     while (log.checkpoints.recoveryPoint === 0) await runtime.settle();
-    const entries = ProducerSnapshotFile.parse(runtime.disk.contentOf(log.producerState.snapshotPath(5000)));
+    const entries = ProducerSnapshotFile.parse(runtime.disk.contentOf(log.producerState.snapshots.pathOf(5000)));
     expect([entries.length, entries.at(-1)!.lastSequence]).toEqual([5000, 0]);
   });
 
@@ -149,6 +149,6 @@ describe('the snapshot of many producers', () => {
     const { log, runtime } = await rolled();
     log.truncateTo(4999);
     while (log.checkpoints.recoveryPoint === 0) await runtime.settle();
-    expect(log.producerState.snapshotOffsets).toEqual([]);
+    expect(log.producerState.snapshots.offsets).toEqual([]);
   });
 });

@@ -105,7 +105,7 @@ describe('a truncation that needs a replay', () => {
     await runtime.settle();
     expect(await outcome).toBe(true);
     expectOpenTransaction(log);
-    expect(log.producerState.snapshotOffsets).toEqual([]);
+    expect(log.producerState.snapshots.offsets).toEqual([]);
   });
 
   const changes: [string, (opened: OpenedLog) => unknown, number][] = [

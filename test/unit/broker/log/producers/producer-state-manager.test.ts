@@ -2,6 +2,9 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { ProducerStateManager } from '../../../../../src/broker/log/producers/producer-state-manager.ts';
+import { ProducerSnapshots } from '../../../../../src/broker/log/producers/producer-snapshots.ts';
+import { offsetFromFileName } from '../../../../../src/broker/log/format/log-file-names.ts';
+import { LogSegments } from '../../../../../src/broker/log/segment/log-segments.ts';
 import { runNow } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
@@ -14,7 +17,8 @@ function managerOn(disk: MemoryDisk, snapshots: number[] = [], nowMs = NOW_MS): 
   disk.makeDirectorySync('/p');
   const runtime = { clock: { wallMs: () => nowMs } };
   const environment = { disk, logger: silentLogger, runtime, producerIdExpirationMs: () => 86_400_000 };
-  return new ProducerStateManager(environment, '/p', snapshots);
+  const names = snapshots.flatMap(offset => disk.readDirectorySync('/p').map(({ name }) => name).filter(name => offsetFromFileName(name) === offset));
+  return new ProducerStateManager(environment, new ProducerSnapshots(environment, '/p', names), new LogSegments());
 }
 
 const refusal = (code: number) => expect.objectContaining({ code });
@@ -227,11 +231,12 @@ describe('ProducerStateManager', () => {
     manager.update(batchAt(1, { producerId: 1, producerEpoch: 0, baseSequence: 1 }));
     manager.updateMapEndOffset(2);
     manager.takeSnapshot();
-    const newer = '/p/00000000000000000002.snapshot';
+    const newer = '/p/00000000000000000002.producers.deleted';
     const content = Buffer.from(disk.contentOf(newer));
     for (let at = 0; at < content.length; at++) {
       const corrupt = Buffer.from(content);
       corrupt[at]! ^= 1;
+      disk.setContent('/p/00000000000000000002.snapshot', Buffer.alloc(0));
       disk.setContent(newer, at % 2 === 0 ? corrupt : content.subarray(0, at));
       const again = managerOn(disk, [1, 2]);
       runNow(again.loadSteps(0, 2));

@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { LogState } from '../../../../../src/broker/log/state/log-state.ts';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
+import { ProducerSnapshots } from '../../../../../src/broker/log/producers/producer-snapshots.ts';
+import { LogSegments } from '../../../../../src/broker/log/segment/log-segments.ts';
 import { ProducerStateManager } from '../../../../../src/broker/log/producers/producer-state-manager.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
@@ -23,8 +25,8 @@ class Harness {
         runtime: { clock: { wallMs: () => 0 } },
         producerIdExpirationMs: () => 86_400_000,
       },
-      '/p',
-      [],
+      new ProducerSnapshots({ disk, logger: silentLogger }, '/p', []),
+      new LogSegments(),
     );
     const loaded = {
       producerState: this.producerState,
