@@ -19,7 +19,7 @@ const METADATA_LOG = '__cluster_metadata-0';
 const FILE_OF_DISK =
   /^(meta\.properties|bootstrap\.checkpoint|used-log-dirs|\.lock(\..+)?|\.kafka_cleanshutdown|journal-\w+-(\d+|unbroken)|[a-z-]+-checkpoint)$/;
 const FILE_OF_REPLICA =
-  /^(\d{20}\.(log|index|timeindex|txnindex|snapshot|producers\.deleted)|partition\.metadata|\.(manifest|journal-[\w-]+)\.deleted|[a-z-]+-checkpoint)$/;
+  /^(\d{20}\.(log|index|timeindex|txnindex|snapshot)|partition\.metadata|\.(manifest|producers-\d+|journal-[\w-]+)\.deleted|[a-z-]+-checkpoint)$/;
 /** A crash can leave the next content of a manifest or a checkpoint. It has no records, and the next write uses it again. */
 const NEXT_CONTENT = /(?<=\.manifest\.deleted|-checkpoint)\.next$/;
 

@@ -10,6 +10,7 @@ import type { LogCutter } from './log-cutter.ts';
 import type { LogAppendInfo } from './append/log-append-info.ts';
 import { updateProducerState } from './producers/log-replay.ts';
 import type { LogRoller } from './log-roller.ts';
+import type { LastWrite } from './segment/last-write.ts';
 import { MAX_RELATIVE_OFFSET } from './segment/log-segment.ts';
 import { validateAndAssignOffsets } from './append/log-validator.ts';
 import type { AppendOrigin } from './producers/append-origin.ts';
@@ -86,7 +87,7 @@ export class LogAppender {
   }
 
   /** See `UnifiedLog.appendAsFollower`. */
-  appendAsFollower(records: Buffer, leaderHighWatermark: Offset | undefined): LogAppendInfo {
+  appendAsFollower(records: Buffer, leaderHighWatermark?: Offset, lastWrite?: LastWrite): LogAppendInfo {
     const { local } = this;
     const { logStartOffset } = local;
     local.checkOnline();
@@ -96,7 +97,11 @@ export class LogAppender {
       stagedEndOffset === logStartOffset ? startOfBatchAround(records, logStartOffset) : undefined;
     const whole = validateReplicated(records, around ?? stagedEndOffset);
     if (around !== undefined)
-      this.cutter.truncateFullyAndStartAt(around, logStartOffset, local.producerState.activeProducers.values());
+      this.cutter.truncateFullyAndStartAt(
+        around,
+        logStartOffset,
+        local.producerState.activeProducers.values(),
+      );
     const nowMs = local.environment.runtime.clock.wallMs();
     if (leaderHighWatermark === undefined || stagedEndOffset < leaderHighWatermark)
       local.producerState.onCatchingUp(stagedEndOffset);
@@ -109,6 +114,10 @@ export class LogAppender {
         if (batch.baseOffset === endWithoutGaps) endWithoutGaps = batch.nextOffset;
       }
       pending = this.stage(run, run.leaderEpoch, nowMs, leaderHighWatermark);
+      const { active } = local.segments;
+      active.isCopied = true;
+      if (lastWrite !== undefined && run.lastOffset < lastWrite.endOffset)
+        active.recordsWrittenMs = nowMs - Number(lastWrite.ageMs);
       if (endWithoutGaps < local.stagedEndOffset) local.manifest.onGapCopied();
     }
     return (
@@ -149,6 +158,8 @@ export class LogAppender {
     const segment = local.segments.active;
     const position = segment.stage(records, local.config.indexIntervalBytes);
     segment.lastStagedMs = nowMs;
+    segment.recordsWrittenMs = undefined;
+    segment.isCopied = false;
     this.local.readLimit?.onAppend(records, freshFrom);
     for (let at = 0; at < records.length;) {
       updateProducerState(producerState, storedBatch(records, at), segment);

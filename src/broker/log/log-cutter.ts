@@ -153,7 +153,11 @@ export class LogCutter {
   }
 
   /** See `UnifiedLog.truncateFullyAndStartAt`. `known` are producers whose batches below `offset` are committed. */
-  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset, known?: Iterable<ProducerStateEntry>): void {
+  truncateFullyAndStartAt(
+    offset: Offset,
+    logStartOffset: Offset,
+    known?: Iterable<ProducerStateEntry>,
+  ): void {
     const { log } = this;
     const { leaderEpochCache } = log;
     log.prepareToTruncate();

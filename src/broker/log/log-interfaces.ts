@@ -65,10 +65,7 @@ export type LogRepairs = Pick<
 >;
 
 /** The files that `tiered/` must make durable before it moves the local start of a log (S14). */
-export type LogDurability = Pick<
-  LocalLog,
-  'checkpointedStartOffset' | 'persistBesideSegments' | 'syncNames'
->;
+export type LogDurability = Pick<LocalLog, 'checkpointedStartOffset' | 'persistBesideSegments' | 'syncNames'>;
 
 /** The two ways in which `tiered/` moves the local start of a log. */
 export type LocalStart = Pick<LogCutter, 'deleteLocalSegments' | 'skipTo'>;

@@ -9,6 +9,8 @@ export interface DueSegments {
   readonly due: Map<LogSegment, RetentionLimit>;
   /** The first segment that stays, if it does because its timestamps are in the future, or may be incomplete. */
   readonly undated: { readonly segment: LogSegment; readonly isOfTheFuture: boolean } | undefined;
+  /** The first segment that stays, if it does only because of its last write. */
+  readonly recent: LogSegment | undefined;
 }
 
 /** When a segment was first seen to be corrupt, or to lack records. */
@@ -16,9 +18,9 @@ const doubtedMs = new WeakMap<LogSegment, number>();
 
 /**
  * Returns the oldest segments that may be deleted, in order and each with its limit: those older than `retention.ms`,
- * by their highest timestamp or, without timestamps, by their last write; those that exceed `retention.bytes`; and
- * those below the log start offset. All end at or below `upTo`. With `cleanup.policy=compact` alone, only the log start
- * offset counts.
+ * by their highest timestamp, and also by their last write if they have no timestamps or the key is not set; those that
+ * exceed `retention.bytes`; and those below the log start offset. All end at or below `upTo`. With
+ * `cleanup.policy=compact` alone, only the log start offset counts.
  *
  * A tiered log loses these segments for good, copied or not, so that its disk does not fill up for ever while the store
  * is away. `retention.bytes` is left to the leader's count of the whole log, unless copying is switched off.
@@ -29,6 +31,7 @@ export function deletableSegments(log: LogState, nowMs: number, upTo: Offset): D
   const deletable = new Map<LogSegment, RetentionLimit>();
   const ageless: LogSegment[] = [];
   let undated: DueSegments['undated'];
+  let recent: LogSegment | undefined;
   const bySize = byPolicy && (!config.remoteStorageEnable || config.remoteCopyDisable);
   const hasRemotePart = log.logStartOffset < segments.first!.baseOffset;
   let excessBytes = bySize && config.retentionBytes >= 0 ? log.sizeInBytes - config.retentionBytes : 0;
@@ -39,7 +42,9 @@ export function deletableSegments(log: LogState, nowMs: number, upTo: Offset): D
     if (upTo < endOffset) break;
     if (next === undefined && segment.stagedBytes === 0) break;
     const isLongAgo = ({ lastWrittenMs }: LogSegment): boolean => nowMs - lastWrittenMs > config.retentionMs;
-    const looksOld = byPolicy && isTooOld(segment, config.retentionMs, nowMs);
+    const hasOldRecords = byPolicy && hasExpiredTimestamps(segment, config.retentionMs, nowMs);
+    const isRecent = hasOldRecords && !config.isRetentionSet && !isLongAgo(segment);
+    const looksOld = hasOldRecords && !isRecent && isProvenOld(segment, config.retentionMs, nowMs);
     // Corrupt or lost records may be newer than the sound ones, and the other replicas would delete their copies.
     // If no records follow, they count from the first doubt, since a copy can give a file any time.
     const isLast = next === undefined || next.baseOffset === log.stagedEndOffset;
@@ -60,6 +65,7 @@ export function deletableSegments(log: LogState, nowMs: number, upTo: Offset): D
       const expires = byPolicy && config.retentionMs >= 0 && !config.remoteStorageEnable;
       if (expires && isOfTheFuture(segment, nowMs)) undated = { segment, isOfTheFuture: true };
       else if (isAgeless) undated ??= { segment, isOfTheFuture: false };
+      if (isRecent) recent = segment;
       // A segment without an age of its own, such as one that compaction has emptied, goes with the next one.
       if (segment.stagedBytes > 0 && !isAgeless) break;
       ageless.push(segment);
@@ -71,7 +77,7 @@ export function deletableSegments(log: LogState, nowMs: number, upTo: Offset): D
     for (const each of [...ageless.splice(0), segment]) deletable.set(each, limit);
     undated = undefined;
   }
-  return { due: deletable, undated };
+  return { due: deletable, undated, recent };
 }
 
 function mayLackRecords(log: LogState, segment: LogSegment, next: LogSegment | undefined): boolean {
@@ -87,15 +93,17 @@ function isOfTheFuture({ stagedBytes, indexes }: LogSegment, nowMs: number): boo
   return stagedBytes > 0 && indexes.knowsMaxTimestamp && indexes.maxTimestampSoFar().timestamp > nowMs;
 }
 
-function isTooOld(segment: LogSegment, retentionMs: number, nowMs: number): boolean {
+/** Whether the time index dates all records of `segment` more than `retentionMs` ago. */
+export function hasExpiredTimestamps(segment: LogSegment, retentionMs: number, nowMs: number): boolean {
   if (retentionMs < 0 || segment.stagedBytes === 0) return false;
   const { indexes } = segment;
   // While the indexes are being rebuilt the latest timestamp is unknown. A later check decides.
   if (!indexes.knowsMaxTimestamp && !indexes.prepare()) return false;
-  const isExpired = (): boolean => {
-    const { timestamp } = indexes.maxTimestampSoFar();
-    return diff64(nowMs, timestamp >= 0 ? timestamp : segment.lastWrittenMs) > retentionMs;
-  };
-  // The proof may find a higher timestamp than the time index has.
-  return isExpired() && indexes.proveMaxTimestamp() && isExpired();
+  const { timestamp } = indexes.maxTimestampSoFar();
+  return diff64(nowMs, timestamp >= 0 ? timestamp : segment.lastWrittenMs) > retentionMs;
+}
+
+/** The proof may find a higher timestamp than the time index has. */
+function isProvenOld(segment: LogSegment, retentionMs: number, nowMs: number): boolean {
+  return segment.indexes.proveMaxTimestamp() && hasExpiredTimestamps(segment, retentionMs, nowMs);
 }

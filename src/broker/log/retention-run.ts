@@ -2,8 +2,9 @@ import type { Offset } from '../../common/base/int64.ts';
 import { KafkaError } from '../../common/protocol/errors.ts';
 import type { LocalLog } from './local-log.ts';
 import type { LogCutter } from './log-cutter.ts';
-import { deletableSegments, type RetentionLimit } from './log-retention.ts';
+import { deletableSegments, hasExpiredTimestamps, type RetentionLimit } from './log-retention.ts';
 import type { LogRoller } from './log-roller.ts';
+import { warnOfNewRecords } from './new-records-warning.ts';
 import { type DeletionCause, reportDeletion } from './segment/deletion-report.ts';
 import type { LogSegment } from './segment/log-segment.ts';
 import type { LogHolds } from './state/holds.ts';
@@ -32,6 +33,10 @@ export function applyRetention(log: LocalLog, holds: LogHolds, cutter: LogCutter
   for (const limit of new Set(limits.values())) {
     const beyond = deletable.filter(segment => limits.get(segment) === limit);
     reportDeletion(logger, log.directory, beyond, causeOf(limit, log, cutter));
+    const produced =
+      limit === 'retention.ms' ? beyond.findLast(each => each.stagedBytes > 0 && !each.isCopied) : undefined;
+    if (produced !== undefined)
+      warnOfNewRecords(log, produced.lastWrittenMs, produced.indexes.maxTimestampSoFar().timestamp);
   }
   // The last segment can be deleted only after a new one was created. Delete the others first, to make room on a full
   // disk.
@@ -53,7 +58,7 @@ export function applyRetention(log: LocalLog, holds: LogHolds, cutter: LogCutter
 function allowedSegments(log: LocalLog, holds: LogHolds): Map<LogSegment, RetentionLimit> {
   const { logger, runtime } = log.environment;
   const nowMs = runtime.clock.wallMs();
-  const { due, undated } = deletableSegments(log, nowMs, log.stagedEndOffset);
+  const { due, undated, recent } = deletableSegments(log, nowMs, log.stagedEndOffset);
   const dueEnd = endOf(log, due);
   const allowed = holds.allowedUpTo('retention', dueEnd);
   if (allowed === dueEnd && undated !== undefined) {
@@ -75,6 +80,7 @@ function allowedSegments(log: LocalLog, holds: LogHolds): Map<LogSegment, Retent
       );
     }
   }
+  if (allowed === dueEnd && recent !== undefined) noteRecent(log, holds, recent, nowMs);
   const dueBelow = (upTo: Offset) => (upTo === dueEnd ? due : deletableSegments(log, nowMs, upTo).due);
   const free = dueBelow(allowed);
   const freeEnd = endOf(log, free);
@@ -82,6 +88,21 @@ function allowedSegments(log: LocalLog, holds: LogHolds): Map<LogSegment, Retent
   const deletedEnd = freeEnd > log.logStartOffset ? 0 : freeEnd;
   const kept = holds.allowedUpTo('deletedSegments', deletedEnd);
   return kept < deletedEnd ? dueBelow(kept) : free;
+}
+
+/** Tells `why disk` of the segments from `first` on that have expired by their timestamps. */
+function noteRecent(log: LocalLog, holds: LogHolds, first: LogSegment, nowMs: number): void {
+  const { segments, config, stagedEndOffset } = log;
+  const later = segments.overlapping(first.baseOffset, stagedEndOffset);
+  const young = later.find(segment => !hasExpiredTimestamps(segment, config.retentionMs, nowMs));
+  const reason =
+    'The records have old timestamps, and stay for 7 days after their last write. Set retention.ms to go by timestamps alone.';
+  holds.note({
+    deletion: 'retention',
+    reason,
+    from: first.baseOffset,
+    upTo: young?.baseOffset ?? stagedEndOffset,
+  });
 }
 
 function endOf(log: LocalLog, segments: ReadonlyMap<LogSegment, unknown>): Offset {

@@ -33,6 +33,7 @@ import { LogQueries } from './log-queries.ts';
 import { LogRoller } from './log-roller.ts';
 import type { RemotePart } from './remote-part.ts';
 import { applyRetention } from './retention-run.ts';
+import type { LastWrite } from './segment/last-write.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 import { type ReadSteps, runNow } from './segment/read-steps.ts';
 import { writeTopicId } from './format/partition-metadata-file.ts';
@@ -285,9 +286,10 @@ export class UnifiedLog {
    * above; only in an empty log may the first batch start below the log start offset and contain it. Ignores an
    * incomplete batch at the end. Returns the result of the last batch. If it throws CORRUPT_MESSAGE or INVALID_RECORD,
    * nothing was appended. `leaderHighWatermark` tells a read limit which batches the leader has only just appended.
+   * Without `lastWrite` they count as written now.
    */
-  appendAsFollower(records: Buffer, leaderHighWatermark?: Offset): LogAppendInfo {
-    return this.appender.appendAsFollower(records, leaderHighWatermark);
+  appendAsFollower(records: Buffer, leaderHighWatermark?: Offset, lastWrite?: LastWrite): LogAppendInfo {
+    return this.appender.appendAsFollower(records, leaderHighWatermark, lastWrite);
   }
 
   /**

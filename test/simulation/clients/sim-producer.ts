@@ -479,13 +479,7 @@ export class SimProducer implements SimClient {
       op: batch.op,
       partition: queue.partition.key,
       error: errorName(errorCode),
-      // One that may have been written already may be forgotten: a snapshot of the producers keeps their last batch only,
-      // as in Kafka, so that a broker that has read its state from one does not know the four before it.
-      unexpected:
-        !queue.unresolved &&
-        !batch.indefinite &&
-        !batch.overtaken &&
-        batch.producerEpoch === queue.producerEpoch,
+      unexpected: !queue.unresolved && !batch.overtaken && batch.producerEpoch === queue.producerEpoch,
     });
     this.raiseEpoch(queue);
   }

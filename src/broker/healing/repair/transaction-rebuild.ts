@@ -141,8 +141,7 @@ export class TransactionRebuild {
     if (!isWhole) return segment.flush().then(() => next);
     const { snapshots } = log.producerState;
     for (const offset of [...snapshots.offsets])
-      if (offset > segment.baseOffset && offset < (next?.baseOffset ?? Infinity))
-        snapshots.remove(offset);
+      if (offset > segment.baseOffset && offset < (next?.baseOffset ?? Infinity)) snapshots.remove(offset);
     if (next === undefined) log.repairs.takeProducerState(state);
     else snapshots.add(next.baseOffset, state.snapshotContent());
     await Promise.all([segment.flush(), next && snapshots.sync(next.baseOffset)]);

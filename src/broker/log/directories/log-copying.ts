@@ -1,8 +1,11 @@
 import { min64, type Offset } from '../../../common/base/int64.ts';
+import { batchesOf } from '../../../common/record/record-batch.ts';
+import type { LogAppendInfo } from '../append/log-append-info.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
 import { logDirectoryName } from '../format/log-file-names.ts';
 import { loadLog } from '../recovery/log-loader.ts';
+import { lastWriteAt } from '../segment/last-write.ts';
 import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
 import { writeTopicId } from '../format/partition-metadata-file.ts';
 import type { LogDirectory } from './log-directory.ts';
@@ -88,6 +91,13 @@ export function takeOver(log: UnifiedLog, from: UnifiedLog): void {
   if (from.readers.readLimit !== undefined) log.readers.readLimit?.takeOver(from.readers.readLimit);
 }
 
+/** The copy keeps the time of the last write, from which the default retention counts. */
+function appendCopy(current: UnifiedLog, successor: UnifiedLog, records: Buffer): LogAppendInfo {
+  const last = [...batchesOf(records)].at(-1);
+  const lastWrite = last && lastWriteAt(current, last.lastOffset, current.environment.runtime.clock.wallMs());
+  return successor.appendAsFollower(records, undefined, lastWrite);
+}
+
 /** Appends records to `successor`, which will replace `current`. Resolves with the byte count once they are written. */
 export async function appendCopied(
   current: UnifiedLog,
@@ -97,7 +107,7 @@ export async function appendCopied(
   // Copy the bytes: the buffers may belong to the current log.
   const records = Buffer.concat(parts);
   await new Promise<void>((resolve, reject) => {
-    const info = successor.appendAsFollower(records);
+    const info = appendCopy(current, successor, records);
     successor.writes.writeStaged();
     info.onWritten(error => (error === undefined ? resolve() : reject(error)));
   });
@@ -121,7 +131,7 @@ export function copyRestNow(current: UnifiedLog, successor: UnifiedLog): boolean
       parts.push(loaded);
     }
     const before = successor.logEndOffset;
-    successor.appendAsFollower(Buffer.concat(parts));
+    appendCopy(current, successor, Buffer.concat(parts));
     successor.writes.finishAppends();
     if (successor.logEndOffset === before) return false;
   }

@@ -2,7 +2,8 @@ import type { Disk, Paging } from '../../../common/runtime/runtime.ts';
 import type { DirectoryLane } from '../disk/directory-lane.ts';
 import { listDirectory } from '../disk/list-directory.ts';
 import {
-  LAST_BATCHES_SUFFIX,
+  lastBatchesName,
+  offsetFromFileName,
   LEADER_EPOCH_CHECKPOINT,
   LOG_SUFFIX,
   MANIFEST,
@@ -78,7 +79,7 @@ export class LogPreloader {
       load(name, Math.max(0, size - bytes), bytes);
 
     const snapshot = names.findLast(name => name.endsWith(PRODUCER_SNAPSHOT_SUFFIX));
-    const lastBatches = snapshot?.replace(PRODUCER_SNAPSHOT_SUFFIX, LAST_BATCHES_SUFFIX);
+    const lastBatches = lastBatchesName(offsetFromFileName(snapshot ?? '') ?? 0);
     const producers = names.find(name => name === lastBatches) ?? snapshot;
     for (const name of [MANIFEST, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, producers])
       if (name !== undefined && names.includes(name)) await load(name, 0, SHORT_SEGMENT_BYTES);

@@ -10,8 +10,6 @@ export const PRODUCER_SNAPSHOT_SUFFIX = '.snapshot';
 export const DELETED_SUFFIX = '.deleted';
 /** For a file that compaction has replaced. At startup, a `.log.deleted` shows that the log start was meant to move. */
 export const REPLACED_SUFFIX = `.replaced${DELETED_SUFFIX}`;
-/** See `ProducerSnapshots`. Because of the last suffix, other programs remove it before they can change the log. */
-export const LAST_BATCHES_SUFFIX = `.producers${DELETED_SUFFIX}`;
 /** A segment that the cleaner is still writing. Removed at start. */
 export const CLEANED_SUFFIX = '.cleaned';
 /** A complete segment of the cleaner that is about to replace the old segments. The next start finishes that. */
@@ -53,6 +51,17 @@ export function offsetFromFileName(name: string): Int64 | undefined {
   const value = BigInt(digits);
   if (value >= 1n << 63n) return undefined;
   return value <= 9007199254740991n ? Number(value) : value;
+}
+
+/** See `ProducerSnapshots`. Because of the suffix, other programs remove the file before they can change the log. */
+export function lastBatchesName(offset: Int64): string {
+  return `.producers-${offset}${DELETED_SUFFIX}`;
+}
+
+/** The offset in the name of such a file; `undefined` for any other name. */
+export function parseLastBatchesName(name: string): Int64 | undefined {
+  const digits = /^\.producers-(\d+)\.deleted$/.exec(name)?.[1];
+  return digits === undefined ? undefined : offsetFromFileName(`${digits.padStart(20, '0')}.`);
 }
 
 export function rollMarkName(baseOffset: Int64, bytes: number): string {

@@ -34,7 +34,7 @@ export interface SnapshotContent {
  *        producerId int64 | epoch int16 | lastSequence int32 | lastOffset int64 | offsetDelta int32 |
  *        timestamp int64 | coordinatorEpoch int32 | currentTxnFirstOffset int64 (-1: none)
  *
- * It has only the last batch of each producer. `<offset>.producers.deleted` has the same layout, and before each entry
+ * It has only the last batch of each producer. `.producers-<offset>.deleted` has the same layout, and before each entry
  * one more for each older batch of that producer.
  */
 export const ProducerSnapshotFile = {

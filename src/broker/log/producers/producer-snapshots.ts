@@ -2,13 +2,18 @@ import { compare64, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Disk, DiskFile } from '../../../common/runtime/runtime.ts';
 import {
-  LAST_BATCHES_SUFFIX,
+  lastBatchesName,
+  parseLastBatchesName,
   offsetFromFileName,
   offsetPrefix,
   PRODUCER_SNAPSHOT_SUFFIX,
 } from '../format/log-file-names.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
-import { CorruptSnapshotError, ProducerSnapshotFile, type SnapshotContent } from './producer-snapshot-file.ts';
+import {
+  CorruptSnapshotError,
+  ProducerSnapshotFile,
+  type SnapshotContent,
+} from './producer-snapshot-file.ts';
 import type { ProducerStateEntry } from './producer-state-entry.ts';
 
 /** A file with the producers at `offset`. */
@@ -33,13 +38,14 @@ export class ProducerSnapshots {
 
   /** `names` are the files in `directory`. */
   constructor(environment: { disk: Disk; logger: Logger }, directory: string, names: readonly string[]) {
-    const offsetsOf = (suffix: string): Offset[] =>
-      names.filter(name => name.endsWith(suffix)).flatMap(name => offsetFromFileName(name) ?? []);
     this.disk = environment.disk;
     this.logger = environment.logger;
     this.directory = directory;
-    this.list = offsetsOf(PRODUCER_SNAPSHOT_SUFFIX).sort(compare64);
-    this.withLastBatches = new Set(offsetsOf(LAST_BATCHES_SUFFIX));
+    this.list = names
+      .filter(name => name.endsWith(PRODUCER_SNAPSHOT_SUFFIX))
+      .flatMap(name => offsetFromFileName(name) ?? [])
+      .sort(compare64);
+    this.withLastBatches = new Set(names.flatMap(name => parseLastBatchesName(name) ?? []));
   }
 
   /** Ascending. */
@@ -47,8 +53,12 @@ export class ProducerSnapshots {
     return this.list;
   }
 
-  pathOf(offset: Offset, suffix = PRODUCER_SNAPSHOT_SUFFIX): string {
-    return `${this.directory}/${offsetPrefix(offset)}${suffix}`;
+  pathOf(offset: Offset): string {
+    return `${this.directory}/${offsetPrefix(offset)}${PRODUCER_SNAPSHOT_SUFFIX}`;
+  }
+
+  private lastBatchesPath(offset: Offset): string {
+    return `${this.directory}/${lastBatchesName(offset)}`;
   }
 
   /** Writes the snapshot at `offset`. Until {@link sync}, a power failure can tear it, which its checksum shows. */
@@ -57,7 +67,7 @@ export class ProducerSnapshots {
     if (lastBatches === undefined) this.removeLastBatches(offset);
     else {
       this.withLastBatches.add(offset);
-      this.write(this.pathOf(offset, LAST_BATCHES_SUFFIX), lastBatches);
+      this.write(this.lastBatchesPath(offset), lastBatches);
     }
     this.write(this.pathOf(offset), snapshot);
     this.unsynced.add(offset);
@@ -88,7 +98,7 @@ export class ProducerSnapshots {
 
   private removeLastBatches(offset: Offset): void {
     if (!this.withLastBatches.has(offset)) return;
-    this.disk.removeFileSync(this.pathOf(offset, LAST_BATCHES_SUFFIX));
+    this.disk.removeFileSync(this.lastBatchesPath(offset));
     this.withLastBatches.delete(offset);
   }
 
@@ -106,7 +116,7 @@ export class ProducerSnapshots {
   /** Makes the content of the snapshot at `offset` durable, but not its name. Rejects with a `DiskError`. */
   async sync(offset: Offset): Promise<void> {
     const paths = [this.pathOf(offset)];
-    if (this.withLastBatches.has(offset)) paths.push(this.pathOf(offset, LAST_BATCHES_SUFFIX));
+    if (this.withLastBatches.has(offset)) paths.push(this.lastBatchesPath(offset));
     this.unsynced.delete(offset);
     const syncs = paths.map(async path => {
       const file = this.disk.openSync(path, 'existing');
@@ -130,7 +140,7 @@ export class ProducerSnapshots {
       .flatMap(offset => {
         const snapshot = { offset, path: this.pathOf(offset), isLastResort: offset <= firstOffset };
         if (!this.withLastBatches.has(offset)) return [snapshot];
-        const whole = { offset, path: this.pathOf(offset, LAST_BATCHES_SUFFIX), isLastResort: false };
+        const whole = { offset, path: this.lastBatchesPath(offset), isLastResort: false };
         return snapshot.isLastResort ? [whole, snapshot] : [whole];
       });
   }
@@ -152,7 +162,10 @@ export class ProducerSnapshots {
       if (!isCorruptSnapshot(error)) throw error;
       const fields = { path, reason: error.message };
       if (isLastResort)
-        this.logger.warn('a producer snapshot is corrupt: the producers before the first segment are forgotten', fields);
+        this.logger.warn(
+          'a producer snapshot is corrupt: the producers before the first segment are forgotten',
+          fields,
+        );
       else this.logger.info('a producer snapshot is incomplete, so its state is rebuilt', fields);
       return undefined;
     } finally {

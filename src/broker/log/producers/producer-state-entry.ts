@@ -156,7 +156,8 @@ export class ProducerStateEntry {
   /** An entry with the last batches below `offset`, and without a transaction; `undefined` if there are none. */
   below(offset: Offset): ProducerStateEntry | undefined {
     const entry = new ProducerStateEntry(this.producerId, this.producerEpoch, this.coordinatorEpoch);
-    for (const batch of this.batches) if (batch.lastOffset < offset) entry.addBatch(this.producerEpoch, batch);
+    for (const batch of this.batches)
+      if (batch.lastOffset < offset) entry.addBatch(this.producerEpoch, batch);
     return entry.isEmpty ? undefined : entry;
   }
 

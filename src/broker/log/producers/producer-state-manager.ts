@@ -1,5 +1,13 @@
 import { invariant } from '../../../common/base/assert.ts';
-import { add64, diff64, INT64_MAX, max64, min64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
+import {
+  add64,
+  diff64,
+  INT64_MAX,
+  max64,
+  min64,
+  type Offset,
+  type ProducerId,
+} from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { ControlRecordType } from '../../../common/record/control-records.ts';
@@ -341,7 +349,8 @@ export class ProducerStateManager {
     const { environment, segments } = this;
     const isExpired = this.expiryTest(nowMs);
     const writtenMs = segments.size === 0 ? 0 : (segments.active.lastStagedMs ?? segments.active.createdMs);
-    if (this.live !== undefined || nowMs - writtenMs >= environment.producerIdExpirationMs()) return isExpired;
+    if (this.live !== undefined || nowMs - writtenMs >= environment.producerIdExpirationMs())
+      return isExpired;
     return entry =>
       isExpired(entry) &&
       ((entry.lastBatch?.lastOffset ?? -1) < recentOffset || environment.producerBudget?.isTight === true);

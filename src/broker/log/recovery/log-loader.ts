@@ -16,7 +16,7 @@ import {
   CLEANED_SUFFIX,
   DELETED_SUFFIX,
   parseJournalTokenName,
-  LAST_BATCHES_SUFFIX,
+  parseLastBatchesName,
   LEADER_EPOCH_CHECKPOINT,
   LOG_SUFFIX,
   MANIFEST,
@@ -259,7 +259,8 @@ class LogLoader {
         cleaned.push(name);
       } else if (name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')) {
         yield this.pause;
-        if (parseRollMarkName(name) === undefined && !name.endsWith(LAST_BATCHES_SUFFIX)) this.removeFile(name);
+        if (parseRollMarkName(name) === undefined && parseLastBatchesName(name) === undefined)
+          this.removeFile(name);
       } else if (name.endsWith(SWAP_SUFFIX)) {
         swaps.push(name);
       } else if (isSetAside(name)) this.environment.onSetAside?.(this.pathOf(name));
@@ -345,9 +346,11 @@ class LogLoader {
         this.removeFile(name);
       }
     }
-    for (const { baseOffset, indexes, writtenBytes } of this.segments.all) {
-      const facts = listed.get(baseOffset);
-      indexes.expect(facts?.bytes === writtenBytes ? facts : undefined);
+    for (const segment of this.segments.all) {
+      const recorded = listed.get(segment.baseOffset);
+      const facts = recorded?.bytes === segment.writtenBytes ? recorded : undefined;
+      segment.indexes.expect(facts);
+      segment.recordsWrittenMs = facts?.writtenMs;
     }
   }
 
@@ -374,7 +377,9 @@ class LogLoader {
     // Only the snapshot of a clean stop lies inside a segment.
     const newest = snapshots.offsets.at(-1);
     if (segments.size > 0)
-      snapshots.keepOnly(offset => bases.has(offset) || (offset === newest && offset > segments.active.baseOffset));
+      snapshots.keepOnly(
+        offset => bases.has(offset) || (offset === newest && offset > segments.active.baseOffset),
+      );
     const producers = new ProducerStateManager(environment, snapshots, segments);
     producers.onHighWatermarkUpdated(options.highWatermark ?? 0);
     return producers;

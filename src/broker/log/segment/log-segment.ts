@@ -84,10 +84,15 @@ export class LogSegment {
   readonly indexes: SegmentIndexes;
   /** When this process created the segment; for an older one, when its .log was last modified. Wall clock, ms. */
   readonly createdMs: number;
-  /** For a compacted segment: when its original was last written, since its own file is newer. Wall clock, ms. */
+  /**
+   * For a segment that was compacted, repaired or copied: when its original was last written, since its own file is
+   * newer. Wall clock, ms.
+   */
   recordsWrittenMs: number | undefined;
   /** When this process last staged batches for the segment. Wall clock, ms. */
   lastStagedMs: number | undefined;
+  /** Those batches came from another log. */
+  isCopied = false;
   readonly rollJitterMs: number;
   stagedBytes: number;
   writtenBytes: number;
@@ -260,11 +265,15 @@ export class LogSegment {
     addToOffsetSum(this.offsetSum, batch, position);
   }
 
-  /** When records were last written to the segment. Wall clock, ms. */
+  /** When records were last written to the segment, or to its original. Wall clock, ms. */
   get lastWrittenMs(): number {
-    if (this.recordsWrittenMs !== undefined) return this.recordsWrittenMs;
-    if (this.log.diskState.defers) return this.lastStagedMs ?? this.createdMs;
-    return this.environment.disk.statSync(this.log.path)?.modifiedMs ?? this.lastStagedMs ?? this.createdMs;
+    const stat = this.log.diskState.defers ? undefined : this.environment.disk.statSync(this.log.path);
+    return Math.min(this.knownWrittenMs, stat?.modifiedMs ?? Infinity);
+  }
+
+  /** As {@link lastWrittenMs}, without a call to the disk. */
+  get knownWrittenMs(): number {
+    return this.recordsWrittenMs ?? this.lastStagedMs ?? this.createdMs;
   }
 
   // Reading.

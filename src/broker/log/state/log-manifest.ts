@@ -18,6 +18,8 @@ export interface SegmentFacts extends IndexFacts {
   readonly baseOffset: Offset;
   /** The size of the .log, if all of it was synced. */
   readonly bytes?: number | undefined;
+  /** See {@link LogSegment.recordsWrittenMs}. It holds for the size `bytes`. Earlier releases drop it. */
+  readonly writtenMs?: number | undefined;
   /** Only in a log that may have gaps. It may include unsynced batches. Earlier releases drop it. */
   readonly offsetSum?: OffsetSum | undefined;
   /** Set if the segment has corruption, or waits for a check. */
@@ -243,7 +245,11 @@ export class LogManifest {
     const foundBy = this.log.corruption.finderOf(segment);
     return {
       baseOffset: segment.baseOffset,
-      ...(isSynced && { bytes: segment.writtenBytes, ...segment.indexes.facts }),
+      ...(isSynced && {
+        bytes: segment.writtenBytes,
+        writtenMs: segment.recordsWrittenMs,
+        ...segment.indexes.facts,
+      }),
       ...(this.mayHaveGaps && segment.offsetSum.bytes > 0 && { offsetSum: segment.offsetSum }),
       ...(foundBy && { foundBy, undecidedOffset: segment.undecidedOffset, hasLostEnd: segment.hasLostEnd }),
       ...(segment.hasLostEnd && { isEndUnknown: segment.corruption.at(-1)!.isUnsynced === true }),

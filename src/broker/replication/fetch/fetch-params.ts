@@ -1,6 +1,7 @@
 import type { BrokerEpoch, Int64, LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { AbortedTransaction, FetchDataInfo } from '../../log/read/fetch-data-info.ts';
+import type { LastWrite } from '../../log/segment/last-write.ts';
 import type { Removals } from '../../log/state/removal-history.ts';
 import type { FetchIsolation } from '../../log/state/read-limit.ts';
 
@@ -69,6 +70,8 @@ export interface FetchPartitionResult {
   readonly isAtEnd: boolean;
   /** Only for a follower that reads the compacted part of the log. */
   readonly removals?: Removals;
+  /** Only for a follower that reads old records. */
+  readonly lastWrite?: LastWrite;
 }
 
 export function failedFetch(errorCode: number): FetchPartitionResult {

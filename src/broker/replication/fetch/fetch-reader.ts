@@ -3,6 +3,7 @@ import type { Logger } from '../../../common/base/logger.ts';
 import { PLEASE_REPORT } from '../../../common/base/please-report.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { FetchDataInfo } from '../../log/read/fetch-data-info.ts';
+import { lastWriteAt } from '../../log/segment/last-write.ts';
 import { isLimited } from '../../log/state/read-limit.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
 import { removalsOf } from '../../log/state/removal-history.ts';
@@ -254,7 +255,9 @@ export class FetchReader {
         source,
       });
     }
-    const result = resultOf(log, data, fetchOffset >= log.logEndOffset);
+    let result = resultOf(log, data, fetchOffset >= log.logEndOffset);
+    const lastWrite = result.isAtEnd ? undefined : lastWriteAt(log, fetchOffset, this.clock.wallMs());
+    if (lastWrite !== undefined) result = { lastWrite, ...result };
     const isPast = fetchOffset >= log.removals.endOffset && fetchOffset >= (log.cleanerCheckpoint ?? 0);
     return isPast ? result : { removals: removalsOf(log), ...result };
   }

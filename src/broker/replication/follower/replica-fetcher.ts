@@ -553,7 +553,7 @@ export class ReplicaFetcher {
       this.takeOffsets(state, fetched);
       log.disk.checkSpace();
     }
-    const info = log.appendAsFollower(records, fetched.highWatermark);
+    const info = log.appendAsFollower(records, fetched.highWatermark, fetched.lastWrite ?? undefined);
     const onEnd = this.awaitDisk(round, state, () => this.onAppended(state, fetched, records.length));
     log.writes.writeStaged();
     // The leader takes the fetch offset as proof that the records are durable here. An offset below its high watermark

@@ -390,7 +390,8 @@ function partitionOf(context: RequestContext, answer: PartitionAnswer, broker: B
     preferredReadReplica: result.preferredReadReplica,
     records,
   };
-  if (result.removals !== undefined) return { removals: result.removals, ...partition };
+  const { removals, lastWrite } = result;
+  if (removals !== undefined || lastWrite !== undefined) return { removals, lastWrite, ...partition };
   if (result.divergingEpoch !== undefined) return { divergingEpoch: result.divergingEpoch, ...partition };
   const isMoved = errorCode === Errors.NOT_LEADER_OR_FOLLOWER || errorCode === Errors.FENCED_LEADER_EPOCH;
   if (!isMoved || context.apiVersion < FIRST_VERSION_OF_CURRENT_LEADER) return partition;

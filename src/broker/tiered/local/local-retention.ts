@@ -1,5 +1,6 @@
 import { diff64, max64, type Offset, min64 } from '../../../common/base/int64.ts';
 import type { RemoteLog } from './remote-log.ts';
+import { hasExpiredTimestamps } from '../../log/log-retention.ts';
 import { DELETION_SEGMENTS_MAX } from '../../log/retention-run.ts';
 import type { DeletionCause } from '../../log/segment/deletion-report.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
@@ -45,6 +46,8 @@ function closedRanges({ segments: { all }, logStartOffset }: UnifiedLog, upTo: O
 export function beyondLocalRetention(log: UnifiedLog, remote: RemoteLog, nowMs: number): LocalExcess {
   const { config, segments } = log;
   const limitMs = config.localRetentionMs === AS_TOTAL ? config.retentionMs : config.localRetentionMs;
+  const isTooOld =
+    config.localRetentionMs !== AS_TOTAL || config.isRetentionSet ? isOlderThan : outlivesRetention;
   const limitBytes =
     config.localRetentionBytes === AS_TOTAL ? config.retentionBytes : config.localRetentionBytes;
   let excessBytes = limitBytes >= 0 ? log.sizeInBytes - limitBytes : 0;
@@ -53,7 +56,7 @@ export function beyondLocalRetention(log: UnifiedLog, remote: RemoteLog, nowMs: 
   let setting = `local.retention.ms=${limitMs}`;
   for (const [slot, segment] of all.entries()) {
     const isTooMuch = excessBytes > 0 && excessBytes >= segment.writtenBytes;
-    if (!isTooMuch && segment.stagedBytes > 0 && !isOlderThan(segment, limitMs, nowMs)) break;
+    if (!isTooMuch && segment.stagedBytes > 0 && !isTooOld(segment, limitMs, nowMs)) break;
     if (isTooMuch && segment !== active) setting = `local.retention.bytes=${limitBytes}`;
     excessBytes -= segment.writtenBytes;
     due = all[slot + 1]?.baseOffset ?? log.stagedEndOffset;
@@ -72,6 +75,15 @@ export function beyondLocalRetention(log: UnifiedLog, remote: RemoteLog, nowMs: 
     mustRoll: allowed === log.stagedEndOffset && active.stagedBytes > 0 && !config.remoteCopyDisable,
     cause: { reason: 'they are in the tier, and the local copy has expired', setting },
   };
+}
+
+/**
+ * With no retention set, a segment stays until it expires as a whole, because only the disk knows its last write. It goes
+ * earlier only if timestamps of the future keep it from expiring.
+ */
+function outlivesRetention(segment: LogSegment, limitMs: number, nowMs: number): boolean {
+  const isLongAgo = limitMs >= 0 && nowMs - segment.lastWrittenMs > limitMs;
+  return isLongAgo && !hasExpiredTimestamps(segment, limitMs, nowMs);
 }
 
 /** The time of the last write counts too, so that timestamps of the future do not keep a segment on the disk. */

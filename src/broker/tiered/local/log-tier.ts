@@ -221,7 +221,10 @@ export class LogTier implements RemotePart {
         log.durability.checkpointedStartOffset === undefined ? log.start.persistLogStartOffset() : undefined,
       () => log.flush(upTo),
       () => log.durability.persistBesideSegments(),
-      ...starts.flatMap(offset => [() => snapshotAt(log, offset), () => log.producerState.snapshots.sync(offset)]),
+      ...starts.flatMap(offset => [
+        () => snapshotAt(log, offset),
+        () => log.producerState.snapshots.sync(offset),
+      ]),
       () => environment.disk.syncDirectory(log.directory),
     ];
     for (const step of steps) {

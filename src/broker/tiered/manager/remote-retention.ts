@@ -8,7 +8,6 @@ import {
   type Offset,
 } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
-import type { ClosedSegment } from '../local/segment-upload.ts';
 import type { Lineage } from '../lineage.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
 
@@ -26,6 +25,8 @@ export interface SizedRange {
 export interface RetainedPartition {
   /** -1: no limit. */
   readonly retentionMs: number;
+  /** See `LogConfig.isRetentionSet`. */
+  readonly isRetentionSet: boolean;
   readonly retentionBytes: number;
   readonly logStartOffset: Offset;
   readonly localLogStartOffset: Offset;
@@ -60,12 +61,11 @@ export function expiredUpTo(log: RetainedPartition, nowMs: number): NewLogStart 
   let bytesFrom: ((offset: Offset) => number) | undefined;
   let result: NewLogStart | undefined;
   for (const remote of chain) {
-    const segment = rangeOf(remote);
     const start = result?.offset ?? log.logStartOffset;
-    const offset = segment.nextOffset;
+    const offset = add64(remote.endOffset, 1);
     if (offset <= start) continue;
-    if (offset > log.highWatermark || segment.baseOffset > max64(start, log.localLogStartOffset)) break;
-    if (retentionMs >= 0 && diff64(nowMs, segment.maxTimestamp) > retentionMs) {
+    if (offset > log.highWatermark || remote.startOffset > max64(start, log.localLogStartOffset)) break;
+    if (isTooOld(remote, log, nowMs)) {
       result = { offset, limit: 'retention.ms' };
       continue;
     }
@@ -77,14 +77,14 @@ export function expiredUpTo(log: RetainedPartition, nowMs: number): NewLogStart 
   return result;
 }
 
-function rangeOf(segment: RemoteSegment): ClosedSegment {
-  const { startOffset, endOffset, sizeInBytes, maxTimestamp, changedMs } = segment;
-  return {
-    baseOffset: startOffset,
-    nextOffset: add64(endOffset, 1),
-    sizeInBytes,
-    maxTimestamp: maxTimestamp >= 0 ? maxTimestamp : changedMs,
-  };
+/** The catalog does not have the time of a segment's last write, so the later time of its upload stands for it. */
+function isTooOld(
+  { maxTimestamp, changedMs }: RemoteSegment,
+  { retentionMs, isRetentionSet }: Pick<RetainedPartition, 'retentionMs' | 'isRetentionSet'>,
+  nowMs: number,
+): boolean {
+  const sinceMs = isRetentionSet && maxTimestamp >= 0 ? maxTimestamp : max64(maxTimestamp, changedMs);
+  return retentionMs >= 0 && diff64(nowMs, sinceMs) > retentionMs;
 }
 
 /**
@@ -129,6 +129,7 @@ export interface DeletionFacts {
   readonly isGivenUp: boolean;
   /** -1: no limit. */
   readonly retentionMs: number;
+  readonly isRetentionSet: boolean;
   /**
    * The state of the upload of a segment in COPY_STARTED. `running`: objects may still be written. `over`: no more
    * objects are written, but COPY_FINISHED may be on its way to the catalog. `failed`: COPY_FINISHED will never come.
@@ -149,11 +150,10 @@ export interface DeletionFacts {
  * and DELETE_STARTED a replica could otherwise delete its local segment, and the records would be lost.
  */
 export function deletableSegments(facts: DeletionFacts, nowMs: number): RemoteSegment[] {
-  const { segments, lineage, agreedStart, isGivenUp, retentionMs } = facts;
+  const { segments, lineage, agreedStart, isGivenUp } = facts;
   let inLineage: Set<RemoteSegment['id']> | undefined;
   const isExpiredStranger = (segment: RemoteSegment): boolean => {
-    if (retentionMs < 0 || segment.maxTimestamp < 0) return false;
-    if (diff64(nowMs, segment.maxTimestamp) <= retentionMs) return false;
+    if (segment.maxTimestamp < 0 || !isTooOld(segment, facts, nowMs)) return false;
     // Segments below the log start or of a later leader are outside the lineage too, but other replicas may need them.
     const isOfLaterLeader = (segment.epochs.at(-1)?.epoch ?? -1) >= facts.leaderEpoch;
     if (segment.endOffset < facts.logStartOffset || isOfLaterLeader) return false;

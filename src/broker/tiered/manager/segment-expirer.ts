@@ -1,6 +1,7 @@
-import type { Offset } from '../../../common/base/int64.ts';
+import { diff64, type Offset } from '../../../common/base/int64.ts';
 import { logCause } from '../../../common/base/logger.ts';
 import { tierOf } from '../local/log-tier.ts';
+import { warnOfNewRecords } from '../../log/new-records-warning.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
 import {
@@ -59,6 +60,7 @@ export class SegmentExpirer {
     if (retentionMs < 0 && retentionBytes < 0) return undefined;
     const partition = {
       retentionMs,
+      isRetentionSet: log.config.isRetentionSet,
       retentionBytes,
       logStartOffset: log.logStartOffset,
       localLogStartOffset: log.localLogStartOffset,
@@ -70,11 +72,16 @@ export class SegmentExpirer {
   }
 
   /** Needs neither the store nor a write to the catalog, so retention goes on while they are away. */
-  moveLogStart({ log, name }: ReplicaTerm, { offset: due, limit }: NewLogStart): void {
+  moveLogStart({ log, name, remote }: ReplicaTerm, { offset: due, limit }: NewLogStart): void {
     const offset = log.holds.allowedUpTo('retention', due);
     if (offset < due && offset <= log.logStartOffset) return;
     const value = limit === 'retention.ms' ? log.config.retentionMs : log.config.retentionBytes;
     const fields = { partition: name, from: log.logStartOffset, to: offset, setting: `${limit}=${value}` };
+    const last =
+      limit === 'retention.ms' ? remote.lineage?.chain.findLast(each => each.endOffset < offset) : undefined;
+    // An upload can be late, but not by a second retention: that would have deleted the segment on the disk.
+    if (last !== undefined && diff64(last.changedMs, last.maxTimestamp) > 2 * value)
+      warnOfNewRecords(log, Number(last.changedMs), last.maxTimestamp);
     log.maybeIncrementLogStartOffset(offset, limit, 'tier-retention');
     const subject = { type: 'topic', name: log.topicPartition.topic } as const;
     logCause(this.context.logger, subject, 'retention has moved the start of a tiered log', fields);
@@ -156,7 +163,17 @@ export class SegmentExpirer {
     const isGivenUp = !remoteStorageEnable && remoteDeleteOnDisable && agreedStart >= log.localLogStartOffset;
     const { retentionMs } = remoteLimits(log.config);
     const own = { leaderEpoch: term.leaderEpoch, logStartOffset: log.logStartOffset };
-    const facts = { segments, lineage, ...own, agreedStart, isGivenUp, retentionMs, uploadOf };
+    const { isRetentionSet } = log.config;
+    const facts = {
+      segments,
+      lineage,
+      ...own,
+      agreedStart,
+      isGivenUp,
+      retentionMs,
+      isRetentionSet,
+      uploadOf,
+    };
     return deletableSegments(facts, clock.wallMs());
   }
 }

@@ -79,7 +79,8 @@ export const LOG_KEYS = [
     'log.retention.hours',
     168,
     'HIGH',
-    'The age in hours after which records may be deleted; -1 means never.',
+    'The age in hours after which records may be deleted; -1 means never. If no key sets this age, a segment also ' +
+      'stays that long after its last write.',
   ),
   TOPIC_TABLE.retentionBytes.inherits,
   long(

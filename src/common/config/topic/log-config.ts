@@ -25,6 +25,11 @@ export interface LogConfig extends Omit<TopicValues, 'cleanupPolicy'> {
    * all writes of one turn share an fsync.
    */
   readonly durability: 'page-cache' | 'fsync';
+  /**
+   * Whether `retention.ms` is set, for the topic or the broker. Then only timestamps count, as in Kafka. Otherwise a
+   * segment also stays that long after its last write.
+   */
+  readonly isRetentionSet: boolean;
   /** `log.compressed.batch.validation`, or `full` if the topic makes demands on single records. */
   readonly compressedBatchValidation: 'full' | 'header';
   /** `batch.decompressed.max.bytes` */

@@ -267,6 +267,9 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
     segmentBytes: topicValue(broker, overrides, 'internal.segment.bytes') ?? values.segmentBytes,
     flushMessages: Math.max(1, values.flushMessages),
     retentionMs: retentionWithDelay(values.retentionMs, deliveryDelayMs),
+    isRetentionSet:
+      overrides.has('retention.ms') ||
+      brokerKeyFallbacks('log.retention.ms').some(({ key }) => broker.unchecked.isSet(key)),
     messageTimestampType: deliveryDelayMs > 0 ? 'LogAppendTime' : values.messageTimestampType,
     ...(keepsAll && { retentionBytes: -1, retentionMs: -1, localRetentionBytes: -1, localRetentionMs: -1 }),
     cleanupPolicy: new Set(unreadableKeys.includes('cleanup.policy') ? [] : values.cleanupPolicy),

@@ -132,6 +132,12 @@ export const FetchResponse = message(
                   '12+',
                   { tag: 30_000, tagged: '12+', nullable: '12+', default: null, ignorable: true },
                 ),
+                /** Odradek's own field, for followers: the records below `endOffset` are at least `ageMs` old. */
+                lastWrite: f(
+                  struct('LastWrite', { endOffset: f('int64', '12+'), ageMs: f('int64', '12+') }),
+                  '12+',
+                  { tag: 30_003, tagged: '12+', nullable: '12+', default: null, ignorable: true },
+                ),
                 // The tags 30_001 and 30_002 are reserved: earlier releases send and read them.
                 abortedTransactions: f(
                   array(

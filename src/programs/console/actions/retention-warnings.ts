@@ -1,6 +1,6 @@
 import { sub64 } from '../../../common/base/int64.ts';
 import { durationText } from '../../../common/base/text/time-text.ts';
-import { type ConfigEntry, ConfigType, isOwn } from '../../../common/client/admin/configs.ts';
+import { type ConfigEntry, ConfigType, isOwn, isSet } from '../../../common/client/admin/configs.ts';
 import { EARLIEST, LATEST, listOffsets } from '../../../common/client/cluster/list-offsets.ts';
 import type { TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
@@ -24,6 +24,8 @@ const OWN_DEFAULTS: Readonly<Record<string, string>> = {
   'remote.storage.enable': 'false',
   'remote.log.delete.on.disable': 'false',
 };
+
+const SOME = 'Up to';
 
 /** The rules by which a topic loses records. A limit that does not apply is `Infinity`, and an unknown one `NaN`. */
 function rulesOf(valueAt: (key: string) => string | undefined) {
@@ -65,9 +67,18 @@ export async function retentionWarnings(
     if (changes.get(key) === null) return entry && inheritedValue(partitions[0]!.topic, entry);
     return changes.get(key) ?? entry?.value ?? undefined;
   });
+  // The default retention spares records with old timestamps that were written lately, and a set one does not.
+  const retention = entryOf('retention.ms');
+  const endsDefault =
+    retention !== undefined && !isSet(retention) && typeof changes.get('retention.ms') === 'string';
+  const isShorter = after.ms < before.ms;
+  const older =
+    (isShorter || (endsDefault && Number.isFinite(after.ms))) &&
+    (await olderThan(session, partitions, after.ms));
   const warnings = [
-    after.ms < before.ms &&
-      `Records older than ${durationText(after.ms)} will be deleted (retention.ms). ${await olderThan(session, partitions, after.ms)}`,
+    older !== false &&
+      (isShorter || older.startsWith(SOME)) &&
+      `Records older than ${durationText(after.ms)} will be deleted (retention.ms). ${older}`,
     Number.isNaN(after.ms) &&
       'The broker does not tell the default of retention.ms. A shorter one deletes records.',
     after.bytes < before.bytes &&
@@ -123,7 +134,7 @@ async function olderThan(
   const atOnce =
     count === 0
       ? 'None can go at once.'
-      : `Up to ${counted(count, 'record')} ${count === 1 ? 'is' : 'are'} that old now ` +
+      : `${SOME} ${counted(count, 'record')} ${count === 1 ? 'is' : 'are'} that old now ` +
         'at the start of a partition, and may go at once.';
   return hasNewer
     ? `${atOnce} Old records behind a newer one are not counted: they stay until that one is too old.`

@@ -250,6 +250,8 @@ function adviceFor({ reason, topic, partition }: TopicHold, suggest: Suggest): s
     return `When the applications have read the old records, run: ${suggest(resume, [])}`;
   if (reason.includes('odradek mirror'))
     return `Shorten the retention of ${topic} at its source. To see whether the copy follows, run: ${suggest('odradek mirror status', [])}`;
+  if (reason.includes('old timestamps'))
+    return `To delete the records of ${topic} by their timestamps, run: ${suggest('odradek config set topic', [topic, 'retention.ms=604800000'])}`;
   if (reason.includes('delivery.delay.ms'))
     return `To see the delay of ${topic}, run: ${suggest('odradek why config', ['delivery.delay.ms'], { topic })}`;
   const [command, ofPartition] = /odradek why (?:(lso|isr)|tier|healing)/.exec(reason) ?? [];

@@ -23,6 +23,7 @@ export const LOG_CONFIG: LogConfig = {
   flushMessages: Number.MAX_SAFE_INTEGER,
   flushMs: Number.MAX_SAFE_INTEGER,
   retentionMs: -1,
+  isRetentionSet: true,
   maxCompactionLagMs: Number.MAX_SAFE_INTEGER,
   messageTimestampAfterMaxMs: 2 ** 63,
 };

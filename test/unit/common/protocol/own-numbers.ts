@@ -34,6 +34,7 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
   'FetchRequest.ignoresDelay': 30_000,
   'FetchRequest.incarnationId': 30_003,
   'FetchRequest.isRepair': 30_001,
+  'FetchResponse.responses.partitions.lastWrite': 30_003,
   'FetchResponse.responses.partitions.removals': 30_000,
   'ListOffsetsRequest.ignoresDelay': 30_000,
   'ListPartitionReassignmentsResponse.drainedBrokers': 30_002,

@@ -75,6 +75,7 @@ describe('LogManager', () => {
         .map(path => path.slice(15)),
     ).toEqual([
       '.manifest.deleted',
+      '.producers-5.deleted',
       '00000000000000000000.index',
       '00000000000000000000.log',
       '00000000000000000000.timeindex',

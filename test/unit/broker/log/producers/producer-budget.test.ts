@@ -141,7 +141,9 @@ describe('the snapshot of many producers', () => {
     const { log, runtime } = await rolled();
     log.appendAsLeader(batchFrom(4999, { baseSequence: 1 }), 0);
     while (log.checkpoints.recoveryPoint === 0) await runtime.settle();
-    const entries = ProducerSnapshotFile.parse(runtime.disk.contentOf(log.producerState.snapshots.pathOf(5000)));
+    const entries = ProducerSnapshotFile.parse(
+      runtime.disk.contentOf(log.producerState.snapshots.pathOf(5000)),
+    );
     expect([entries.length, entries.at(-1)!.lastSequence]).toEqual([5000, 0]);
   });
 

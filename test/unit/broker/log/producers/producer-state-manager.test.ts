@@ -3,7 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { ProducerStateManager } from '../../../../../src/broker/log/producers/producer-state-manager.ts';
 import { ProducerSnapshots } from '../../../../../src/broker/log/producers/producer-snapshots.ts';
-import { offsetFromFileName } from '../../../../../src/broker/log/format/log-file-names.ts';
+import {
+  offsetFromFileName,
+  parseLastBatchesName,
+} from '../../../../../src/broker/log/format/log-file-names.ts';
 import { LogSegments } from '../../../../../src/broker/log/segment/log-segments.ts';
 import { runNow } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
@@ -17,8 +20,17 @@ function managerOn(disk: MemoryDisk, snapshots: number[] = [], nowMs = NOW_MS): 
   disk.makeDirectorySync('/p');
   const runtime = { clock: { wallMs: () => nowMs } };
   const environment = { disk, logger: silentLogger, runtime, producerIdExpirationMs: () => 86_400_000 };
-  const names = snapshots.flatMap(offset => disk.readDirectorySync('/p').map(({ name }) => name).filter(name => offsetFromFileName(name) === offset));
-  return new ProducerStateManager(environment, new ProducerSnapshots(environment, '/p', names), new LogSegments());
+  const names = snapshots.flatMap(offset =>
+    disk
+      .readDirectorySync('/p')
+      .map(({ name }) => name)
+      .filter(name => (offsetFromFileName(name) ?? parseLastBatchesName(name)) === offset),
+  );
+  return new ProducerStateManager(
+    environment,
+    new ProducerSnapshots(environment, '/p', names),
+    new LogSegments(),
+  );
 }
 
 const refusal = (code: number) => expect.objectContaining({ code });
@@ -231,7 +243,7 @@ describe('ProducerStateManager', () => {
     manager.update(batchAt(1, { producerId: 1, producerEpoch: 0, baseSequence: 1 }));
     manager.updateMapEndOffset(2);
     manager.takeSnapshot();
-    const newer = '/p/00000000000000000002.producers.deleted';
+    const newer = '/p/.producers-2.deleted';
     const content = Buffer.from(disk.contentOf(newer));
     for (let at = 0; at < content.length; at++) {
       const corrupt = Buffer.from(content);

@@ -67,6 +67,7 @@ const logs = fc
     const kept = local.filter(([, to]) => to > Math.min(localFrom, copied));
     const partition: RetainedPartition = {
       ...limits,
+      isRetentionSet: true,
       logStartOffset: start,
       localLogStartOffset: Math.max(start, kept[0]![0]),
       chain: new Lineage(remote.sort(byStart), HISTORY).chain,
@@ -101,6 +102,14 @@ describe('the new log start', () => {
     expect(moves).toBeGreaterThan(15);
   });
 
+  test('waits for the retention time after the upload too, unless that time is set', () => {
+    const chain = [segment(0, 10, { maxTimestamp: 1 }), segment(10, 20, { maxTimestamp: 1, changedMs: 900 })];
+    const offsets = { logStartOffset: 0, localLogStartOffset: 20, highWatermark: END };
+    const partition = { ...offsets, retentionMs: 500, retentionBytes: -1, chain, localSegments: () => [] };
+    const starts = [false, true].map(isRetentionSet => expiredUpTo({ ...partition, isRetentionSet }, NOW_MS));
+    expect(starts.map(each => each?.offset)).toEqual([10, 20]);
+  });
+
   test('goes as far as the limits allow in one step', async () => {
     await fc.assert(
       fc.property(logs, ({ partition }) => {
@@ -117,6 +126,7 @@ describe('the new log start', () => {
         const partition: RetainedPartition = {
           ...{
             retentionMs: -1,
+            isRetentionSet: true,
             retentionBytes,
             logStartOffset: 0,
             localLogStartOffset: from,
@@ -135,6 +145,7 @@ describe('the new log start', () => {
     const partition: RetainedPartition = {
       ...{
         retentionMs: 0,
+        isRetentionSet: true,
         retentionBytes: -1,
         logStartOffset: 0,
         localLogStartOffset: 10,
@@ -159,6 +170,7 @@ describe('the segments that are deleted', () => {
       agreedStart: 0,
       isGivenUp: false,
       retentionMs: -1,
+      isRetentionSet: true,
       uploadOf: () => 'over',
       ...fields,
     };
