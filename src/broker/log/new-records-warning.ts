@@ -25,7 +25,7 @@ export function warnOfNewRecords(
   if (!isNew || nowMs - (warnedMs.get(segments) ?? -Infinity) < NEW_MS) return;
   warnedMs.set(segments, nowMs);
   environment.logger.warn(
-    'retention deletes records that have just arrived, because their timestamps are old: to keep such records, raise ' +
+    'retention deletes records that have just arrived, because their timestamps are old: to keep such records, raise or unset ' +
       'retention.ms, or set message.timestamp.type=LogAppendTime. Timestamps must be in milliseconds',
     { log: directory, setting: `retention.ms=${retentionMs}`, maxTimestamp, writtenMs },
   );

@@ -339,7 +339,7 @@ export class ProducerStateManager {
   }
 
   /**
-   * A batch that has just arrived can have an old timestamp, and its retry must still be recognized. So in a log that is
+   * A batch that has just arrived can have an old timestamp, and its retry must still be recognized. So in a log
    * in use, the producers with a batch from `recentOffset` on stay until the next check, unless memory is tight.
    */
   private sparingExpiryTest(

@@ -78,8 +78,8 @@ export function beyondLocalRetention(log: UnifiedLog, remote: RemoteLog, nowMs: 
 }
 
 /**
- * With no retention set, a segment stays until it expires as a whole, because only the disk knows its last write. It goes
- * earlier only if timestamps of the future keep it from expiring.
+ * With no retention set, a segment stays until it expires as a whole, because only the disk knows its last write.
+ * It goes earlier only if timestamps of the future keep it from expiring.
  */
 function outlivesRetention(segment: LogSegment, limitMs: number, nowMs: number): boolean {
   const isLongAgo = limitMs >= 0 && nowMs - segment.lastWrittenMs > limitMs;

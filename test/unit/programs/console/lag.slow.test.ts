@@ -187,8 +187,8 @@ test('a consumer before a long aborted tail is not blamed', async () => {
   expect(answer).not.toContain('fails on a record');
 });
 
-async function retentionWarning(topic: string) {
-  const configs = [{ name: 'retention.ms', value: '1d' }];
+async function retentionWarning(topic: string, value = '1d') {
+  const configs = [{ name: 'retention.ms', value }];
   return (
     await (await open()).call('POST /api/preview', { action: 'alter-topic', topic, configs })
   ).warnings.join();
@@ -198,6 +198,13 @@ test('a shorter retention does not deny old records behind a newer one', async (
   await makeTopic(client, 'filled');
   await new RecordProducer(client, 'filled').send([...records(1), ...records(10, 1, 3)]);
   expect(await retentionWarning('filled')).toMatch(/None can go at once.*behind a newer one are not counted/);
+});
+
+test('a longer retention warns of the old records that the default has kept', async () => {
+  await makeTopic(client, 'backfilled');
+  await new RecordProducer(client, 'backfilled').send(records(10, 1, 40));
+  expect(await retentionWarning('backfilled', '30d')).toContain('Up to 10 records are that old now');
+  expect(await retentionWarning('backfilled', '50d')).toBe('');
 });
 
 test('a shorter retention counts nothing if the remote store is away', async () => {

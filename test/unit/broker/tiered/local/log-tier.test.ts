@@ -96,6 +96,17 @@ describe('local retention', () => {
     );
   });
 
+  it('leaves old timestamps to the total retention if nobody has set one', async () => {
+    const config = { localRetentionBytes: -2, retentionMs: HOUR_MS, isRetentionSet: false };
+    const { log, manager, runtime, tier } = await filled(config, () => ({ timestamp: 1_000 }));
+    await tier.copy(log);
+    await manager.cleanupLogs();
+    expect([...starts(log), log.segments.size]).toEqual([0, 0, 4]);
+    runtime.nowMs += 2 * HOUR_MS;
+    await manager.cleanupLogs();
+    expect(starts(log)).toEqual([8, 8]);
+  });
+
   it('frees a disk that is short of space within seconds, but only of copied segments', async () => {
     const config = { localRetentionBytes: -2, fileDeleteDelayMs: 60_000 };
     const { log, manager, runtime, tier } = await filled(config, () => ({ valueBytes: 100_000 }));
