@@ -15,12 +15,13 @@ const DEFAULT_GROUP_TIMINGS: Omit<ModernGroupConfig, 'maxSize'> = {
   assignmentIntervalMs: { value: 1_000, min: 0, max: 15_000 },
 };
 
-/** Kafka's defaults. */
+/** The defaults. */
 export const DEFAULT_GROUP_COORDINATOR_CONFIG: GroupCoordinatorConfig = {
   offsetsTopicPartitions: 50,
   offsetsTopicCompression: 0,
   offsetMetadataMaxBytes: 4096,
   offsetsRetentionMs: 7 * 24 * 60 * 60 * 1000,
+  keepsOverdueOffsets: true,
   offsetsRetentionCheckIntervalMs: 10 * 60 * 1000,
   offsetCommitTimeoutMs: 5000,
   appendLingerMs: -1,

@@ -47,6 +47,7 @@ import type {
   OffsetFetchGroupAnswer,
   TxnOffsetCommitAnswer,
 } from './group/offsets/offset-manager.ts';
+import { type IdleGroup, OffsetSweep, type ReadLogStarts } from './group/offsets/offset-sweep.ts';
 import type { DescribedShareGroup } from './group/share/describe-share-group.ts';
 import type { ShareGroupConfig } from './group/share/share-group-config.ts';
 import { ShareGroupService, type ShareGroupServiceOptions } from './group/share/share-group-service.ts';
@@ -72,6 +73,7 @@ export interface GroupCoordinatorOptions {
   /** Keeps the state of the partitions of share groups. */
   readonly sharePersister: ShareStatePersister;
   readonly endOffsets: ShareGroupServiceOptions['endOffsets'];
+  readonly logStarts: ReadLogStarts;
   /** The current values of the keys `group.streams.*`. */
   readonly streamsConfig: () => StreamsGroupConfig;
   readonly metadata: () => MetadataImage;
@@ -102,6 +104,7 @@ export class GroupCoordinator extends Coordinator<GroupCoordinatorShard, GroupRe
   protected readonly shards: CoordinatorRuntime<GroupCoordinatorShard, GroupRecord>;
   private readonly runtime: Runtime;
   private readonly arrivals: TopicArrivals;
+  private readonly sweep: OffsetSweep;
   private readonly consumerConfig: () => ConsumerGroupConfig;
   private readonly streamsConfig: () => StreamsGroupConfig;
   private newestTopicVersion: Offset | undefined;
@@ -143,6 +146,14 @@ export class GroupCoordinator extends Coordinator<GroupCoordinatorShard, GroupRe
           shard.groups.share.find(groupId, offset),
         ),
     });
+    this.sweep = new OffsetSweep(runtime, logger.child('group-coordinator'), {
+      config,
+      metadata,
+      logStarts: options.logStarts,
+      groups: () => this.idleGroups(),
+      expire: (groupId, offsets) =>
+        this.writeUnconfirmed(groupId, shard => shard.offsets.expire(groupId, offsets)),
+    });
     this.arrivals = new TopicArrivals(runtime, topics => {
       for (const partition of this.shards.activePartitions()) {
         this.shards
@@ -177,6 +188,7 @@ export class GroupCoordinator extends Coordinator<GroupCoordinatorShard, GroupRe
 
   override shutdown(): void {
     this.arrivals.close();
+    this.sweep.close();
     super.shutdown();
   }
 
@@ -494,13 +506,23 @@ export class GroupCoordinator extends Coordinator<GroupCoordinatorShard, GroupRe
   /**
    * The groups that this broker serves, with their committed offsets. Each group is read when the iterator reaches it.
    */
-  *groupOffsets(): Iterable<GroupOffsets> {
+  groupOffsets(): Iterable<GroupOffsets> {
+    return this.eachGroup((shard, groupId, offset) => shard.groupOffsets(groupId, offset));
+  }
+
+  private *idleGroups(): Iterable<IdleGroup | undefined> {
+    for (const partition of this.shards.activePartitions())
+      this.shards.read(partition, shard => shard.streams.cleanup());
+    yield* this.eachGroup((shard, groupId) => shard.idleGroup(groupId));
+  }
+
+  private *eachGroup<T>(
+    read: (shard: GroupCoordinatorShard, groupId: string, committedOffset: Offset) => T,
+  ): Iterable<T> {
     for (const partition of this.shards.activePartitions()) {
       try {
-        const ids = this.shards.read(partition, shard => shard.groups.ids());
-        const next = () =>
-          this.shards.read(partition, (shard, offset) => shard.nextGroupOffsets(ids, offset));
-        for (let group = next(); group !== undefined; group = next()) yield group;
+        for (const groupId of this.shards.read(partition, shard => shard.groups.ids()))
+          yield this.shards.read(partition, (shard, offset) => read(shard, groupId, offset));
       } catch (error) {
         // The shard has moved. Its new leader reports the remaining entries.
         if (!(error instanceof KafkaError)) throw error;

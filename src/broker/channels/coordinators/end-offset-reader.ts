@@ -12,7 +12,10 @@ import { partitionsByTopic } from '../leader/partitions-by-topic.ts';
 /** The first version that answers with one offset, not with the offsets of segments. */
 const ONE_OFFSET_MIN_VERSION = 1;
 
-/** Asks the leaders of partitions, on this broker and on others, for the offset that consumers can read up to. */
+const { EARLIEST, LATEST } = ListOffsetsTimestamp;
+type End = typeof EARLIEST | typeof LATEST;
+
+/** Asks the leaders of partitions, on this broker and on others, for either end of what consumers can read. */
 export class EndOffsetReader {
   private readonly channel: LeaderChannel;
   private readonly replicaManager: ReplicaManager;
@@ -26,7 +29,20 @@ export class EndOffsetReader {
    * Returns the end of each partition, or an error code, in the order of `partitions`. `onEnd` gets each of them as
    * soon as its leader has answered.
    */
-  async read(
+  read(
+    partitions: readonly TopicPartition[],
+    onEnd?: (partition: TopicPartition, end: EndOffset) => void,
+  ): Promise<EndOffset[]> {
+    return this.readAll(LATEST, partitions, onEnd);
+  }
+
+  /** As {@link read}, for the log start offsets. */
+  readStarts(partitions: readonly TopicPartition[]): Promise<EndOffset[]> {
+    return this.readAll(EARLIEST, partitions);
+  }
+
+  private async readAll(
+    end: End,
     partitions: readonly TopicPartition[],
     onEnd?: (partition: TopicPartition, end: EndOffset) => void,
   ): Promise<EndOffset[]> {
@@ -34,7 +50,9 @@ export class EndOffsetReader {
     const ends = new Map<TopicPartition, EndOffset>();
     await Promise.all(
       Array.from(byLeader, async ([leader, own]) => {
-        const found = await this.ask(leader, own).catch(error => own.map(() => failed(errorCodeOf(error))));
+        const found = await this.ask(leader, end, own).catch(error =>
+          own.map(() => failed(errorCodeOf(error))),
+        );
         for (const [index, each] of own.entries()) {
           ends.set(each, found[index]!);
           onEnd?.(each, found[index]!);
@@ -48,10 +66,10 @@ export class EndOffsetReader {
     this.channel.close();
   }
 
-  private ask(leader: number, partitions: readonly TopicPartition[]): Promise<EndOffset[]> {
+  private ask(leader: number, end: End, partitions: readonly TopicPartition[]): Promise<EndOffset[]> {
     const topics = partitionsByTopic(partitions, (name, indexes) => ({
       name,
-      partitions: indexes.map(partitionIndex => ({ partitionIndex, timestamp: ListOffsetsTimestamp.LATEST })),
+      partitions: indexes.map(partitionIndex => ({ partitionIndex, timestamp: end })),
     }));
     return this.channel.send(leader, {
       partitions,
@@ -60,13 +78,14 @@ export class EndOffsetReader {
       body: { replicaId: CONSUMER, topics },
       ifLate: 'harmless',
       read: answer => endsIn(answer, partitions),
-      here: () => Promise.all(partitions.map(each => this.readHere(each))),
+      here: () => Promise.all(partitions.map(each => this.readHere(end, each))),
     });
   }
 
-  private async readHere(partition: TopicPartition): Promise<EndOffset> {
+  private async readHere(end: End, partition: TopicPartition): Promise<EndOffset> {
     try {
       const log = this.replicaManager.partitionOrThrow(partition).leaderLog();
+      if (end === EARLIEST) return { errorCode: Errors.NONE, offset: log.logStartOffset };
       if (log.readers.readLimit !== undefined) await log.readers.readLimit.refresh();
       return { errorCode: Errors.NONE, offset: log.upperBound('highWatermark') };
     } catch (error) {

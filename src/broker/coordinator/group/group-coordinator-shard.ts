@@ -29,6 +29,7 @@ import {
   hasHadMembers,
   OffsetManager,
 } from './offsets/offset-manager.ts';
+import type { IdleGroup } from './offsets/offset-sweep.ts';
 import type { GroupRecord } from './records/group-records.ts';
 import { GroupManager } from './registry/group-manager.ts';
 import { type DescribedShareGroup, describeShareGroup } from './share/describe-share-group.ts';
@@ -57,8 +58,6 @@ export interface GroupOffsets {
 /** The metadata and configuration that the groups of all shards read. */
 export type GroupSurroundings = ConsumerGroupSurroundings & ShareGroupSurroundings & StreamsGroupSurroundings;
 
-const EXPIRY_KEY = 'expire-offsets';
-
 /** The groups and offsets of one partition of `__consumer_offsets`. */
 export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, ShareGroupShard {
   readonly groups: GroupManager;
@@ -68,8 +67,6 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
   readonly offsets: OffsetManager;
   readonly shareGroups: ShareGroupManager;
   readonly shareOffsets: ShareOffsetsManager;
-  private readonly context: CoordinatorShardContext<GroupRecord>;
-  private readonly config: GroupCoordinatorConfig;
   private readonly classicMembers: ClassicMembers;
   private readonly surroundings: GroupSurroundings;
 
@@ -78,8 +75,6 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     config: GroupCoordinatorConfig,
     surroundings: GroupSurroundings,
   ) {
-    this.context = context;
-    this.config = config;
     this.surroundings = surroundings;
     this.groups = new GroupManager(context);
     this.classic = new ClassicGroupManager(context, config, this.groups.classic);
@@ -158,44 +153,23 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
 
   // Offsets
 
-  /** Returns the next group of `ids` with its offsets, or `undefined` at the end. A deleted group has no state. */
-  nextGroupOffsets(ids: Iterator<string>, committedOffset: Offset): GroupOffsets | undefined {
-    const { done, value: groupId } = ids.next();
-    if (done === true) return undefined;
+  /** A deleted group has no state. */
+  groupOffsets(groupId: string, committedOffset: Offset): GroupOffsets {
     const group = this.groups.find(groupId, committedOffset);
     const offsets = [...this.offsets.committed(groupId, committedOffset)];
     return { groupId, state: group?.state, hadMembers: hasHadMembers(group), offsets };
+  }
+
+  /** `undefined` if expiry has nothing to do in the group. */
+  idleGroup(groupId: string): IdleGroup | undefined {
+    const overdue = this.offsets.overdue(groupId);
+    return overdue.length > 0 || this.offsets.isUnusedWithout(groupId, 0) ? { groupId, overdue } : undefined;
   }
 
   onTopicsDeleted(topics: readonly DeletedTopic[]): Result {
     const topicIds = new Set(topics.map(({ topicId }) => topicId));
     const records = [...this.offsets.deleteTopics(topics), ...this.shareOffsets.onTopicsDeleted(topicIds)];
     return { records, response: undefined, atomic: false };
-  }
-
-  /** Removes expired offsets, and empty groups without offsets. */
-  private cleanup(): Result {
-    const records: GroupRecord[] = [];
-    for (const { groupId, type } of this.config.isExpiryPaused?.() ? [] : this.groups.all()) {
-      // The start offsets of share groups are not kept here, and do not expire.
-      if (type === 'share') continue;
-      if (this.offsets.cleanupExpired(groupId, records)) this.groups.maybeDelete(groupId, records);
-    }
-    if (records.length > 0) {
-      this.context.logger.info('removing expired offsets and groups', {
-        partition: this.context.partition,
-        records: records.length,
-      });
-    }
-    this.streams.cleanup();
-    this.scheduleCleanup();
-    return { records, response: undefined, atomic: false };
-  }
-
-  private scheduleCleanup(): void {
-    this.context.timer.schedule(EXPIRY_KEY, this.config.offsetsRetentionCheckIntervalMs, () =>
-      this.cleanup(),
-    );
   }
 
   // CoordinatorShard
@@ -214,7 +188,6 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     this.consumer.onLoaded();
     this.shareGroups.onLoaded();
     this.streams.onLoaded();
-    this.scheduleCleanup();
   }
 
   onUnloaded(): void {

@@ -100,10 +100,11 @@ export class GroupLag {
     });
   }
 
-  /** The partitions with committed offsets, one list per group; then the partitions of share groups, one by one. */
+  /** The partitions whose offsets are not overdue, one list per group; then those of share groups, one by one. */
   private *partitions(): Iterable<readonly TopicPartition[]> {
     const { groupCoordinator, shareCoordinator, metadata } = this.broker;
-    for (const { offsets } of groupCoordinator.groupOffsets()) yield offsets;
+    for (const { offsets } of groupCoordinator.groupOffsets())
+      yield offsets.filter(({ isOverdue }) => !isOverdue);
     for (const { topicId, partition } of shareCoordinator.startOffsets()) {
       const topic = metadata().topics.byId.get(topicId)?.name;
       if (topic !== undefined) yield [{ topic, partition }];

@@ -43,7 +43,9 @@ export function groupMetrics(
       offsetCount += offsets.length;
       let sum: Sum | undefined;
       let sumOf: string | undefined;
-      for (const { topic, partition, committedOffset } of offsets) {
+      for (const { topic, partition, committedOffset, isOverdue } of offsets) {
+        // An abandoned group must raise no alert, and must not use up the limits.
+        if (isOverdue) continue;
         if (topic !== sumOf) {
           sumOf = topic;
           sum = { labels: metricLabels({ consumergroup: groupId, topic }), records: 0, seconds: 0 };

@@ -53,6 +53,7 @@ export function createCoordinators(
     shareConfig: currentShareGroupConfig(config),
     sharePersister: shareState.ofGroupCoordinator,
     endOffsets: partitions => endOffsets.read(partitions),
+    logStarts: partitions => endOffsets.readStarts(partitions),
     streamsConfig: currentStreamsGroupConfig(config),
     metadata,
     ...storedIn(InternalTopic.CONSUMER_OFFSETS),

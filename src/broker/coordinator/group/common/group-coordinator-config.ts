@@ -15,6 +15,8 @@ export function groupCoordinatorConfigOf(config: KafkaConfig) {
     offsetsTopicCompression: config.int('offsets.topic.compression.codec') as CompressionType,
     offsetMetadataMaxBytes: config.int('offset.metadata.max.bytes'),
     offsetsRetentionMs: config.int('offsets.retention.minutes') * 60_000,
+    /** Whether offsets outlast their retention time while their topics keep the records. */
+    keepsOverdueOffsets: !config.isSet('offsets.retention.minutes'),
     offsetsRetentionCheckIntervalMs: config.long('offsets.retention.check.interval.ms'),
     /** Applies to every write of the coordinator. */
     offsetCommitTimeoutMs: config.int('offsets.commit.timeout.ms'),

@@ -1,5 +1,5 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../../../../common/base/int64.ts';
-import type { Uuid } from '../../../../common/base/uuid.ts';
+import { type Uuid, ZERO_UUID } from '../../../../common/base/uuid.ts';
 import type { OffsetCommitRecord } from '../records/group-records.ts';
 
 /** A committed offset. */
@@ -19,6 +19,11 @@ export interface OffsetAndMetadata {
   readonly topicId: Uuid;
   /** The offset of this commit's record in the coordinator's log; -1 until it is appended. */
   readonly recordOffset: Offset;
+}
+
+/** Whether an offset belongs to the topic `topicId`. True if either id is unknown. */
+export function isOfTopic(offset: OffsetAndMetadata, topicId: Uuid): boolean {
+  return offset.topicId === ZERO_UUID || topicId === ZERO_UUID || offset.topicId === topicId;
 }
 
 export function offsetCommitRecord(

@@ -1,6 +1,5 @@
 import {
   add64,
-  diff64,
   type Int64,
   INT64_MAX,
   type Offset,
@@ -33,7 +32,6 @@ import type {
   CoordinatorShardContext,
   RecordPosition,
 } from '../../runtime/coordinator-shard.ts';
-import type { ClassicGroup } from '../classic/classic-group.ts';
 import type { ClassicGroupManager } from '../classic/classic-group-manager.ts';
 import type { GroupCoordinatorConfig } from '../common/group-coordinator-config.ts';
 import { groupOfOtherType } from '../common/group-type.ts';
@@ -46,11 +44,13 @@ import type { ShareGroup } from '../share/share-group.ts';
 import type { StreamsGroup } from '../streams/streams-group.ts';
 import { type CommittedPartition, validateCommit, validateFetch } from './offset-access.ts';
 import {
+  isOfTopic,
   type OffsetAndMetadata,
   offsetCommitRecord,
   offsetCommitTombstone,
   offsetOfRecord,
 } from './offset-and-metadata.ts';
+import { type OverdueOffset, overdueOffsets } from './offset-retention.ts';
 import { Offsets } from './offsets.ts';
 import { PendingTransactions } from './pending-transactions.ts';
 
@@ -72,6 +72,8 @@ type FetchedPartition = NonNullable<FetchedTopic['partitions']>[number];
 /** A group's committed offset for one partition. */
 export interface CommittedOffset extends TopicPartition {
   readonly committedOffset: Offset;
+  /** Its retention time is over: the group has abandoned the partition. */
+  readonly isOverdue: boolean;
 }
 
 /** An offset that a group has committed at the source of a mirror. */
@@ -206,7 +208,7 @@ export class OffsetManager {
 
   /**
    * Commits the offsets that a group has in another cluster. A group that was used here keeps its own: the result then
-   * has the topics in which it is behind. An unchanged offset is renewed long before it expires. Throws
+   * has the topics in which it is behind. An unchanged offset is renewed long before it is overdue. Throws
    * `OFFSET_METADATA_TOO_LARGE`.
    */
   commitCopies(groupId: string, copies: readonly CopiedOffset[]): CoordinatorResult<string[], GroupRecord> {
@@ -387,9 +389,10 @@ export class OffsetManager {
 
   /** The committed offsets of a group, as of `epoch`. */
   *committed(groupId: string, epoch: Offset): Iterable<CommittedOffset> {
+    const overdue = new Set(this.overdue(groupId).map(({ offset }) => offset));
     for (const [topic, partitions] of this.offsets.ofGroup(groupId, epoch)?.entries(epoch) ?? []) {
-      for (const [partition, { committedOffset }] of partitions.entries(epoch)) {
-        yield { topic, partition, committedOffset };
+      for (const [partition, offset] of partitions.entries(epoch)) {
+        yield { topic, partition, committedOffset: offset.committedOffset, isOverdue: overdue.has(offset) };
       }
     }
   }
@@ -462,52 +465,35 @@ export class OffsetManager {
 
   // Expiry (G6)
 
-  /**
-   * Adds tombstones for a group's expired offsets to `records`. Returns whether no offsets remain.
-   *
-   * | group                                     | its offsets expire                                              |
-   * |-------------------------------------------|-----------------------------------------------------------------|
-   * | never had members                         | a retention time after their commit                             |
-   * | Empty                                     | a retention time after the group became empty                   |
-   * | Stable, of consumers                      | a retention time after their commit, if nobody reads their topic|
-   * | rebalancing, or not of consumers          | never                                                           |
-   * | of the consumer or the streams protocol   | a retention time after their commit, if nobody reads their topic|
-   *
-   * An offset with its own expiry time uses that instead. An offset with a pending transactional commit does not
-   * expire.
-   */
-  cleanupExpired(groupId: string, records: GroupRecord[]): boolean {
-    const byTopic = this.offsets.ofGroup(groupId);
-    if (byTopic === undefined) return !this.pending.hasPendingInGroup(groupId);
-    const group = this.groups.find(groupId);
-    // A share group has no committed offsets.
-    if (group === undefined || group.type === 'share') return false;
-    const since = expiryBase(group);
-    if (since === undefined) return false;
-    const now = this.context.runtime.clock.wallMs();
-    let all = true;
-    for (const [topic, partitions] of byTopic.entries()) {
-      if (group.isSubscribedToTopic(topic)) {
-        all = false;
-        continue;
-      }
-      for (const [partition, offset] of partitions.entries()) {
-        if (
-          this.isExpired(offset, since(offset), now) &&
-          !this.pending.hasPending(groupId, topic, partition)
-        ) {
-          records.push(offsetCommitTombstone(groupId, topic, partition));
-        } else {
-          all = false;
-        }
-      }
-    }
-    return all && !this.pending.hasPendingInGroup(groupId);
+  /** The offsets of a group whose retention time is over. An offset with a pending transactional commit is not. */
+  overdue(groupId: string): OverdueOffset[] {
+    const [group, offsets] = [this.groups.find(groupId), this.offsets.ofGroup(groupId)];
+    if (group === undefined || offsets === undefined) return [];
+    return overdueOffsets(group, offsets, this.config, this.context.runtime.clock.wallMs()).filter(
+      ({ topic, partition }) => !this.pending.hasPending(groupId, topic, partition),
+    );
   }
 
-  private isExpired(offset: OffsetAndMetadata, since: Timestamp, now: number): boolean {
-    if (offset.expireTimestampMs !== undefined) return now >= offset.expireTimestampMs;
-    return diff64(now, since) >= this.config.offsetsRetentionMs;
+  /** Whether a group has neither members nor pending offsets, and no more than `count` committed ones. */
+  isUnusedWithout(groupId: string, count: number): boolean {
+    const group = this.groups.find(groupId);
+    // The start offsets of share groups are not kept here, and do not expire.
+    if (!group?.isEmpty || group.type === 'share' || this.pending.hasPendingInGroup(groupId)) return false;
+    let left = count;
+    for (const partitions of this.offsets.ofGroup(groupId)?.values() ?? []) left -= partitions.size;
+    return left >= 0;
+  }
+
+  /** Removes those of `offsets` that are still overdue, and then the group if it is unused. Responds with their number. */
+  expire(groupId: string, offsets: readonly OverdueOffset[]): CoordinatorResult<number, GroupRecord> {
+    if (this.config.isExpiryPaused?.()) return { records: [], response: 0 };
+    const chosen = new Set(offsets.map(({ offset }) => offset));
+    const expired = this.overdue(groupId).filter(({ offset }) => chosen.has(offset));
+    const records: GroupRecord[] = expired.map(({ topic, partition }) =>
+      offsetCommitTombstone(groupId, topic, partition),
+    );
+    if (this.isUnusedWithout(groupId, expired.length)) records.push(...this.groups.deletion(groupId));
+    return { records, response: expired.length, atomic: false };
   }
 
   // Replay
@@ -547,32 +533,12 @@ export class OffsetManager {
   }
 }
 
-/** Whether an offset belongs to the topic `topicId`. True if either id is unknown. */
-function isOfTopic(offset: OffsetAndMetadata, topicId: Uuid): boolean {
-  return offset.topicId === ZERO_UUID || topicId === ZERO_UUID || offset.topicId === topicId;
-}
-
 /** The expiry time of an offset with its own retention time; `undefined` for a retention time of -1. */
 function expiryOf(commitTimestampMs: number, retentionTimeMs: Int64): Timestamp | undefined {
   if (retentionTimeMs === NO_RETENTION_TIME) return undefined;
   return retentionTimeMs > sub64(INT64_MAX, commitTimestampMs)
     ? INT64_MAX
     : add64(commitTimestampMs, retentionTimeMs);
-}
-
-/**
- * Returns a function for the time from which an offset's retention counts; `undefined` if the offsets do not expire
- * now.
- */
-function expiryBase(
-  group: ClassicGroup | ConsumerGroup | StreamsGroup,
-): ((offset: OffsetAndMetadata) => Timestamp) | undefined {
-  if (group.type !== 'classic' || group.protocolType === undefined) return offset => offset.commitTimestampMs;
-  if (group.isInState('Empty')) return offset => group.currentStateTimestamp ?? offset.commitTimestampMs;
-  if (group.usesConsumerProtocol && group.subscribedTopics !== undefined && group.isInState('Stable')) {
-    return offset => offset.commitTimestampMs;
-  }
-  return undefined;
 }
 
 function fetched(partitionIndex: number, offset: OffsetAndMetadata | undefined): FetchedPartition {

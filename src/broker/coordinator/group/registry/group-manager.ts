@@ -59,10 +59,6 @@ export class GroupManager {
     return group;
   }
 
-  all(): IterableIterator<AnyGroup> {
-    return this.groups.values();
-  }
-
   ids(): IterableIterator<string> {
     return this.groups.keys();
   }
@@ -94,12 +90,6 @@ export class GroupManager {
         ? (known?.type === 'share' ? known : ShareGroup.create(groupId)).with(record)
         : (known?.type === 'consumer' ? known : ConsumerGroup.create(groupId)).with(record);
     this.groups.set(groupId, group);
-  }
-
-  /** Adds the group's tombstones to `records`, if it exists and is empty. */
-  maybeDelete(groupId: string, records: GroupRecord[]): void {
-    const group = this.groups.get(groupId);
-    if (group?.isEmpty === true) records.push(...group.tombstones());
   }
 
   /** Returns the tombstones of a group. Throws `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`. */

@@ -29,6 +29,7 @@ const SETTINGS = [
   'backup.history.ms=1000',
   'log.retention.check.interval.ms=50',
   'log.initial.task.delay.ms=0',
+  'offsets.retention.minutes=10080',
   'offsets.retention.check.interval.ms=50',
 ];
 let address: string;

@@ -27,4 +27,9 @@ test('end offsets and errors come in the order of the question, not grouped by t
   ];
   const unknown = { errorCode: Errors.UNKNOWN_TOPIC_OR_PARTITION, offset: -1 };
   expect(await reader.read(partitions)).toEqual([unknown, unknown, { errorCode: Errors.NONE, offset: 2 }]);
+  expect(await reader.readStarts(partitions)).toEqual([
+    unknown,
+    unknown,
+    { errorCode: Errors.NONE, offset: 0 },
+  ]);
 });

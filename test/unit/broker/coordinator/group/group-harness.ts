@@ -41,6 +41,8 @@ export class GroupHarness {
   readonly persister = new MemorySharePersister();
   /** The end of every partition. */
   endOffset = 0;
+  /** Answers the question for the log start of a partition. */
+  logStartOf = async (_partition: number) => ({ errorCode: 0, offset: 0 });
   streamsConfig: StreamsGroupConfig = DEFAULT_STREAMS_GROUP_CONFIG;
   metadata = MetadataImage.EMPTY;
   coordinator: GroupCoordinator;
@@ -64,6 +66,7 @@ export class GroupHarness {
       shareConfig: () => this.shareConfig,
       sharePersister: this.persister,
       endOffsets: async partitions => partitions.map(() => ({ errorCode: 0, offset: this.endOffset })),
+      logStarts: partitions => Promise.all(partitions.map(({ partition }) => this.logStartOf(partition))),
       streamsConfig: () => this.streamsConfig,
       metadata: () => this.metadata,
       writer: this.partitions,
@@ -89,6 +92,12 @@ export class GroupHarness {
     this.coordinator.shutdown();
     this.coordinator = this.make();
     await this.elect();
+  }
+
+  /** Lets time pass, and then a check for expired offsets. */
+  async passAndSweep(ms: number): Promise<void> {
+    await this.clock.pass(ms);
+    await this.clock.pass(this.config.offsetsRetentionCheckIntervalMs);
   }
 
   joinRequest(options: JoinOptions = {}): JoinGroupRequest {

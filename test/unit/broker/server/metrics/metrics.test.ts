@@ -1,7 +1,9 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { OFFSET_COMMIT } from '../../../../../src/common/protocol/messages/08-offset-commit.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
-import { WireClient } from '../../../../support/wire/wire-client.ts';
+import { untilPasses } from '../../../../support/until.ts';
+import { sendOnce, WireClient } from '../../../../support/wire/wire-client.ts';
 import { samplesOf, scrape } from '../../../../support/scrape.ts';
 
 /* One broker that publishes its metrics, with real clients. */
@@ -73,6 +75,20 @@ test('the broker knows how far a group is behind', async () => {
   expect(samples.get(`kafka_consumergroup_lag_sum${labels}}`)).toBe(2);
   expect(samples.get(`kafka_consumergroup_lag_seconds${labels},partition="0"}`)).toBeGreaterThanOrEqual(0);
   expect(samples.get('kafka_coordinator_group_groupmetadatamanager_numgroups')).toBe(1);
+});
+
+test('an overdue offset has no lag, so that an abandoned group raises no alert', async () => {
+  const topics = [{ name: 'events', partitions: [{ partitionIndex: 0, committedOffset: 1 }] }];
+  const commit = (groupId: string, retentionTimeMs: number) =>
+    untilPasses(async () => {
+      const answer = await sendOnce(broker.port, OFFSET_COMMIT, 4, { groupId, retentionTimeMs, topics });
+      expect(answer.topics[0]?.partitions[0]?.errorCode).toBe(0);
+    });
+  await commit('abandoned', 0);
+  await commit('paused', 3_600_000);
+  const names = [...(await scrape(broker.metricsPort)).keys()];
+  expect(names).toContain('kafka_consumergroup_lag_seconds_max{consumergroup="paused",topic="events"}');
+  expect(names.filter(name => name.includes('abandoned'))).toEqual([]);
 });
 
 test('the backlog of a share group begins where the group is', async () => {

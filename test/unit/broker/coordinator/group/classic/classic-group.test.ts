@@ -446,7 +446,8 @@ describe('a coordinator that takes over', () => {
     await h.clock.settle();
     expect(joining.get().error).toBe('NOT_COORDINATOR');
     expect(await h.heartbeat(memberIds[1]!, generationId)).toBe('NOT_COORDINATOR');
-    expect(h.clock.pendingTimers).toBe(0);
+    // Only the broker's check for expired offsets remains.
+    expect(h.clock.pendingTimers).toBe(1);
   });
 });
 

@@ -264,9 +264,13 @@ describe('offsets', () => {
   test('of topics that members read are neither deleted nor expired', async () => {
     await m.beat('a');
     expect(await commit(2, 0)).toBe('NONE');
+    Object.assign(m.h.config, { keepsOverdueOffsets: false, offsetsRetentionMs: 0 });
+    await m.h.clock.pass(m.h.config.offsetsRetentionCheckIntervalMs - 1_000);
+    await m.beat('a');
+    await m.h.clock.pass(2_000);
     expect(await m.h.fetch()).toBe(7);
     await m.beat('a', { epoch: -1 });
-    await m.h.clock.pass(8 * 24 * 3_600_000);
+    await m.h.passAndSweep(0);
     expect(await m.h.fetch()).toBe(-1);
     expect(m.describe()).toBe('GROUP_ID_NOT_FOUND');
   });

@@ -253,12 +253,12 @@ describe('expiry of offsets', () => {
     await h.commit(1);
     await h.clock.pass(6 * DAY);
     await h.commit(2, { partition: 1 });
-    await h.clock.pass(DAY - 1);
+    await h.passAndSweep(DAY - 600_001);
     expect(await h.fetchAll()).toEqual({ 't-0': 1, 't-1': 2 });
     await h.clock.pass(600_001);
     expect(await h.fetchAll()).toEqual({ 't-1': 2 });
     expect(h.state()).toBe('Empty');
-    await h.clock.pass(6 * DAY);
+    await h.passAndSweep(6 * DAY);
     expect(await h.fetchAll()).toEqual({});
     expect(h.state()).toBe('GROUP_ID_NOT_FOUND');
   });
@@ -275,9 +275,9 @@ describe('expiry of offsets', () => {
     await h.leave([{ memberId: memberIds[0]! }]);
     await h.clock.pass(6 * DAY);
     await h.failOver();
-    await h.clock.pass(DAY - 700_000);
+    await h.passAndSweep(DAY - 700_000);
     expect(await h.fetch()).toBe(1);
-    await h.clock.pass(1_400_000);
+    await h.passAndSweep(0);
     expect(await h.fetch()).toBe(-1);
     expect(h.state()).toBe('GROUP_ID_NOT_FOUND');
   });
@@ -288,7 +288,7 @@ describe('expiry of offsets', () => {
     const member = { memberId: memberIds[0]!, generationId };
     await h.commit(1, { ...member, topic: 't' });
     await h.commit(1, { ...member, topic: 'old' });
-    await h.clock.pass(2000);
+    await h.passAndSweep(2000);
     expect(await h.fetchAll()).toEqual({ 't-0': 1 });
   });
 
@@ -298,9 +298,9 @@ describe('expiry of offsets', () => {
     await h.commit(2, { partition: 1, retentionTimeMs: 30 * DAY });
     expect(await h.commit(3, { group: 'other', retentionTimeMs: 2n ** 63n - 1n })).toBe('NONE');
     await h.failOver();
-    await h.clock.pass(4_300_000);
+    await h.passAndSweep(3_600_000);
     expect(await h.fetchAll()).toEqual({ 't-1': 2 });
-    await h.clock.pass(8 * DAY);
+    await h.passAndSweep(8 * DAY);
     expect(await h.fetchAll()).toEqual({ 't-1': 2 });
     expect(await h.fetchAll('other')).toEqual({ 't-0': 3 });
   });

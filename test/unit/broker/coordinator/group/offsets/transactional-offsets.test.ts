@@ -356,11 +356,11 @@ describe('pending offsets', () => {
     await h.commit(2, { partition: 1 });
     await h.commitIn(9, 10);
     await h.commitIn(9, 10, { group: 'new' });
-    await h.clock.pass(8 * DAY);
+    await h.passAndSweep(8 * DAY);
     expect(await h.fetchAll()).toEqual({ 't-0': 1 });
     expect([h.state(), h.state('new')]).toEqual(['Empty', 'Empty']);
     await h.end(9, false);
-    await h.clock.pass(DAY);
+    await h.passAndSweep(DAY);
     expect([h.state(), h.state('new')]).toEqual(['GROUP_ID_NOT_FOUND', 'GROUP_ID_NOT_FOUND']);
   });
 });
