@@ -47,3 +47,6 @@ export const OWN_GROUP_KEYS = [
   'streams.num.warmup.replicas',
   'streams.acceptable.recovery.lag',
 ];
+
+/** Keys of groups whose default is not that of Apache Kafka. */
+export const OWN_GROUP_DEFAULTS = ['errors.deadletterqueue.topic.name'];

@@ -23,6 +23,8 @@ export interface DeadLetter {
   readonly offset: Offset;
   readonly deliveryCount: number;
   readonly cause: DeadLetterCause;
+  /** Whether the letter has the id of its source topic, which tells that topic from a later one of the same name. */
+  readonly hasTopicId: boolean;
 }
 
 /**
@@ -31,6 +33,7 @@ export interface DeadLetter {
  */
 const OWN_HEADERS = Object.entries<(letter: DeadLetter) => unknown>({
   '__dlq.errors.topic': ({ source }) => source.topic,
+  '__dlq.errors.topic.id': ({ source, hasTopicId }) => (hasTopicId ? source.topicId : undefined),
   '__dlq.errors.partition': ({ source }) => source.partition,
   '__dlq.errors.offset': ({ offset }) => offset,
   '__dlq.errors.group': ({ groupId }) => groupId,
@@ -109,10 +112,10 @@ export function deadLetterBatch(
   const builder = new RecordBatchBuilder();
   const limit = Math.min(maxBytes, BATCH_BYTES);
   for (const [index, copy] of copies.entries()) {
-    const headers = OWN_HEADERS.map(([key, read]) => ({
-      key,
-      value: Buffer.from(String(read(letters[index]!))),
-    }));
+    const headers = OWN_HEADERS.flatMap(([key, read]) => {
+      const value = read(letters[index]!);
+      return value === undefined ? [] : [{ key, value: Buffer.from(String(value)) }];
+    });
     const record = { timestamp, key: null, value: null, ...copy, headers };
     if (builder.count > 0 && builder.sizeInBytes + builder.sizeOf(record) > limit) break;
     builder.append(record);

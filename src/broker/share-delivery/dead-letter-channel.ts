@@ -11,6 +11,7 @@ import type { LeaderChannel } from '../channels/leader/leader-channel.ts';
 import { onDemandCounts } from '../channels/controller/controller-requests.ts';
 
 const ENABLED = 'errors.deadletterqueue.group.enable';
+const CREATES = 'errors.deadletterqueue.auto.create.topics.enable';
 
 export interface DeadLetterChannelOptions {
   readonly channel: LeaderChannel;
@@ -33,8 +34,9 @@ export class DeadLetterChannel implements DeadLetterTopics {
     return this.options.config().string('errors.deadletterqueue.topic.name.prefix');
   }
 
-  get createsTopics(): boolean {
-    return this.options.config().boolean('errors.deadletterqueue.auto.create.topics.enable');
+  get createsTopics(): boolean | undefined {
+    const config = this.options.config();
+    return config.isSet(CREATES) ? config.boolean(CREATES) : undefined;
   }
 
   close(): void {
@@ -52,11 +54,12 @@ export class DeadLetterChannel implements DeadLetterTopics {
     };
   }
 
-  async create(name: string): Promise<void> {
+  async create(name: string, isEnabled: boolean): Promise<void> {
     const timeoutMs = this.options.config().int('request.timeout.ms');
-    // Dead letters carry the time at which they are written.
+    // Dead letters carry the time at which they are written, and compaction would refuse those without a key.
     const configs = [
-      { name: ENABLED, value: 'true' },
+      ...(isEnabled ? [{ name: ENABLED, value: 'true' }] : []),
+      { name: 'cleanup.policy', value: 'delete' },
       { name: 'message.timestamp.type', value: 'CreateTime' },
     ];
     const topics = [{ name, ...onDemandCounts(this.options.config()), configs }];

@@ -15,7 +15,7 @@ export interface DeadLetterHoldsOptions {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly persister: ShareStatePersister;
-  /** The share groups that have a dead-letter topic. */
+  /** The share groups that name a dead-letter topic. */
   readonly groups: () => readonly string[];
   /** Called when retention may delete more of a log than before. */
   readonly onCleared: (log: UnifiedLog) => void;

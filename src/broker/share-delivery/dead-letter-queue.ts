@@ -1,4 +1,5 @@
 import { LimitedLogger, type Logger } from '../../common/base/logger.ts';
+import { defaultDeadLetterTopic } from '../../common/config/keys/group-keys.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
 
@@ -14,11 +15,11 @@ export interface DeadLetterTopic {
 export interface DeadLetterTopics {
   /** `errors.deadletterqueue.topic.name.prefix` */
   readonly namePrefix: string;
-  /** `errors.deadletterqueue.auto.create.topics.enable` */
-  readonly createsTopics: boolean;
+  /** `errors.deadletterqueue.auto.create.topics.enable`; `undefined` if it is not set. */
+  readonly createsTopics: boolean | undefined;
   find(topic: string): DeadLetterTopic | undefined;
   /** Resolves when the topic exists. Rejects with KafkaError. */
-  create(topic: string): Promise<void>;
+  create(topic: string, isEnabled: boolean): Promise<void>;
   /** Appends a batch with acks=all. Rejects with KafkaError. */
   append(topic: string, partition: number, records: Buffer): Promise<void>;
   close(): void;
@@ -85,6 +86,8 @@ export class DeadLetterQueue {
   /** Finds or creates a dead-letter topic. Rejects with KafkaError; its message names the remedy. */
   async topic(name: string): Promise<DeadLetterTopic> {
     const { namePrefix, createsTopics } = this.topics;
+    // The default topic needs no errors.deadletterqueue.group.enable, which a controller of Apache Kafka may not know.
+    const isDefault = name === defaultDeadLetterTopic(namePrefix);
     const refuse = (message: string) => new KafkaError(Errors.INVALID_CONFIG, message);
     const rename = 'change errors.deadletterqueue.topic.name of the group';
     if (name.startsWith('__'))
@@ -95,13 +98,13 @@ export class DeadLetterQueue {
       );
     }
     if (this.topics.find(name) === undefined) {
-      if (!createsTopics) {
+      if (!(createsTopics ?? isDefault)) {
         throw refuse(
           'the topic does not exist; create it with errors.deadletterqueue.group.enable=true, or set ' +
             'errors.deadletterqueue.auto.create.topics.enable=true for the brokers',
         );
       }
-      await this.topics.create(name);
+      await this.topics.create(name, !isDefault);
     }
     const topic = this.topics.find(name);
     if (topic === undefined)
@@ -109,7 +112,8 @@ export class DeadLetterQueue {
         Errors.UNKNOWN_TOPIC_OR_PARTITION,
         'the new topic has not reached this broker yet',
       );
-    if (!topic.isEnabled) throw refuse('set errors.deadletterqueue.group.enable=true for the topic');
+    if (!topic.isEnabled && !isDefault)
+      throw refuse('set errors.deadletterqueue.group.enable=true for the topic');
     return topic;
   }
 

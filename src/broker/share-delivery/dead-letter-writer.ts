@@ -1,7 +1,7 @@
 import { Backoff } from '../../common/base/backoff.ts';
 import { add64, diff64, type Offset } from '../../common/base/int64.ts';
 import type { LogFields } from '../../common/base/logger.ts';
-import { Errors, errorName, KafkaError } from '../../common/protocol/errors.ts';
+import { Errors, errorName, isRetriable, KafkaError } from '../../common/protocol/errors.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import { type DeadLetter, deadLetterBatch, RecordsPending, readCopies } from './dead-letter-batch.ts';
 import type { DeadLetterQueue } from './dead-letter-queue.ts';
@@ -14,6 +14,11 @@ import type { ShareLog, ShareTopicPartition } from './share-log.ts';
 const LETTERS_MAX = 250;
 /** The pause after the first failure. It doubles with each further one. */
 const BACKOFF = new Backoff(100, 10_000);
+/** The retries without a warning, for about 3 s. A new topic or a new leader takes a moment to become known. */
+const QUIET_RETRIES = 5;
+
+const GIVEN_UP =
+  'a share group has given up records; their dead letters name them, and the console sends them again from there';
 
 /** Errors that a single letter can cause for its whole batch. */
 const LETTER_ERRORS: ReadonlySet<number> = new Set([
@@ -122,7 +127,9 @@ export class DeadLetterWriter {
       }
     } catch (error) {
       hasFailed = true;
-      if (!this.isClosed) this.warnOfWait(reasonOf(error));
+      const isPassing =
+        error instanceof KafkaError && isRetriable(error.code) && this.retries < QUIET_RETRIES;
+      if (!this.isClosed && !isPassing) this.warnOfWait(reasonOf(error));
     }
     if (this.isClosed) {
       this.dropPassed();
@@ -180,7 +187,7 @@ export class DeadLetterWriter {
 
   private async writeBatch(): Promise<void> {
     if (this.isClosed) return;
-    const { deadLetterTopic, copiesDeadLetters } = this.options.config();
+    const { deadLetterTopic, usesDefaultTopic, copiesDeadLetters } = this.options.config();
     if (deadLetterTopic === '') {
       const all = this.ready.splice(0);
       const message =
@@ -205,6 +212,8 @@ export class DeadLetterWriter {
       );
       if (refusal === undefined) {
         this.warnOfUncopied(uncopied);
+        // Nobody has chosen the default topic, so nobody may be watching it.
+        if (usesDefaultTopic) this.warn(GIVEN_UP, { count });
         this.finish(taken.splice(0, count));
         this.lettersMax = Math.min(2 * this.lettersMax, LETTERS_MAX);
       } else if (count > 1) this.lettersMax = count >> 1;
@@ -236,9 +245,11 @@ export class DeadLetterWriter {
 
   /** Builds a batch for the first `count` of `taken`. `uncopied` are the offsets whose record could not be copied. */
   private async build(taken: readonly Pending[], hasCopies: boolean, maxBytes: number) {
-    const { runtime, groupId, source, log, origin } = this.options;
+    const { runtime, groupId, source, log, origin, config } = this.options;
+    // A topic that a group names gets the headers of Apache Kafka, and no others.
+    const hasTopicId = config().usesDefaultTopic;
     const letters = taken.map(({ first, deliveryCount, cause = 'rejected' }): DeadLetter => {
-      return { groupId, source, offset: add64(origin, first), deliveryCount, cause };
+      return { groupId, source, offset: add64(origin, first), deliveryCount, cause, hasTopicId };
     });
     const offsets = letters.map(({ offset }) => offset);
     const copies = hasCopies

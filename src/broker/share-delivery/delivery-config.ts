@@ -1,5 +1,5 @@
 import { Backoff } from '../../common/base/backoff.ts';
-import { RELEASE_BACKOFF } from '../../common/config/keys/group-keys.ts';
+import { defaultDeadLetterTopic, RELEASE_BACKOFF } from '../../common/config/keys/group-keys.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import type { FetchIsolation } from '../log/state/read-limit.ts';
 
@@ -22,21 +22,22 @@ export interface ShareDeliveryConfig {
   readonly backoff: Backoff | undefined;
   /** Empty if the group has none. */
   readonly deadLetterTopic: string;
-  /** Whether dead letters have the key and value of their record. */
+  /** Whether {@link deadLetterTopic} is the topic of all groups that name none. */
+  readonly usesDefaultTopic: boolean;
+  /** Whether dead letters have the key and value of their record. Readers of the default topic may lack that right. */
   readonly copiesDeadLetters: boolean;
+  /** Whether all brokers of the cluster know the stored state ARCHIVING. */
+  readonly storesArchiving: boolean;
 }
 
 /** The group keys `share.*` for which the broker has a default, a minimum and a maximum. */
 type BoundedKey = 'record.lock.duration.ms' | 'delivery.count.limit' | 'partition.max.record.locks';
 
-/**
- * Combines a group's `own` configuration with the broker's. As in Kafka, values are clamped to the broker's limits.
- * `hasDeadLetters` is true if the cluster supports dead-letter topics.
- */
+/** Combines a group's `own` configuration with the broker's. As in Kafka, values are clamped to the broker's limits. */
 export function shareDeliveryConfig(
-  broker: Pick<KafkaConfig, 'int'>,
+  broker: Pick<KafkaConfig, 'int' | 'string'>,
   own: ReadonlyMap<string, string>,
-  hasDeadLetters: boolean,
+  storesArchiving: boolean,
 ): ShareDeliveryConfig {
   const bounded = (key: BoundedKey): number => {
     const value = own.get(`share.${key}`);
@@ -44,6 +45,7 @@ export function shareDeliveryConfig(
     const atLeastMin = Math.max(Number(value), broker.int(`group.share.min.${key}`));
     return Math.min(atLeastMin, broker.int(`group.share.max.${key}`));
   };
+  const namedTopic = own.get('errors.deadletterqueue.topic.name');
   return {
     recordLockDurationMs: bounded('record.lock.duration.ms'),
     deliveryCountLimit: bounded('delivery.count.limit'),
@@ -53,14 +55,18 @@ export function shareDeliveryConfig(
     renewsLocks: own.get('share.renew.acknowledge.enable') !== 'false',
     ordersKeys: own.get('share.key.order.enable') === 'true',
     backoff: backoffOf(own),
-    deadLetterTopic: hasDeadLetters ? (own.get('errors.deadletterqueue.topic.name') ?? '') : '',
-    copiesDeadLetters: own.get('errors.deadletterqueue.copy.record.enable') === 'true',
+    deadLetterTopic:
+      namedTopic ?? defaultDeadLetterTopic(broker.string('errors.deadletterqueue.topic.name.prefix')),
+    usesDefaultTopic: namedTopic === undefined,
+    copiesDeadLetters:
+      namedTopic !== undefined && own.get('errors.deadletterqueue.copy.record.enable') === 'true',
+    storesArchiving,
   };
 }
 
 /** A controller of another release may have stored values outside our limits. */
 function backoffOf(own: ReadonlyMap<string, string>): Backoff | undefined {
-  const mode = own.get('share.release.backoff.mode')?.trim();
+  const mode = own.get('share.release.backoff.mode')?.trim() ?? 'exponential';
   if (mode !== 'fixed' && mode !== 'exponential') return undefined;
   const msOf = (key: string, defaultMs: number): number => {
     const ms = Number(own.get(key));

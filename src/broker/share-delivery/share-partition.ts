@@ -190,11 +190,13 @@ export class SharePartition {
     if (this.closeError !== undefined) return;
     this.origin = origin;
     const records = new InFlightRecords(0, batches, () => {
-      const { deliveryCountLimit, maxRecordLocks, deadLetterTopic, ordersKeys, backoff } = config();
+      const { deliveryCountLimit, maxRecordLocks, deadLetterTopic, usesDefaultTopic, ordersKeys, backoff } =
+        config();
       return {
         maxDeliveryCount: deliveryCountLimit,
         maxInFlight: maxRecordLocks,
-        hasDeadLetters: deadLetterTopic !== '',
+        // A group that gives up the default topic's own letters would get new ones without end.
+        hasDeadLetters: deadLetterTopic !== (usesDefaultTopic ? partition.topic : ''),
         ordersKeys,
         backoff,
       };
@@ -208,6 +210,7 @@ export class SharePartition {
       readEpoch,
       leaderEpoch,
       records,
+      storesArchiving: () => config().storesArchiving,
       loaded: isStored ? batches : [],
     });
     if (!isStored) await storeFirstState(writer, batches);

@@ -2,7 +2,7 @@ import { add64, max64, type Offset } from '../../common/base/int64.ts';
 import type { ShareStatePersister } from '../coordinator/share-state/share-state-persister.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { InFlightRecords } from './in-flight-records.ts';
-import type { StateBatch } from './record-state.ts';
+import { RecordState, type StateBatch } from './record-state.ts';
 import type { ShareTopicPartition } from './share-log.ts';
 
 /** Called when a change is stored, or with the error if it could not be stored. */
@@ -29,6 +29,11 @@ export interface ShareStateWriterOptions {
   readonly readEpoch: number;
   readonly leaderEpoch: () => number;
   readonly records: InFlightRecords;
+  /**
+   * If false, a record that waits for its dead letter is stored as AVAILABLE. The next leader then delivers it again,
+   * and writes the letter if it is given up again.
+   */
+  readonly storesArchiving: () => boolean;
   /** The batches that the share coordinator has already. */
   readonly loaded: readonly StateBatch[];
 }
@@ -112,7 +117,7 @@ export class ShareStateWriter {
   }
 
   private async send(changes: readonly StateBatch[]): Promise<KafkaError | undefined> {
-    const { groupId, partition, persister, origin, stateEpoch, records } = this.options;
+    const { groupId, partition, persister, origin, stateEpoch, records, storesArchiving } = this.options;
     const leaderEpoch = this.options.leaderEpoch();
     const { startOffset, deliveryCompleteCount } = records;
     if (leaderEpoch > this.confirmed.leaderEpoch) {
@@ -127,7 +132,7 @@ export class ShareStateWriter {
       .map(({ first, last, state, deliveryCount }) => ({
         firstOffset: add64(origin, Math.max(first, startOffset)),
         lastOffset: add64(origin, last),
-        deliveryState: state,
+        deliveryState: state !== RecordState.ARCHIVING || storesArchiving() ? state : RecordState.AVAILABLE,
         deliveryCount,
       }));
     const { results } = await persister.write({

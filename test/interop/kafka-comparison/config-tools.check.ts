@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 import { CONTROLLER_ID, type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
 import { untilPublishedAt } from './published.ts';
-import { AUTHORIZER_KEYS, OWN_GROUP_KEYS, OWN_KEYS } from '../../support/own-keys.ts';
+import { AUTHORIZER_KEYS, OWN_GROUP_DEFAULTS, OWN_GROUP_KEYS, OWN_KEYS } from '../../support/own-keys.ts';
 
 /*
  * kafka-configs of Apache Kafka 4.4 for every type of entity, against a broker of ours and one of Apache Kafka: each
@@ -38,8 +38,8 @@ afterAll(async () => {
   for (const side of sides) await side.dispose();
 });
 
-/** Keys that only we show: our own, and those that Apache Kafka leaves to its authorizer. */
-const ONLY_OURS = [...OWN_KEYS, ...OWN_GROUP_KEYS, ...AUTHORIZER_KEYS];
+/** Keys that only we show, or show so: our own, our defaults, and those that Apache Kafka leaves to its authorizer. */
+const ONLY_OURS = [...OWN_KEYS, ...OWN_GROUP_KEYS, ...OWN_GROUP_DEFAULTS, ...AUTHORIZER_KEYS];
 /** What two brokers cannot have in common: ports and directories. */
 const OWN_VALUES = /^ {2}(advertised\.listeners|controller\.quorum\.\w+|listeners|log\.dirs)=/;
 

@@ -16,6 +16,7 @@ import { springHeaders } from '../dead-letter-headers.ts';
 import { wordsOfAdvice } from '../suggested-commands.ts';
 import { startTestConsole, type TestConsole } from '../test-console.ts';
 import { runTool } from '../tool-runner.ts';
+import { untilPasses } from '../until.ts';
 import { clientAt, makeTopic, searched } from './console-fixture.ts';
 
 /** The properties that the broker of {@link describeData} needs. */
@@ -359,6 +360,37 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       await filled('jobs', ['unrelated']);
       expect(await api.problem('POST /api/resend', request)).toMatchObject({ status: 404 });
     });
+
+    if (isOdradek)
+      test('returns a job of a group without settings, also one from a clock that is ahead, but no record of a later topic', async () => {
+        await makeTopic(client, 'tasks');
+        await alterConfigs(
+          client,
+          ConfigType.group,
+          'plain',
+          new Map([['share.auto.offset.reset', 'earliest']]),
+        );
+        await awaitPropagation(client);
+        const write = (value: string, timestamp: number) =>
+          new RecordProducer(client, 'tasks').send([{ key: null, value: Buffer.from(value), timestamp }]);
+        await write('job', Date.now() + 600_000);
+        const consumer = new ShareConsumer(client, 'plain', 'tasks');
+        await consumer.acknowledge(await firstRecords(consumer), AcknowledgeType.REJECT);
+        await consumer.close();
+        const topic = 'dlq.share-groups';
+        await untilPasses(async () =>
+          expect((await searched(api, { topic })).records).toMatchObject([
+            { value: null, origin: { topic: 'tasks', partition: 0, offset: '0' } },
+          ]),
+        );
+        const request = { topic, records: [{ partition: 0, offset: '0' }], to: 'origin' as const };
+        await api.call('POST /api/resend', request);
+        expect(await contents('tasks')).toMatchObject([{ value: 'job' }, { value: 'job' }]);
+        await apply({ action: 'delete-topic', topic: 'tasks' });
+        await makeTopic(client, 'tasks');
+        await write('backfill', Date.now() - 600_000);
+        expect(await api.problem('POST /api/resend', request)).toMatchObject({ status: 404 });
+      });
 
     test("returns the copy in a share group's dead letter if the original is gone, also one of only headers", async () => {
       await makeTopic(client, 'emptied');

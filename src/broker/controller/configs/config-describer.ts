@@ -180,7 +180,8 @@ export function describeGroupConfigs(
     const brokerKey = key.brokerKey;
     const inherited = brokerKey === undefined ? [] : brokerSynonyms(broker, brokerKey);
     if (inherited.length === 0 && key.defaultText != null) {
-      inherited.push({ name: key.name, value: key.defaultText, source: ConfigSourceCode.DEFAULT_CONFIG });
+      const value = key.defaultAt?.(broker) ?? key.defaultText;
+      inherited.push({ name: key.name, value, source: ConfigSourceCode.DEFAULT_CONFIG });
     }
     const value = normal(key, own.get(key.name));
     const synonyms =

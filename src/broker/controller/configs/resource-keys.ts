@@ -1,3 +1,4 @@
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import {
   boolean,
   int,
@@ -6,12 +7,18 @@ import {
   long,
   string,
 } from '../../../common/config/keys/key-definition.ts';
-import { offloadKey, RELEASE_BACKOFF } from '../../../common/config/keys/group-keys.ts';
+import {
+  defaultDeadLetterTopic,
+  offloadKey,
+  RELEASE_BACKOFF,
+} from '../../../common/config/keys/group-keys.ts';
 import { atLeast, between, distinct, oneOf, type Validator } from '../../../common/config/keys/validators.ts';
 
 /** A key of a group's configuration, with the broker's key that gives its default. */
 export interface GroupKeyDefinition extends KeyDefinition {
   readonly brokerKey?: string;
+  /** The default, if it is computed from the broker's keys. */
+  readonly defaultAt?: (broker: KafkaConfig) => string;
 }
 
 /** A key whose default is the value of a broker key. */
@@ -106,7 +113,7 @@ export const GROUP_RESOURCE_KEYS = byName<GroupKeyDefinition>([
   ),
   string(
     'share.release.backoff.mode',
-    'off',
+    'exponential',
     'MEDIUM',
     'Whether a record waits before it is delivered again: not at all, a fixed time, or twice as long each time.',
     { check: oneOf('off', 'fixed', 'exponential') },
@@ -173,18 +180,21 @@ export const GROUP_RESOURCE_KEYS = byName<GroupKeyDefinition>([
       { check: distinct() },
     ),
   ),
-  string(
-    'errors.deadletterqueue.topic.name',
-    '',
-    'MEDIUM',
-    'The dead-letter topic of a share group. If it is empty, the group has none.',
-    { check: DEAD_LETTER_TOPIC },
-  ),
+  {
+    ...string(
+      'errors.deadletterqueue.topic.name',
+      defaultDeadLetterTopic(),
+      'MEDIUM',
+      'The dead-letter topic of a share group. If it is empty, the group has none.',
+      { check: DEAD_LETTER_TOPIC },
+    ),
+    defaultAt: broker => defaultDeadLetterTopic(broker.string('errors.deadletterqueue.topic.name.prefix')),
+  },
   boolean(
     'errors.deadletterqueue.copy.record.enable',
     false,
     'MEDIUM',
-    'Whether the dead-letter topic gets whole records, or only a description of them.',
+    'Whether a dead-letter topic that the group names gets whole records, or only a description of them.',
   ),
 ]);
 

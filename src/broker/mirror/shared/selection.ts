@@ -1,4 +1,5 @@
 import { matchesAny } from '../../../common/base/text/name-patterns.ts';
+import { defaultDeadLetterTopic } from '../../../common/config/keys/group-keys.ts';
 import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
 import { OWN_TOPIC_KEY_NAMES } from '../../../common/config/keys/topic-keys.ts';
 import { validateTopicConfig } from '../../../common/config/topic/topic-config.ts';
@@ -34,6 +35,8 @@ const VENDOR_TOPICS = [
   '_redpanda_e2e_probe',
   '_redpanda.audit_log',
   '_redpanda.transform_logs',
+  // This cluster's share groups could not write their letters to a copy.
+  defaultDeadLetterTopic(),
 ];
 /**
  * A selection that was stored without a version leaves all of these out. Otherwise an upgrade would begin copies that

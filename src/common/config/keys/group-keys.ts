@@ -103,7 +103,7 @@ export const GROUP_KEYS = [
     'offsets.retention.minutes',
     10080,
     'HIGH',
-    'The time in minutes that the offsets of an empty group are kept.',
+    'The time in minutes that the offsets of an empty group are kept. If this key is not set, they also stay for as long as the topic keeps the records from there on.',
     { check: atLeast(1) },
   ),
   long(
@@ -301,3 +301,14 @@ export function timings<Kind extends string>(kind: Kind, member: string) {
 
 /** The defaults of a share group's `share.release.backoff.ms` and `.max.ms`, and the limit of both. */
 export const RELEASE_BACKOFF = { firstMs: 1_000, maxMs: 60_000, limitMs: 86_400_000 } as const;
+
+/** The default of `errors.deadletterqueue.topic.name.prefix`. */
+export const DEAD_LETTER_PREFIX = 'dlq.';
+
+/**
+ * The dead-letter topic of all share groups that name none. Clients choose group ids, so a topic for each group would
+ * let them create any number of topics.
+ */
+export function defaultDeadLetterTopic(prefix = DEAD_LETTER_PREFIX): string {
+  return `${prefix}share-groups`;
+}

@@ -1,6 +1,6 @@
 import { atLeast, between, distinct } from './validators.ts';
 import { boolean, int, list, short, string } from './key-definition.ts';
-import { timings } from './group-keys.ts';
+import { DEAD_LETTER_PREFIX, timings } from './group-keys.ts';
 import { INTERNAL, NO_PURGATORY, ONE_ASSIGNOR, STATE_PERSISTER, THREADS } from './statuses.ts';
 
 /** Share groups and the coordinator of their state. */
@@ -199,11 +199,11 @@ export const SHARE_KEYS = [
     'errors.deadletterqueue.auto.create.topics.enable',
     false,
     'MEDIUM',
-    'Whether a dead-letter topic is created when a share group first needs it.',
+    'Whether a dead-letter topic is created when a share group first needs it. The topic of the groups that name none is created unless this key is set to false.',
   ),
   string(
     'errors.deadletterqueue.topic.name.prefix',
-    'dlq.',
+    DEAD_LETTER_PREFIX,
     'MEDIUM',
     'The name of a dead-letter topic must begin with this text.',
   ),

@@ -194,14 +194,14 @@ async function returned(session: UserSession, letter: ReadRecord, name: string):
     );
   }
   const { topic, partition, writer } = origin;
-  await checkOrigin(session, name, origin);
-  const original = writer === SHARE_GROUP ? await originalOf(session, letter, origin) : undefined;
+  const { id } = await checkedOrigin(session, name, origin);
+  const original = writer === SHARE_GROUP ? await originalOf(session, letter, origin, id) : undefined;
   if (original !== undefined) return { ...contentOf(original), topic, partition };
   if (writer === SHARE_GROUP && !hasCopy(letter)) {
     throw new ProblemError(
       'not-found',
       `${name} holds no copy, and its original in ${topic} cannot be read.`,
-      'With errors.deadletterqueue.copy.record.enable=true on the group, later dead letters hold the key, the value and the headers.',
+      'If the group names a dead-letter topic and has errors.deadletterqueue.copy.record.enable=true, later dead letters hold the key, the value and the headers.',
     );
   }
   const content = contentOf(letter);
@@ -214,11 +214,7 @@ async function returned(session: UserSession, letter: ReadRecord, name: string):
 }
 
 /** Anybody who may write a dead letter can name any origin in it. `name` names the letter. */
-async function checkOrigin(
-  session: UserSession,
-  name: string,
-  { topic, partition = 0 }: Origin,
-): Promise<void> {
+async function checkedOrigin(session: UserSession, name: string, { topic, partition = 0 }: Origin) {
   const found = await orRefusal(session.cached(`origin ${topic}`, () => topicNamed(session, topic)));
   const refusal = (code: Problem['code'], reason: string): ProblemError =>
     new ProblemError(
@@ -234,19 +230,22 @@ async function checkOrigin(
     throw refusal('bad-request', 'The cluster keeps its own state in that topic.');
   if (partition >= found.partitions.length)
     throw refusal('bad-request', `That topic has no partition ${partition}.`);
+  return found;
 }
 
 /** Reads the original of a share group's dead letter, which may lack its headers. A newer topic may have its name. */
 async function originalOf(
   session: UserSession,
   letter: ReadRecord,
-  { topic, partition, offset }: Origin,
+  { topic, topicId, partition, offset }: Origin,
+  presentTopicId: string,
 ): Promise<ReadRecord | undefined> {
   if (partition === undefined || offset === undefined) return undefined;
   const record = (
     await ifGiven(readRecord(session.client, session.settings.decoders, { topic, partition, offset }))
   )?.record;
   if (record === undefined) return undefined;
+  if (topicId !== undefined) return topicId === presentTopicId ? record : undefined;
   const isSame = (a: Buffer | null, b: Buffer | null): boolean =>
     a === null || b === null ? a === b : a.equals(b);
   const isOriginal = hasCopy(letter)

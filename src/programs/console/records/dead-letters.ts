@@ -29,6 +29,8 @@ const WRITERS: readonly LetterWriter[] = [
 export interface Origin {
   readonly writer: LetterWriter;
   readonly topic: string;
+  /** Only the letters in the default dead-letter topic of share groups have it. */
+  readonly topicId: string | undefined;
   readonly partition: number | undefined;
   readonly offset: Offset | undefined;
 }
@@ -51,6 +53,7 @@ export function originOf({ headers }: Pick<KafkaRecord, 'headers'>): Origin | un
   return {
     writer,
     topic,
+    topicId: read('topic.id') || undefined,
     partition: /^\d{1,9}$/.test(read('partition')) ? Number(read('partition')) : undefined,
     offset: offset !== undefined && offset >= 0 ? offset : undefined,
   };

@@ -1,3 +1,4 @@
+import { ConfigSourceCode } from '../../../../src/broker/controller/configs/config-describer.ts';
 import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
 import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
 import {
@@ -10,7 +11,7 @@ import {
 } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { untilPublished } from '../published.ts';
 import type { DifferentialCase, Session } from '../../../support/wire/session.ts';
-import { OWN_GROUP_KEYS } from '../../../support/own-keys.ts';
+import { OWN_GROUP_DEFAULTS, OWN_GROUP_KEYS } from '../../../support/own-keys.ts';
 
 const TOPIC = 2;
 const BROKER = 4;
@@ -69,10 +70,21 @@ async function describe(
       ...answer,
       results: answer.results.map(result => ({
         ...result,
-        configs: result.configs.filter(({ name }) => !OWN_GROUP_KEYS.includes(name)),
+        configs: result.configs
+          .filter(({ name }) => !OWN_GROUP_KEYS.includes(name))
+          .map(each => (OWN_GROUP_DEFAULTS.includes(each.name) ? withoutDefault(each) : each)),
       })),
     }),
   });
+}
+
+/** Leaves out a described key's default, and keeps a value that is set. */
+function withoutDefault<Key extends { value: string | null; configSource: number }>(key: Key) {
+  return {
+    ...key,
+    value: key.configSource === ConfigSourceCode.DEFAULT_CONFIG ? null : key.value,
+    synonyms: [],
+  };
 }
 
 /** Keys and values of a running broker, for it and for all: what is taken, and what is refused. */

@@ -75,6 +75,58 @@ describe('dead letters', () => {
   });
 });
 
+describe('a group that names no dead-letter topic', () => {
+  beforeEach(() => {
+    world.config.delete(TOPIC_NAME);
+    world.log.append(['k=secret']);
+  });
+
+  it.each(['dlq.', 'dead-'])('has its letters in %sshare-groups, and never with content', async prefix => {
+    world.deadLetters.namePrefix = prefix;
+    world.config.set(COPIES, 'true');
+    await rejectAll();
+    const headers = { '__dlq.errors.topic.id': TOPIC_ID, '__dlq.errors.group': GROUP };
+    const topic = `${prefix}share-groups`;
+    expect(world.deadLetters.records).toMatchObject([{ topic, key: null, value: null, headers }]);
+    expect([offsets(), stored()?.startOffset]).toEqual([[0], 1]);
+    expect(world.logger.messages('warn')).toEqual([expect.stringContaining('has given up records')]);
+  });
+
+  it('waits for the topic if the operator has forbidden to create it', async () => {
+    world.deadLetters.createsTopics = false;
+    await rejectAll();
+    expect([waiting(), warnings()[0]]).toEqual([[1], expect.stringContaining('does not exist')]);
+    await world.deadLetters.create('dlq.share-groups');
+    await world.runtime.pass(RETRY_MS);
+    expect(offsets()).toEqual([0]);
+  });
+
+  it('writes no letter about a letter of the default topic', async () => {
+    const partition = { ...PARTITION, topic: 'dlq.share-groups' };
+    const params = { maxWaitMs: 500, minBytes: 1, maxBytes: 1_000, maxRecords: 1, batchSize: 1 };
+    ann.join();
+    world.manager.fetch(GROUP, { ...params, memberId: 'ann', isStrict: false }, [partition], () => {});
+    await world.runtime.settle();
+    await ann.acknowledge(REJECT, 0);
+    await world.runtime.settle();
+    expect([offsets(), waiting(), await ann.fetch()]).toEqual([[], [], []]);
+  });
+
+  it('stores no state ARCHIVING below share.version 2, so the next leader delivers the record again', async () => {
+    world.storesArchiving = false;
+    world.deadLetters.errorOf = () => Errors.NOT_ENOUGH_REPLICAS;
+    await rejectAll();
+    expect(await ann.fetch()).toEqual([]);
+    world.log.elect();
+    await world.runtime.settle();
+    world.deadLetters.errorOf = () => Errors.NONE;
+    expect(await ann.fetch()).toEqual(['0:secret:2']);
+    await ann.acknowledge(REJECT, 0);
+    await world.runtime.settle();
+    expect([offsets(), stored()?.startOffset]).toEqual([[0], 1]);
+  });
+});
+
 describe('copies in dead letters', () => {
   beforeEach(() => world.config.set(COPIES, 'true'));
 
@@ -286,7 +338,8 @@ describe('a dead letter whose topic is missing', () => {
   it.each([
     ['the topic is created', () => world.deadLetters.topics.set('dlq.t', TOPIC), ['a']],
     ['the broker may create it', () => Object.assign(world.deadLetters, { createsTopics: true }), ['a']],
-    ['the group has no dead-letter topic', () => world.config.delete(TOPIC_NAME), []],
+    ['the group has no dead-letter topic', () => world.config.set(TOPIC_NAME, ''), []],
+    ['the group names no topic', () => world.config.delete(TOPIC_NAME), [null]],
   ])('waits until %s, also without members', async (_name, remedy, letters) => {
     await ann.leave();
     for (let i = 0; i < 20; i++) await world.runtime.pass(RETRY_MS);

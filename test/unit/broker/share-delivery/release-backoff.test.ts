@@ -14,7 +14,7 @@ beforeEach(async () => {
   world = new ShareWorld();
   ann = world.member('ann');
   ben = world.member('ben');
-  world.config.set('share.release.backoff.mode', 'exponential');
+  world.config.delete('share.release.backoff.mode');
   world.log.append(['k=a']);
   await ann.fetch();
 });

@@ -182,7 +182,7 @@ export class TestLog implements ShareLogs {
 /** Dead-letter topics that keep their records. */
 export class TestDeadLetters implements DeadLetterTopics {
   namePrefix = 'dlq.';
-  createsTopics = false;
+  createsTopics: boolean | undefined;
   readonly topics = new Map<string, DeadLetterTopic>();
   readonly records: {
     topic: string;
@@ -200,8 +200,8 @@ export class TestDeadLetters implements DeadLetterTopics {
 
   close(): void {}
 
-  async create(topic: string): Promise<void> {
-    this.topics.set(topic, { partitionCount: 1, isEnabled: true, maxMessageBytes: 1_000_000 });
+  async create(topic: string, isEnabled = true): Promise<void> {
+    this.topics.set(topic, { partitionCount: 1, isEnabled, maxMessageBytes: 1_000_000 });
   }
 
   async append(topic: string, partition: number, records: Buffer): Promise<void> {
@@ -230,7 +230,13 @@ export class ShareWorld {
   readonly log = new TestLog();
   readonly persister = new MemoryPersister();
   readonly deadLetters = new TestDeadLetters();
-  readonly config = new Map<string, string>([['share.auto.offset.reset', 'earliest']]);
+  /** Without a back-off and without dead letters, unless a test changes or deletes these keys. */
+  readonly config = new Map<string, string>([
+    ['share.auto.offset.reset', 'earliest'],
+    ['share.release.backoff.mode', 'off'],
+    ['errors.deadletterqueue.topic.name', ''],
+  ]);
+  storesArchiving = true;
   maxSessions = 10;
   readonly manager: SharePartitionManager;
 
@@ -238,13 +244,14 @@ export class ShareWorld {
   constructor(runtime = new ManualRuntime(), logs?: ShareLogs) {
     this.runtime = runtime;
     const { logger, persister } = this;
+    const broker = { int: (key: string) => BROKER[key]!, string: () => this.deadLetters.namePrefix };
     this.manager = new SharePartitionManager({
       runtime,
       logger,
       persister,
       logs: logs ?? this.log,
       deadLetters: new DeadLetterQueue(runtime, logger, this.deadLetters),
-      config: (): ShareDeliveryConfig => shareDeliveryConfig({ int: key => BROKER[key]! }, this.config, true),
+      config: (): ShareDeliveryConfig => shareDeliveryConfig(broker, this.config, this.storesArchiving),
       maxSessions: () => this.maxSessions,
       keySecret: [1, 2],
     });

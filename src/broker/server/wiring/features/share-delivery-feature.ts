@@ -12,8 +12,8 @@ import type { BrokerServices } from '../../services/broker-services.ts';
 import type { BrokerFeature } from './broker-feature.ts';
 import type { BrokerContext, LoadedBroker } from '../broker-context.ts';
 
-/** The first level of `share.version` with dead-letter topics (KIP-1191). */
-const DEAD_LETTERS_SINCE = 2;
+/** The first level of `share.version` with the state ARCHIVING (KIP-1191). */
+const ARCHIVING_SINCE = 2;
 
 /** The delivery of records to share groups, with their dead letters. */
 export class ShareDeliveryFeature implements BrokerFeature {
@@ -44,7 +44,10 @@ function createPartitions(context: BrokerContext, services: BrokerServices): Sha
     const { configs, topics } = metadata();
     if (topics.topic(InternalTopic.SHARE_GROUP_STATE) === undefined) return [];
     const configured = Array.from(configs.ofType(ConfigResourceType.GROUP), ({ resource }) => resource.name);
-    return configured.filter(groupId => config(groupId).deadLetterTopic !== '');
+    return configured.filter(groupId => {
+      const { deadLetterTopic, usesDefaultTopic } = config(groupId);
+      return deadLetterTopic !== '' && !usesDefaultTopic;
+    });
   };
   const onCleared = (log: UnifiedLog): void => void logManager.cleanupLog(log);
   logManager.holds.push(new DeadLetterHolds({ runtime, logger, persister, groups, onCleared }));
@@ -74,11 +77,11 @@ function groupConfigs({ dynamicConfig, metadata }: BrokerContext): (groupId: str
     }
     let config = known.get(groupId);
     if (config === undefined) {
-      const hasDeadLetters = features.level(FeatureName.SHARE_VERSION) >= DEAD_LETTERS_SINCE;
+      const storesArchiving = features.level(FeatureName.SHARE_VERSION) >= ARCHIVING_SINCE;
       config = shareDeliveryConfig(
         current,
         configs.values(ConfigResourceType.GROUP, groupId),
-        hasDeadLetters,
+        storesArchiving,
       );
       known.set(groupId, config);
     }

@@ -41,7 +41,7 @@ function usedKeys(): Set<string> {
     if (inherits !== undefined) for (const { key } of brokerKeyFallbacks(inherits.name)) quoted.add(key);
   }
   // These functions put the names of their keys together.
-  const recording = { int: (key: string) => quoted.add(key).size };
+  const recording = { int: (key: string) => quoted.add(key).size, string: (key: string) => key };
   for (const type of ['consumer', 'share', 'streams'] as const) modernGroupConfigOf(recording as never, type);
   const bounded = ['record.lock.duration.ms', 'delivery.count.limit', 'partition.max.record.locks'];
   for (const own of [[], bounded])
