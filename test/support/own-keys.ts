@@ -49,4 +49,4 @@ export const OWN_GROUP_KEYS = [
 ];
 
 /** Keys of groups whose default is not that of Apache Kafka. */
-export const OWN_GROUP_DEFAULTS = ['errors.deadletterqueue.topic.name'];
+export const OWN_GROUP_DEFAULTS = ['errors.deadletterqueue.topic.name', 'share.isolation.level'];

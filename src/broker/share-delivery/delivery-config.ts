@@ -51,7 +51,8 @@ export function shareDeliveryConfig(
     deliveryCountLimit: bounded('delivery.count.limit'),
     maxRecordLocks: bounded('partition.max.record.locks'),
     offsetReset: offsetResetOf(own.get('share.auto.offset.reset') ?? 'latest'),
-    isolation: own.get('share.isolation.level') === 'read_committed' ? 'txnCommitted' : 'highWatermark',
+    isolation:
+      own.get('share.isolation.level')?.trim() === 'read_uncommitted' ? 'highWatermark' : 'txnCommitted',
     renewsLocks: own.get('share.renew.acknowledge.enable') !== 'false',
     ordersKeys: own.get('share.key.order.enable') === 'true',
     backoff: backoffOf(own),

@@ -99,9 +99,9 @@ export const GROUP_RESOURCE_KEYS = byName<GroupKeyDefinition>([
   ),
   string(
     'share.isolation.level',
-    'read_uncommitted',
+    'read_committed',
     'MEDIUM',
-    'Whether records of open transactions are delivered.',
+    'Whether records of open and aborted transactions are delivered.',
     { check: oneOf('read_committed', 'read_uncommitted') },
   ),
   boolean('share.renew.acknowledge.enable', true, 'MEDIUM', 'Whether a consumer may keep a record longer.'),

@@ -80,8 +80,14 @@ describe('records of a share partition', () => {
     expect(stored()?.records.get(0)).toEqual([RecordState.ARCHIVED, 2]);
   });
 
-  it('of aborted transactions are passed over with read_committed', async () => {
-    world.config.set('share.isolation.level', 'read_committed');
+  it('of open transactions are delivered with read_uncommitted', async () => {
+    world.config.set('share.isolation.level', 'read_uncommitted');
+    world.log.append(['a'], { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true });
+    world.log.lastStableOffset = 0;
+    expect(await ann.fetch()).toEqual(['0:a']);
+  });
+
+  it('of aborted transactions are passed over by default', async () => {
     world.log.append(['a'], { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true });
     world.log.aborted.push({ producerId: 7, firstOffset: 0, lastOffset: 1 });
     world.log.endTransaction(7, false);
