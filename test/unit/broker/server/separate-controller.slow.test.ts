@@ -68,7 +68,7 @@ describe('the counts of a new topic', () => {
   });
 
   test("are the broker's for a dead-letter topic", async () => {
-    await deadLetters().create('dlq.letters');
+    await deadLetters().create('dlq.letters', true);
     expect(await replicaCounts('dlq.letters')).toEqual([3, 3, 3, 3]);
   });
 
