@@ -254,6 +254,8 @@ class WorkQueue extends Topic {
     const worker = new ShareConsumer(client, 'workers', this.name);
     const jobs: SharedRecord[] = [];
     await expect.poll(async () => jobs.push(...(await worker.poll(50)))).toBeGreaterThanOrEqual(open.length);
+    // New jobs overtake those that wait for their back-off.
+    jobs.sort((a, b) => Number(a.offset) - Number(b.offset));
     expect(jobs.map(each => [each.offset, each.deliveryCount])).toEqual(
       open.map(offset => [offset, this.deliveries.get(offset)]),
     );
