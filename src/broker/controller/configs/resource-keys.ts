@@ -102,7 +102,14 @@ export const GROUP_RESOURCE_KEYS = byName<GroupKeyDefinition>([
     'read_committed',
     'MEDIUM',
     'Whether records of open and aborted transactions are delivered.',
-    { check: oneOf('read_committed', 'read_uncommitted') },
+    {
+      check: oneOf('read_committed', 'read_uncommitted'),
+      ownDefault: {
+        kafka: 'a share group gets aborted records too',
+        here: 'it gets only committed records',
+        reason: 'A job of an aborted transaction must not be done.',
+      },
+    },
   ),
   boolean('share.renew.acknowledge.enable', true, 'MEDIUM', 'Whether a consumer may keep a record longer.'),
   boolean(
@@ -116,7 +123,14 @@ export const GROUP_RESOURCE_KEYS = byName<GroupKeyDefinition>([
     'exponential',
     'MEDIUM',
     'Whether a record waits before it is delivered again: not at all, a fixed time, or twice as long each time.',
-    { check: oneOf('off', 'fixed', 'exponential') },
+    {
+      check: oneOf('off', 'fixed', 'exponential'),
+      ownDefault: {
+        kafka: 'a released record comes back at once',
+        here: 'it waits 1, 2, 4 and 8 seconds',
+        reason: 'A short outage must not use up all deliveries of a job.',
+      },
+    },
   ),
   backoffMs(
     'share.release.backoff.ms',
@@ -186,7 +200,14 @@ export const GROUP_RESOURCE_KEYS = byName<GroupKeyDefinition>([
       defaultDeadLetterTopic(),
       'MEDIUM',
       'The dead-letter topic of a share group. If it is empty, the group has none.',
-      { check: DEAD_LETTER_TOPIC },
+      {
+        check: DEAD_LETTER_TOPIC,
+        ownDefault: {
+          kafka: 'a record that is given up leaves no trace',
+          here: 'it leaves a letter without content in dlq.share-groups',
+          reason: 'A job must not be dropped without a word.',
+        },
+      },
     ),
     defaultAt: broker => defaultDeadLetterTopic(broker.string('errors.deadletterqueue.topic.name.prefix')),
   },

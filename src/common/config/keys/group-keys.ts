@@ -104,7 +104,14 @@ export const GROUP_KEYS = [
     10080,
     'HIGH',
     'The time in minutes that the offsets of an empty group are kept. If this key is not set, they also stay for as long as the topic keeps the records from there on.',
-    { check: atLeast(1) },
+    {
+      check: atLeast(1),
+      ownDefault: {
+        kafka: 'offsets of an empty group go after seven days',
+        here: 'they stay while the topic keeps the records from there on',
+        reason: 'A group that returns must not skip what it has not read.',
+      },
+    },
   ),
   long(
     'offsets.retention.check.interval.ms',

@@ -20,6 +20,14 @@ export const LOG_KEYS = [
     '/tmp/kafka-logs',
     'HIGH',
     'The directory for records, if log.dirs is not given. The default is not formatted, because a reboot may empty it: a new node must set one of the two keys.',
+    {
+      ownDefault: {
+        kafka: 'the data goes to /tmp/kafka-logs',
+        here: 'a new node must set this key or log.dirs',
+        reason: 'A reboot may empty /tmp.',
+        isOnlyForNewClusters: true,
+      },
+    },
   ),
   list('log.dirs', null, 'HIGH', 'The directories for records. The default is log.dir.'),
   list(
@@ -81,6 +89,13 @@ export const LOG_KEYS = [
     'HIGH',
     'The age in hours after which records may be deleted; -1 means never. If no key sets this age, a segment also ' +
       'stays that long after its last write.',
+    {
+      ownDefault: {
+        kafka: 'seven days by the timestamps of the records',
+        here: 'also seven days after the last write to a segment',
+        reason: 'Records with old or wrong timestamps must not go as soon as they arrive.',
+      },
+    },
   ),
   TOPIC_TABLE.retentionBytes.inherits,
   long(

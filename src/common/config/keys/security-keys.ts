@@ -84,6 +84,13 @@ export const SECURITY_KEYS = [
     0,
     'MEDIUM',
     'The time in ms after which a SASL client must authenticate again, or its connection is closed. 0 means never.',
+    {
+      ownDefault: {
+        kafka: 'the connections of a deleted user stay open',
+        here: 'they are closed, whatever this key says',
+        reason: 'A leaked login must not read on until a restart.',
+      },
+    },
   ),
 
   password(
@@ -186,6 +193,13 @@ export const SECURITY_KEYS = [
     'The file with the trusted certificates and authorities: PEM, PKCS12, JKS or JCEKS. It is read again ' +
       'when it changes. Without it, no client certificate is trusted, and servers need a certificate of a public ' +
       'authority.',
+    {
+      ownDefault: {
+        kafka: 'client certificates of public authorities are trusted',
+        here: 'no client certificate is trusted',
+        reason: 'Anybody can get a certificate from a public authority.',
+      },
+    },
   ),
   password('ssl.truststore.password', null, 'MEDIUM', 'The password of the trust store.'),
   password(

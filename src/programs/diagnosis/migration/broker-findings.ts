@@ -1,15 +1,12 @@
 import { type BrokerConfigEntry, describeBrokerConfig } from '../../../common/client/admin/broker-config.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
-import {
-  BROKER_KEYS,
-  brokerKeyFallbacks,
-  isSensitiveBrokerKey,
-} from '../../../common/config/keys/broker-keys.ts';
+import { isSensitiveBrokerKey } from '../../../common/config/keys/broker-keys.ts';
 import { type ConfigReport, inspectKafkaConfig } from '../../../common/config/loader/config-loader.ts';
 import { hasReference } from '../../../common/config/properties/config-references.ts';
 import type { MigrationSurvey } from './migration-survey.ts';
 import { type MigrationFinding, orUnknown } from './finding.ts';
+import { changingDefaults } from './own-defaults.ts';
 
 /** The keys that name Java classes. */
 const PLUG_IN_KEY = /\.class(es|\.name)?$|^security\.providers$/;
@@ -89,19 +86,6 @@ export function configFindings(entries: readonly BrokerConfigEntry[]): Migration
     findings.push({ result: 'warning', subject: '', detail, names: ignored });
   }
   return findings;
-}
-
-/** Names the defaults that will change for a broker that describes `entries`. Leaves `subject` empty. */
-export function changingDefaults(entries: readonly BrokerConfigEntry[]): MigrationFinding[] {
-  const given = new Set(
-    entries.flatMap(({ name, layers }) => (layers.some(({ source }) => source !== 'default') ? name : [])),
-  );
-  return [...BROKER_KEYS.values()].flatMap(({ name, ownDefault: own }): MigrationFinding[] => {
-    const isSet = [name, ...brokerKeyFallbacks(name).map(({ key }) => key)].some(key => given.has(key));
-    if (own === undefined || own.isOnlyForNewClusters === true || isSet) return [];
-    const detail = `${name} is not set, so its default will change. Apache Kafka: ${own.kafka}. Odradek: ${own.here}`;
-    return [{ result: 'ok', subject: '', detail, names: [name] }];
-  });
 }
 
 /** Returns the advice for a key that keeps a node from starting. */

@@ -2,6 +2,7 @@ import { BROKER_KEY_GROUPS, brokerKeyFallbacks } from '../../../common/config/ke
 import type { KeyDefinition } from '../../../common/config/keys/key-definition.ts';
 import { CATALOG_KEYS, STORE_KEYS } from '../../../common/config/keys/store-keys.ts';
 import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
+import { ownDefaults } from '../../diagnosis/migration/own-defaults.ts';
 
 /** `docs/reference/CONFIGURATION.md`, printed from the definitions of the keys. */
 export function configurationDocument(): string {
@@ -50,12 +51,13 @@ export function configurationDocument(): string {
     '',
     "## Defaults that differ from Apache Kafka's",
     '',
-    "All other defaults are Kafka's, and a key that is set has Kafka's meaning.",
+    "A key that is set has Kafka's meaning. The keys `share.*` and `errors.*` are settings of a group. Beyond this table, other local users",
+    "cannot read a node's files, whatever the umask is. All other defaults are Kafka's.",
     '',
     '| key | Apache Kafka | Odradek | reason |',
     '|---|---|---|---|',
-    ...all.flatMap(({ name, ownDefault: own }) =>
-      own === undefined ? [] : `| \`${name}\` | ${own.kafka} | ${own.here} | ${own.reason} |`,
+    ...ownDefaults().map(
+      ({ name, kafka, here, reason }) => `| \`${name}\` | ${kafka} | ${here} | ${reason} |`,
     ),
     '',
     '## Keys of the server',

@@ -1,9 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { OWN_TOPIC_KEY_NAMES, TOPIC_KEYS } from '../../../../../src/common/config/keys/topic-keys.ts';
-import {
-  changingDefaults,
-  configFindings,
-} from '../../../../../src/programs/diagnosis/migration/broker-findings.ts';
+import { configFindings } from '../../../../../src/programs/diagnosis/migration/broker-findings.ts';
+import { changingDefaults } from '../../../../../src/programs/diagnosis/migration/own-defaults.ts';
 import {
   featureFindings,
   topicFindings,
@@ -48,6 +46,10 @@ describe('the configuration of a running broker', () => {
         })),
       ).flatMap(({ names }) => names);
     expect(keys()).toEqual(expect.arrayContaining(['default.replication.factor', 'log.durability']));
+    expect([keys(), keys('log.retention.ms')].map(each => each.includes('log.retention.hours'))).toEqual([
+      true,
+      false,
+    ]);
     expect(keys()).not.toContain('min.insync.replicas');
     expect(keys('default.replication.factor')).not.toContain('default.replication.factor');
   });
