@@ -1,5 +1,5 @@
 import { machineOf, machinesBehind } from '../../common/client/admin/broker-machines.ts';
-import { GROUP_RESOURCE_KEYS } from '../../broker/controller/configs/resource-keys.ts';
+import { GROUP_RESOURCE_KEYS } from '../../common/config/keys/resource-keys.ts';
 import { silentLogger } from '../../common/base/logger.ts';
 import { describeBrokerConfig } from '../../common/client/admin/broker-config.ts';
 import {

@@ -1,6 +1,6 @@
 import { requiredModule } from '../../../common/base/optional-module.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { CLIENT_METRICS_KEYS } from './resource-keys.ts';
+import { CLIENT_METRICS_KEYS } from '../../../common/config/keys/resource-keys.ts';
 import { valueProblem } from './value-problem.ts';
 
 /** The client attributes that a `match` pattern may name (KIP-714). */

@@ -19,7 +19,7 @@ import {
   unreadableTopicKeys,
 } from '../../../common/config/topic/topic-config.ts';
 import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
-import { CLIENT_METRICS_KEYS, GROUP_RESOURCE_KEYS } from './resource-keys.ts';
+import { CLIENT_METRICS_KEYS, GROUP_RESOURCE_KEYS } from '../../../common/config/keys/resource-keys.ts';
 import { MIN_ISR, UNSET_FOR_CLUSTER, UNSET_FOR_TOPIC } from './default-min-isr.ts';
 
 /** Kafka's codes for the source of a config value. */

@@ -11,7 +11,7 @@ import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { type BrokerConfigChange, brokerConfigProblem } from './broker-config-validation.ts';
 import { validateClientMetrics } from './client-metrics-validation.ts';
-import { CLIENT_METRICS_KEYS, GROUP_RESOURCE_KEYS } from './resource-keys.ts';
+import { CLIENT_METRICS_KEYS, GROUP_RESOURCE_KEYS } from '../../../common/config/keys/resource-keys.ts';
 import { valueProblem } from './value-problem.ts';
 
 /** The definitions of a resource's keys; `undefined` for a type that has none. */

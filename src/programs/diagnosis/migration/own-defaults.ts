@@ -1,4 +1,4 @@
-import { GROUP_RESOURCE_KEYS } from '../../../broker/controller/configs/resource-keys.ts';
+import { GROUP_RESOURCE_KEYS } from '../../../common/config/keys/resource-keys.ts';
 import type { BrokerConfigEntry } from '../../../common/client/admin/broker-config.ts';
 import { BROKER_KEYS, brokerKeysOfOneThing } from '../../../common/config/keys/broker-keys.ts';
 import type { OwnDefault } from '../../../common/config/keys/key-definition.ts';

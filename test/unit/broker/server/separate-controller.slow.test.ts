@@ -74,7 +74,7 @@ describe('the counts of a new topic', () => {
 
   test("are the controller's for CreateTopics without counts, as in Apache Kafka", async () => {
     expect(await create('asked', -1, -1)).toBe(Errors.NONE);
-    expect(await replicaCounts('asked')).toEqual([1]);
+    expect(await replicaCounts('asked')).toEqual([3]);
   });
 
   test("are the controller's on demand if the broker's file has none", async () => {

@@ -22,7 +22,12 @@ import {
 } from './stored-config-fixture.ts';
 
 const SNAPSHOTS = { 'metadata.log.max.record.bytes.between.snapshots': '1' };
-const CLEANUP = { 'log.retention.check.interval.ms': '10', 'log.cleaner.backoff.ms': '10' };
+/** The records of these tests have old timestamps, which count only under a retention that is set. */
+const CLEANUP = {
+  'log.retention.hours': '168',
+  'log.retention.check.interval.ms': '10',
+  'log.cleaner.backoff.ms': '10',
+};
 const METRICS = { 'metrics.listener': '127.0.0.1:0' };
 
 let cluster: TestCluster;

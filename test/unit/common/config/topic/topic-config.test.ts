@@ -77,7 +77,13 @@ describe('the configuration of a log', () => {
       'log.retention.minutes=1\nlog.roll.hours=2\nlog.flush.scheduler.interval.ms=7\ncompression.type=lz4\n',
     );
     expect(logConfigOf(config, new Map([['compression.type', 'zstd']]))).toEqual(
-      defaultLogConfig({ retentionMs: 60_000, segmentMs: 7_200_000, flushMs: 7, compressionType: 'zstd' }),
+      defaultLogConfig({
+        retentionMs: 60_000,
+        isRetentionSet: true,
+        segmentMs: 7_200_000,
+        flushMs: 7,
+        compressionType: 'zstd',
+      }),
     );
   });
 
@@ -100,6 +106,7 @@ describe('the configuration of a log', () => {
         cleanupPolicy: new Set(['compact', 'delete']),
         segmentBytes: 4096,
         retentionMs: -1,
+        isRetentionSet: true,
         minInsyncReplicas: 2,
         preallocate: true,
         messageTimestampType: 'LogAppendTime',

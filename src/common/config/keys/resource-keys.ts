@@ -1,18 +1,7 @@
-import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
-import {
-  boolean,
-  int,
-  type KeyDefinition,
-  list,
-  long,
-  string,
-} from '../../../common/config/keys/key-definition.ts';
-import {
-  defaultDeadLetterTopic,
-  offloadKey,
-  RELEASE_BACKOFF,
-} from '../../../common/config/keys/group-keys.ts';
-import { atLeast, between, distinct, oneOf, type Validator } from '../../../common/config/keys/validators.ts';
+import type { KafkaConfig } from '../kafka-config.ts';
+import { boolean, int, type KeyDefinition, list, long, string } from './key-definition.ts';
+import { defaultDeadLetterTopic, offloadKey, RELEASE_BACKOFF } from './group-keys.ts';
+import { atLeast, between, distinct, oneOf, type Validator } from './validators.ts';
 
 /** A key of a group's configuration, with the broker's key that gives its default. */
 export interface GroupKeyDefinition extends KeyDefinition {
