@@ -10,7 +10,7 @@ import { placesFor, refusalOf, type Site, sitesOf } from '../../common/client/re
 import { isReassigning } from '../controller/partitions/partition-index.ts';
 import { brokerStateIn } from '../controller/partitions/placement-states.ts';
 import { MIN_ISR } from '../controller/configs/default-min-isr.ts';
-import { AWAITS_BROKERS, hasMark } from '../metadata/marked-ids.ts';
+import { awaitsBrokers } from '../metadata/growing-topics.ts';
 import { ConfigResourceType } from '../metadata/config-resource.ts';
 import type { MetadataDelta } from '../metadata/image/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/image/metadata-image.ts';
@@ -31,14 +31,13 @@ const RETRY_MS = 60_000;
 /** A topic, with the partitions that need more replicas. */
 interface GrowingTopic {
   readonly name: string;
-  readonly factor: number;
   readonly partitions: { partitionIndex: number; replicas: number[]; plannedFrom: number[] }[];
 }
 
 /**
  * Adds replicas to topics when brokers join. If a client connects while only one broker of a cluster has started, a
  * topic gets a single replica, and would keep it. Each broker does this for the partitions that it leads, and only
- * where nobody has chosen the replication factor. An application's topic grows only for a broker that is new.
+ * where nobody has chosen the replication factor.
  */
 export class TopicGrowth implements MetadataPublisher {
   readonly name = 'topic-growth';
@@ -48,10 +47,10 @@ export class TopicGrowth implements MetadataPublisher {
   private readonly config: KafkaConfig;
   private readonly nodeId: number;
   private image: MetadataImage | undefined;
-  /** Brokers that could take a replica at some time since this broker started, and are still registered. */
+  /** Brokers that could take a replica at some time since this one started, unless they are cordoned or gone now. */
   private joined: ReadonlySet<number> = new Set();
-  /** Brokers that have registered for the first time, and that the topics of applications may not have yet. */
-  private readonly newcomers = new Set<number>();
+  /** Internal topics have no record of a chosen factor, so they grow only after a broker has joined. */
+  private owesInternal = false;
   private timer: Timer | undefined;
   private closed = false;
 
@@ -72,23 +71,22 @@ export class TopicGrowth implements MetadataPublisher {
   onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
     const before = this.image;
     this.image = image;
-    if (before !== undefined && delta.cluster !== undefined)
-      for (const id of image.cluster.brokers.keys())
-        if (!before.cluster.brokers.has(id)) this.newcomers.add(id);
     const hasJoined = (delta.cluster ?? delta.configs) !== undefined && this.noteBrokers(image);
     const isCreated = (name: string): boolean =>
       image.topics.topic(name)?.id !== before?.topics.topic(name)?.id;
     const isNew = delta.topics !== undefined && Object.values(InternalTopic).some(isCreated);
-    // Do nothing after other changes: an administrator may remove replicas on purpose, for example before removing a
-    // broker.
-    if (hasJoined || isNew) this.schedule(GROWTH_DELAY_MS);
+    this.owesInternal ||= hasJoined || isNew;
+    if (image.cluster.brokers.size > 1 && (delta.cluster ?? delta.configs ?? delta.topics) !== undefined)
+      this.schedule(GROWTH_DELAY_MS);
   }
 
   /** Updates the known brokers. Returns whether one of them can take replicas for the first time. */
   private noteBrokers(image: MetadataImage): boolean {
     const before = this.joined;
-    const hasJoined = (id: number): boolean =>
-      before.has(id) || refusalOf(brokerStateIn(image, id)) === undefined;
+    const hasJoined = (id: number): boolean => {
+      const state = brokerStateIn(image, id);
+      return state.isCordoned !== true && (before.has(id) || refusalOf(state) === undefined);
+    };
     this.joined = new Set([...image.cluster.brokers.keys()].filter(hasJoined));
     return [...this.joined].some(id => !before.has(id));
   }
@@ -106,34 +104,29 @@ export class TopicGrowth implements MetadataPublisher {
     });
   }
 
-  /** The topics that follow the number of brokers, each with its replication factor. */
-  private *targets(image: MetadataImage, hasNewcomer: boolean): Iterable<[TopicImage, number]> {
-    const { topics, cluster } = image;
-    const brokers = [...cluster.brokers.keys()].filter(id => cluster.isActive(id)).length;
-    for (const name of Object.values(InternalTopic)) {
-      const topic = topics.topic(name);
-      const replication = internalReplicationFactor(name, this.config, brokers);
-      if (topic !== undefined && replication?.isSet === false) yield [topic, replication.factor];
+  /** The topics that follow the number of brokers, each with the most replicas that it gets. */
+  private *targets(image: MetadataImage): Iterable<[TopicImage, number]> {
+    for (const topic of image.topics.topics()) {
+      const internal = internalReplicationFactor(topic.name, this.config, Number.POSITIVE_INFINITY);
+      const factor = internal?.factor ?? DEFAULT_REPLICAS;
+      if (topic.partitions.every(({ replicas }) => replicas.length >= factor)) continue;
+      if (internal === undefined ? awaitsBrokers(image, topic) : this.owesInternal && !internal.isSet)
+        yield [topic, factor];
     }
-    if (!hasNewcomer) return;
-    for (const topic of topics.topics())
-      if (hasMark(AWAITS_BROKERS, topic.id)) yield [topic, Math.min(DEFAULT_REPLICAS, brokers)];
   }
 
   private async grow(image: MetadataImage): Promise<void> {
-    const arrived = [...this.newcomers].filter(id => this.joined.has(id));
-    const targets = [...this.targets(image, arrived.length > 0)];
+    const targets = [...this.targets(image)];
     const growing = targets.flatMap(([topic, factor]): GrowingTopic[] => {
       const partitions = growthOf(image, topic, this.nodeId, factor);
-      return partitions.length === 0 ? [] : [{ name: topic.name, factor, partitions }];
+      return partitions.length === 0 ? [] : [{ name: topic.name, partitions }];
     });
-    // The growth for an earlier broker may still be running.
-    const mustWait = targets.some(([{ partitions }, factor]) =>
-      partitions.some(each => isReassigning(each) && each.replicas.length < factor),
+    const { owesInternal } = this;
+    // The growth for an earlier broker may still be running. Its end leads here again.
+    this.owesInternal &&= targets.some(([{ partitions }]) =>
+      partitions.some(each => each.addingReplicas.length > each.removingReplicas.length),
     );
-    if (mustWait) this.schedule(GROWTH_DELAY_MS);
-    if ((await this.reassign(image, growing)) && !mustWait)
-      for (const id of arrived) this.newcomers.delete(id);
+    if (!(await this.reassign(image, growing))) this.owesInternal ||= owesInternal;
   }
 
   /** Resolves with whether the controller has taken all changes. */
@@ -147,8 +140,8 @@ export class TopicGrowth implements MetadataPublisher {
         { timeoutMs: SEND_TIMEOUT_MS },
       );
       failOnRefusal([answer, ...answer.responses.flatMap(({ partitions }) => partitions)]);
-      for (const { name: topic, partitions, factor } of growing) {
-        const fields = { topic, partitions: partitions.length, replicas: factor };
+      for (const { name: topic, partitions } of growing) {
+        const fields = { topic, partitions: partitions.length, replicas: partitions[0]!.replicas.length };
         this.logger.info('a topic gets more replicas because brokers have joined', fields);
       }
       return true;

@@ -5,6 +5,7 @@ import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import { MetadataDelta } from '../metadata/image/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/image/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/loader/metadata-publisher.ts';
+import { factorChosenRecords } from '../metadata/growing-topics.ts';
 import type { MetadataRecord } from '../metadata/records/metadata-record.ts';
 import type { WantedLog } from '../../common/protocol/broker-health.ts';
 import type { CreateTopicsRequest } from '../../common/protocol/messages/19-create-topics.ts';
@@ -58,7 +59,7 @@ import {
   ConfigurationControlManager,
   type ResourceResult,
 } from './configs/configuration-control-manager.ts';
-import { defaultMinIsrRecords, MIN_ISR } from './configs/default-min-isr.ts';
+import { defaultMinIsrRecords, firstMinIsr, MIN_ISR } from './configs/default-min-isr.ts';
 import type { ControllerActivity } from './controller-activity.ts';
 import {
   type CommittedMetadata,
@@ -455,7 +456,11 @@ export class QuorumController implements MetadataPublisher {
       const result = this.reassignments.alterPartitionReassignments(image, request);
       return {
         ...result,
-        records: [...result.records, ...this.healer.onReassignment(image, result.records)],
+        records: [
+          ...result.records,
+          ...this.healer.onReassignment(image, result.records),
+          ...factorChosenRecords(image, result.records),
+        ],
       };
     });
   }
@@ -516,12 +521,11 @@ export class QuorumController implements MetadataPublisher {
 
   private claim(epoch: LeaderEpoch): void {
     this.writer.claim(epoch);
-    const { config } = this.options;
     const records = activationRecords({
       image: this.committed.image(),
       inTransaction: this.committed.inTransaction,
       bootstrapRecords: this.options.bootstrapRecords,
-      minInsyncReplicas: config.isSet(MIN_ISR) ? config.int(MIN_ISR) : undefined,
+      minInsyncReplicas: firstMinIsr(this.options.config),
     });
     // The quorum may already have another leader. The activation is then abandoned.
     this.writer.unasked('activate', active => {

@@ -8,9 +8,6 @@ import { type Uuid, uuidFromBytes, uuidToBytes } from '../../common/base/uuid.ts
  */
 const RANDOM_BYTES = 10;
 
-/** In a topic's id: it got the default replication factor while the cluster had too few brokers for that. */
-export const AWAITS_BROKERS = 'awaits brokers';
-
 export function withMark(mark: string, random: Uuid): Uuid {
   const bytes = uuidToBytes(random);
   const hash = createHash('sha256').update(bytes.subarray(0, RANDOM_BYTES)).update(mark).digest();

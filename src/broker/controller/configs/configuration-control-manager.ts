@@ -39,6 +39,7 @@ import {
 import { atomicResult, attempt, type ControllerResult, errorFields } from '../controller-result.ts';
 import type { TopicElectionConfigs } from '../partitions/partition-changes.ts';
 import type { PolicyChecks } from '../policies.ts';
+import { firstMinIsr, MIN_ISR } from './default-min-isr.ts';
 
 /** In bytes. The string limit of the old record formats. */
 const CONFIG_VALUE_MAX_BYTES = 32767;
@@ -236,11 +237,15 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     isForwarded = false,
   ): ControllerResult<ResourceResult[]> {
     return this.alterAll(image, request, isForwarded, resource =>
-      resource.configs.map(config => ({
-        name: config.name,
-        operation: config.configOperation,
-        value: config.value,
-      })),
+      resource.configs.map(({ name, configOperation: operation, value }) => {
+        const isOfCluster =
+          resource.resourceType === ConfigResourceType.BROKER && resource.resourceName === '';
+        const needsValue = image.features.level(FeatureName.ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
+        // The cluster must have a value. Apache Kafka refuses this deletion, which here brings the default back.
+        return name === MIN_ISR && operation === ConfigOperation.DELETE && isOfCluster && needsValue
+          ? { name, operation: ConfigOperation.SET, value: firstMinIsr(this.staticConfig) }
+          : { name, operation, value };
+      }),
     );
   }
 

@@ -1,3 +1,4 @@
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { PartitionRegistration } from '../../metadata/image/partition-registration.ts';
@@ -18,7 +19,12 @@ const REPLICAS_FOR_TWO = 3;
 /** Further topics follow in later batches. */
 const RECORDS_MAX = 2_000;
 
-/** Whether a topic whose partitions have `factor` replicas gets {@link UNSET_FOR_TOPIC}, if it has no value of its own. */
+/** The cluster's value while no request has set one. `config` is the controller's file. */
+export function firstMinIsr(config: KafkaConfig): string {
+  return config.isSet(MIN_ISR) ? String(config.int(MIN_ISR)) : UNSET_FOR_CLUSTER;
+}
+
+/** Whether a topic whose largest partition has `factor` replicas gets {@link UNSET_FOR_TOPIC}, if it has no value of its own. */
 export function needsTwo({ configs }: MetadataImage, factor: number): boolean {
   const cluster = configs.values(ConfigResourceType.BROKER, '');
   return factor >= REPLICAS_FOR_TWO && cluster.get(MIN_ISR) === UNSET_FOR_CLUSTER;
@@ -35,7 +41,7 @@ export function defaultMinIsrRecords(image: MetadataImage, topics: Iterable<Topi
   for (const { name, partitions } of topics) {
     const stored = image.configs.topic(name).get(MIN_ISR) ?? null;
     if (stored !== null && stored !== UNSET_FOR_TOPIC) continue;
-    const factor = partitions.reduce((least, each) => Math.min(least, lastingReplicas(each)), Infinity);
+    const factor = partitions.reduce((most, each) => Math.max(most, lastingReplicas(each)), 0);
     const wanted = needsTwo(image, factor) ? UNSET_FOR_TOPIC : null;
     if (wanted !== stored && records.push(minIsrRecord(name, wanted)) === RECORDS_MAX) break;
   }

@@ -265,3 +265,8 @@ export function defaultDirectory(broker: PlaceableBroker): Uuid {
 function tooFew(reason: string): KafkaError {
   return new KafkaError(Errors.INVALID_REPLICATION_FACTOR, reason);
 }
+
+/** The number of brokers that take replicas of a new topic. A broker that is down counts too. */
+export function placeableCount(brokers: PlaceableBrokers): number {
+  return [...brokers.values()].filter(hasUncordonedDirectory).length;
+}

@@ -3,7 +3,8 @@ import { randomUuid, type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { MIRROR_STATE_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
-import { AWAITS_BROKERS, withMark } from '../../metadata/marked-ids.ts';
+import { AWAITS_BROKERS } from '../../metadata/growing-topics.ts';
+import { withMark } from '../../metadata/marked-ids.ts';
 import { readOnlyText } from '../../metadata/mirrors.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/records/metadata-record.ts';
 import { recordVersionAt } from '../../metadata/records/record-levels.ts';
@@ -38,6 +39,7 @@ import {
   defaultDirectory,
   hasUncordonedDirectory,
   type PartitionAssignment,
+  placeableCount,
   ReplicaPlacer,
 } from '../partitions/replica-placer.ts';
 
@@ -294,12 +296,10 @@ export class TopicControlManager {
     return this.placeNew(image, 0, partitionCount, factor, avoided);
   }
 
-  /** A broker that is down counts too. */
   private defaultFactor({ cluster }: MetadataImage): number {
     const { defaultReplicationFactor, isFactorSet } = this.options;
     if (isFactorSet) return defaultReplicationFactor;
-    const brokers = [...cluster.brokers.values()].filter(hasUncordonedDirectory).length;
-    return Math.max(1, Math.min(defaultReplicationFactor, brokers));
+    return Math.max(1, Math.min(defaultReplicationFactor, placeableCount(cluster.brokers)));
   }
 
   private placeNew(

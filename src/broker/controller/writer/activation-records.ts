@@ -3,7 +3,7 @@ import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/records/metadata-record.ts';
 import { metadataVersionSupports } from '../../metadata/metadata-version.ts';
-import { MIN_ISR, UNSET_FOR_CLUSTER } from '../configs/default-min-isr.ts';
+import { MIN_ISR } from '../configs/default-min-isr.ts';
 
 export interface ActivationState {
   readonly image: MetadataImage;
@@ -11,8 +11,8 @@ export interface ActivationState {
   readonly inTransaction: boolean;
   /** Reads the bootstrap records that formatting wrote, for an empty log. */
   readonly bootstrapRecords: () => readonly MetadataRecord[];
-  /** `min.insync.replicas` from this node's static configuration; `undefined` if it is not set. */
-  readonly minInsyncReplicas: number | undefined;
+  /** See `firstMinIsr`. */
+  readonly minInsyncReplicas: string;
 }
 
 /**
@@ -39,7 +39,7 @@ export function activationRecords(state: ActivationState): MetadataRecord[] {
         resourceType: ConfigResourceType.BROKER,
         resourceName: '',
         name: MIN_ISR,
-        value: String(state.minInsyncReplicas ?? UNSET_FOR_CLUSTER),
+        value: state.minInsyncReplicas,
       }),
     );
   }

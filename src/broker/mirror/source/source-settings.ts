@@ -1,6 +1,8 @@
 import { ConfigType, type ConfigEntry, isOwn, isSet } from '../../../common/client/admin/configs.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { LONG_MAX } from '../../../common/config/keys/key-definition.ts';
+import { MIN_ISR, UNSET_FOR_CLUSTER } from '../../controller/configs/default-min-isr.ts';
+import { placeableCount } from '../../controller/partitions/replica-placer.ts';
 import { DEFAULT_REPLICAS } from '../../../common/config/keys/topic-and-replication-keys.ts';
 import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
 import { MIRRORED_KEYS } from '../../../common/config/topic/mirrored-keys.ts';
@@ -100,7 +102,10 @@ export function settingsLeftBehind(
       return isSet(entry) ? [note('warning', text, { topic })] : [];
     }
     const here = localSettings.find(each => each.name === name)?.value ?? topicDefaultText(config, key) ?? '';
-    const text = `${name} is '${value}' at the source, and '${here}' for a new copy. --config sets it`;
+    // The default is 1 or 2, by the replicas of the copy.
+    const isDefault = name === MIN_ISR && here === UNSET_FOR_CLUSTER;
+    if (isDefault && Number(value) <= 2) return [];
+    const text = `${name} is '${value}' at the source, and ${isDefault ? 'at most 2' : `'${here}'`} for a new copy. --config sets it`;
     return value === here ? [] : [note('warning', text, { topic })];
   });
 }
@@ -121,7 +126,7 @@ export function newCopy(
     selection.replicationFactor,
     onDemandCounts(config()).replicationFactor,
     // In a smaller cluster the controller chooses, so that the copy grows when brokers join.
-    metadata().cluster.brokers.size >= DEFAULT_REPLICAS ? DEFAULT_REPLICAS : -1,
+    placeableCount(metadata().cluster.brokers) >= DEFAULT_REPLICAS ? DEFAULT_REPLICAS : -1,
   ];
   return { replicationFactor: factors.find(factor => factor > 0) ?? -1, settings: [...copied, ...local] };
 }

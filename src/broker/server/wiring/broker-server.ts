@@ -28,6 +28,7 @@ import { keptPolicyOf } from './kept-policy.ts';
 import { BrokerMetadataPublisher } from './broker-metadata-publisher.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import type { BrokerToControllerChannel } from '../../channels/controller/broker-to-controller-channel.ts';
+import { placeableCount } from '../../controller/partitions/replica-placer.ts';
 import { createTopicsOnDemand } from '../../channels/controller/controller-requests.ts';
 import type { ControllerServer, RoleOptions } from './controller-server.ts';
 import { BrokerMetrics } from '../metrics/broker-metrics.ts';
@@ -437,7 +438,7 @@ export class BrokerServer {
     const { runtime, logger, nodeId, staticConfig, dynamicConfig, metadata, requestTimeoutMs } = this.context;
     const { tier, shareDelivery, recordChecks, mirror } = this.features;
     const topicCreator = new AutoTopicCreator(names => {
-      const brokerCount = metadata().cluster.brokers.size;
+      const brokerCount = placeableCount(metadata().cluster.brokers);
       return createTopicsOnDemand(channels.own, names, staticConfig, brokerCount, requestTimeoutMs);
     }, this.limitedLogger);
     const quotas = new QuotaManagers(runtime.clock, logger, staticConfig, connectionRateLimits(staticConfig));

@@ -1,3 +1,4 @@
+import { placeableCount } from '../../controller/partitions/replica-placer.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { fetchRequestOf, partitionAnswersOf } from '../../../common/client/cluster/fetch.ts';
@@ -57,7 +58,7 @@ export class BrokerCatalogChannel implements CatalogChannel {
 
   async createTopic(): Promise<void> {
     const { controllerChannel, config, metadata } = this.broker;
-    const brokerCount = metadata().cluster.brokers.size;
+    const brokerCount = placeableCount(metadata().cluster.brokers);
     const errors = await createTopicsOnDemand(
       controllerChannel,
       [TOPIC],

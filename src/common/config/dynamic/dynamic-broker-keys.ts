@@ -18,6 +18,9 @@ export const RESTORE_MARK_KEY = 'backup.restore.in.progress';
 /** The key of a topic that a mirror fills. No request can set or remove it. */
 export const MIRROR_STATE_KEY = 'odradek.mirror.state';
 
+/** The key of a topic that must not grow, because somebody has lowered its replication factor. */
+export const FACTOR_CHOSEN_KEY = 'replication.factor.chosen';
+
 /** The key with which a restore pauses retention, in the whole cluster or in one topic. */
 export const RETENTION_PAUSED_KEY = 'backup.retention.paused';
 
@@ -46,6 +49,7 @@ export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([
   REPLACES_KEY,
   RESTORE_MARK_KEY,
   MIRROR_STATE_KEY,
+  FACTOR_CHOSEN_KEY,
   RETENTION_PAUSED_KEY,
   INCOMING_KEY,
   FILL_KEY,

@@ -449,6 +449,24 @@ export const TOPIC_TABLE = {
       },
     },
   ),
+  isFactorChosen: own(
+    boolean(
+      'replication.factor.chosen',
+      false,
+      'LOW',
+      'The controller sets this when somebody lowers the replication factor of a topic that would get replicas on ' +
+        'further brokers. The topic then stays as it is.',
+    ),
+    {
+      isOdradekOnly: true,
+      isMirrored: false,
+      wayBack: {
+        difference:
+          'Odradek remembers that somebody has lowered the replication factor, and Apache Kafka has no such key',
+        advice: 'remove replication.factor.chosen from these topics when the last broker has moved',
+      },
+    },
+  ),
   restoreMark: own(
     string(
       'backup.restore.in.progress',

@@ -159,3 +159,16 @@ test('a topic with the default factor gets replicas on brokers that start late, 
     .toBe('02');
   expect(inSync('factor1')).toEqual([1, 1]);
 }, 90_000);
+
+test('topics grow although their leader was down while the other brokers joined', async () => {
+  cluster = await TestCluster.create({ roles: ['controller', 'broker', 'broker', 'broker'] });
+  const [controller, first, ...late] = cluster.nodes;
+  await Promise.all([controller!.server.start(), first!.server.start()]);
+  const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: -1 }];
+  await sendOnce(first!.port, CREATE_TOPICS, 7, { topics, timeoutMs: 5_000 });
+  await first!.server.stop();
+  await Promise.all(late.map(({ server }) => server.start()));
+  await first!.restart();
+  const inSync = () => controller!.server.metadata()!.topics.partition('orders', 0)!.isr.length;
+  await expect.poll(inSync, { timeout: 30_000 }).toBe(3);
+}, 90_000);

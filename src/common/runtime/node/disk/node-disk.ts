@@ -154,7 +154,7 @@ export class NodeDisk implements Disk {
   }
 
   makeDirectorySync(path: string, access?: 'public'): void {
-    if (access === 'public') this.makeWithParents(path, 0o777, 0o777);
+    if (access === 'public') this.makeWithParents(path, 0o755, 0o755);
     else this.makeWithParents(path, directoryMode(), parentMode());
   }
 

@@ -25,6 +25,6 @@ export function readsOnlyCommitted(args: {
 export function heldBackText(count: number, place = ''): string {
   return (
     `An open transaction holds back ${count} offset${count === 1 ? '' : 's'}${place}. The records can be read when it ` +
-    "has ended, or now with --uncommitted. 'odradek why lso' names the transaction."
+    "has ended, or now with --uncommitted. 'odradek why lso TOPIC/PARTITION' names the transaction."
   );
 }

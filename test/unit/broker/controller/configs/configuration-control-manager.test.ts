@@ -199,7 +199,6 @@ describe('ConfigurationControlManager', () => {
     ['a bad broker value', BROKER, '1', [['log.retention.ms', SET, 'x']], 'INVALID_REQUEST'],
     ['listeners for all brokers', BROKER, '', [['listeners', SET, 'PLAINTEXT://:1']], 'INVALID_REQUEST'],
     ['min.insync.replicas of one broker', BROKER, '1', [['min.insync.replicas', SET, '1']], 'INVALID_CONFIG'],
-    ['the end of min.insync.replicas', BROKER, '', [['min.insync.replicas', DELETE, null]], 'INVALID_CONFIG'],
     ['a bad interval of metrics', CLIENT_METRICS, 'm', [['interval.ms', SET, '1']], 'INVALID_REQUEST'],
     ['a subscription without a name', CLIENT_METRICS, '', [['interval.ms', SET, '1000']], 'INVALID_REQUEST'],
     [

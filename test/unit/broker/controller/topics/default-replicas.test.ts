@@ -1,13 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import { describeTopicConfigs } from '../../../../../src/broker/controller/configs/config-describer.ts';
 import { ConfigResourceType } from '../../../../../src/broker/metadata/config-resource.ts';
-import { AWAITS_BROKERS, hasMark } from '../../../../../src/broker/metadata/marked-ids.ts';
+import { awaitsBrokers } from '../../../../../src/broker/metadata/growing-topics.ts';
 import { reassignmentRequest } from '../../../../support/reassignment-request.ts';
 import { ControllerHarness, heartbeat } from '../support/controller-harness.ts';
 import { epochOf, partitionOf, withReplicas } from '../support/topics.ts';
 
 const MIN_ISR = 'min.insync.replicas';
 const DEFAULT_SOURCE = 5;
+
+const isGrowing = ({ controller }: ControllerHarness): boolean =>
+  awaitsBrokers(controller.image(), controller.image().topics.topic('t')!);
 
 describe('the replication factor of a topic that names none', () => {
   test.each([
@@ -16,11 +19,23 @@ describe('the replication factor of a topic that names none', () => {
     [[1, 2, 3], {}, 3, false],
     [[1, 2, 3, 4], {}, 3, false],
     [[1, 2, 3], { 'default.replication.factor': '1' }, 1, false],
-  ])('on the brokers %j with %j is %i', async (brokers, config, factor, awaitsBrokers) => {
+  ])('on the brokers %j with %j is %i', async (brokers, config, factor, grows) => {
     const harness = await ControllerHarness.started(brokers, { config });
     await harness.createTopics('t');
-    const { id, partitions } = harness.controller.image().topics.topic('t')!;
-    expect([partitions[0]!.replicas.length, hasMark(AWAITS_BROKERS, id)]).toEqual([factor, awaitsBrokers]);
+    expect([partitionOf(harness, 't').replicas.length, isGrowing(harness)]).toEqual([factor, grows]);
+  });
+
+  test.each([
+    ['a move', [[2, 3]], true],
+    ['a lower factor', [[1]], false],
+    ['a growth that is cancelled', [[1, 2, 3], null], false],
+  ])('goes on growing, or not, after %s', async (_, targets, grows) => {
+    const harness = await ControllerHarness.started([1, 2]);
+    await harness.createTopics('t');
+    await harness.join(3);
+    for (const target of targets)
+      await harness.controller.alterPartitionReassignments(reassignmentRequest('t', 0, target));
+    expect(isGrowing(harness)).toBe(grows);
   });
 
   test('is not lowered by a broker that is down', async () => {
@@ -92,6 +107,24 @@ describe('min.insync.replicas where nobody has set it', () => {
     const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: 't', configs: [] }];
     await harness.controller.legacyAlterConfigs({ resources, validateOnly: false });
     expect(inForce(harness)).toBe(2);
+  });
+
+  test("returns when the cluster's value is deleted", async () => {
+    const harness = await withThree();
+    await alter(harness, '', '1');
+    await alter(harness, '', null);
+    expect(inForce(harness)).toBe(2);
+  });
+
+  test('stays while any partition has three replicas', async () => {
+    const harness = await ControllerHarness.started([1, 2, 3]);
+    await withReplicas(harness, 't', [
+      [1, 2, 3],
+      [1, 2, 3],
+    ]);
+    await harness.controller.alterPartitionReassignments(reassignmentRequest('t', 0, [1, 2]));
+    await harness.clock.pass(1_000);
+    expect([partitionOf(harness, 't').replicas, inForce(harness)]).toEqual([[1, 2], 2]);
   });
 
   test('follows a change of the replication factor, but not a move', async () => {
