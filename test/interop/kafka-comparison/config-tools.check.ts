@@ -39,7 +39,13 @@ afterAll(async () => {
 });
 
 /** Keys that only we show, or show so: our own, our defaults, and those that Apache Kafka leaves to its authorizer. */
-const ONLY_OURS = [...OWN_KEYS, ...OWN_GROUP_KEYS, ...OWN_GROUP_DEFAULTS, ...AUTHORIZER_KEYS];
+const ONLY_OURS = [
+  ...OWN_KEYS,
+  ...OWN_GROUP_KEYS,
+  ...OWN_GROUP_DEFAULTS,
+  'default.replication.factor',
+  ...AUTHORIZER_KEYS,
+];
 /** What two brokers cannot have in common: ports and directories. */
 const OWN_VALUES = /^ {2}(advertised\.listeners|controller\.quorum\.\w+|listeners|log\.dirs)=/;
 

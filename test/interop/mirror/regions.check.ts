@@ -7,6 +7,7 @@ import { busiestLeader, committedOffsets } from '../../support/cluster-process-a
 import { findingsOf } from '../../support/ledger/findings.ts';
 import { describeFindings, problemsOf } from '../../support/ledger/problems.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
+import { untilPasses } from '../../support/until.ts';
 import { entryOf, lineOf, Shop } from './shop.ts';
 import { KraftCluster, PATIENCE, testFolder } from './administered-cluster.ts';
 import { SlowLink } from './slow-link.ts';
@@ -144,7 +145,9 @@ test('a copy goes on through failures, fails over with only the printed losses, 
   expect(copied).toEqual(original.filter(({ partition, offset }) => offset < losses[partition]!.endOffset));
   await expect.poll(() => west.must('mirror status east'), PATIENCE).toContain('beyond the promoted copy');
   const folder = testFolder('surplus');
-  await west.follow(STEPS.save, { ...variables, OFFSET: `${losses[0]!.abortedOffset}` }, folder);
+  // The till was killed, perhaps in a transaction. The manual says to repeat the step until that has timed out.
+  const save = () => west.follow(STEPS.save, { ...variables, OFFSET: `${losses[0]!.abortedOffset}` }, folder);
+  await untilPasses(save, { timeout: 120_000, interval: 2_000 });
   const saved = readFileSync(join(folder, 'orders-0.json'), 'utf8').trim().split('\n');
   expect(saved.map(line => JSON.parse(line).value)).toEqual(
     expect.arrayContaining(['slow', ...lost.filter(each => each.partition === 0).map(each => each.value)]),
