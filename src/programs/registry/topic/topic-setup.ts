@@ -112,7 +112,8 @@ async function usualReplicas(
   const registered = (await describeCluster(client)).brokers.length;
   const replicas = Math.min(REPLICAS, Math.max(registered, startingBrokers));
   if (replicas === REPLICAS) return replicas;
-  if (usual !== undefined && !isSet(usual) && Number(usual.value) === REPLICAS) return -1;
+  const grows = usual !== undefined && !isSet(usual) && Number(usual.value) === REPLICAS;
+  if (grows && replicas <= registered) return -1;
   logger.warn('the topic of the schemas gets a replica on each broker. Give it more when brokers join', {
     replicas,
   });
