@@ -205,6 +205,8 @@ class StoppedPair {
 }
 
 const FOLDERS = /\/t\d-0\//;
+/** After a crash, a broker demands the journal of an only replica. */
+const FOLDERS_AND_JOURNAL = /\/(t\d-0\/|journal-)/;
 
 /** Each changes the disk `/a` of the stopped broker, and returns its new `log.dirs`. */
 const CHANGES: Record<string, (pair: StoppedPair) => string> = {
@@ -287,7 +289,7 @@ describe('the last replicas in sync lead at once, with their records,', { timeou
     pair.act(() => replicaManager.deleteRecords(entries, 5_000, onAnswer));
     await pair.until(() => isAnswered);
     pair.world.kill(pair.world.node(1));
-    pair.replace('/a', '/b', FOLDERS);
+    pair.replace('/a', '/b', FOLDERS_AND_JOURNAL);
     await pair.start('/b');
     expect([pair.bounds(0)[0], pair.bounds(2)[0]]).toEqual([DELETED + 1, DELETED + 1]);
   });
@@ -367,7 +369,7 @@ describe('a replica that may lack records is not elected as complete', { timeout
     await pair.start('/a');
     await pair.until(() => pair.isLed(0, 1, 2));
     pair.world.kill(pair.world.node(1));
-    pair.replace('/a', '/b', FOLDERS);
+    pair.replace('/a', '/b', FOLDERS_AND_JOURNAL);
     await pair.start('/b');
     await pair.pass(10_000);
     expect(pair.leaders).toEqual([-1, -1, 1]);
