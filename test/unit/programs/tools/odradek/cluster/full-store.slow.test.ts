@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { cpSync } from 'node:fs';
+import { cpSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -321,14 +321,15 @@ test('a restore that another run has overtaken moves no group, and does not advi
     return ask('topic restore orders server.properties');
   };
   // A topic with the mark of a real run stands for that run's unfinished restore.
-  let mark: string | undefined;
-  await restoreWith(async () => {
-    mark = (await restoreMarks(client, ['orders'])).get('orders') ?? mark;
-  });
+  await ask('topic restore orders server.properties');
+  const metadataLog = globSync(join(site.root, '**/__cluster_metadata-0/*.log'));
+  const [mark] = /\{"topic":"orders"[^}]*\}/.exec(
+    metadataLog.map(path => readFileSync(path, 'latin1')).join(''),
+  )!;
   await ask('topic delete orders');
   await ask(`topic create orders -p 1 -c backup.restore.in.progress=${mark}`);
   const overtake = async () => {
-    await endTopicRestore(client, 'orders', mark!, false);
+    await endTopicRestore(client, 'orders', mark, false);
     await awaitPropagation(client);
     await commit(2);
   };
