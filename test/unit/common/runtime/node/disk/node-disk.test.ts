@@ -56,7 +56,7 @@ describe('NodeDisk', () => {
     await disk.makeDirectory(at('async'));
     const ofOthers = (name: string): number => statSync(at(name)).mode & 0o007;
     expect(['write', 'create', 'durable', 'replaced', 'parent/folder', 'async'].filter(ofOthers)).toEqual([]);
-    expect(['create-public', 'public', 'parent'].map(ofOthers)).toEqual([4, 7, isRoot ? 1 : 0]);
+    expect(['create-public', 'public', 'parent'].map(ofOthers)).toEqual([4, 5, isRoot ? 1 : 0]);
   });
 
   test('closes a directory to other users, unless it is sticky', async () => {
