@@ -171,7 +171,7 @@ test('a torn manifest is named, and the manifest before it is used', async () =>
   const torn = readFileSync(path).subarray(0, 40);
   await without([path], async () => {
     writeFileSync(path, torn);
-    expect(await run(RESTORE, 0)).toMatch(/Damaged, and not used:\n.*manifests\/1-\d+-\d+ cannot be read/);
+    expect(await run(RESTORE, 2)).toMatch(/Damaged, and not used:\n.*manifests\/1-\d+-\d+ cannot be read/);
   });
   await site.start('server.properties');
   await expectWhole(site.connect(address));
