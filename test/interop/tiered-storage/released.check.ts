@@ -141,6 +141,11 @@ describe.each(RELEASES.slice(EARLY_RELEASES.length))(
       await current.start();
       client = site.connect(bootstrap);
       await expectWhole(client);
+      // An early release has not noted its place, so this broker might be a copy, and would delete nothing for a week.
+      if (commit !== RELEASES.at(-1)!.commit)
+        expect(await site.run(`odradek cluster take-over ${configFile} -b ${bootstrap}`)).toMatchObject({
+          exitCode: 0,
+        });
       // The release's backup has the topic, so its deletion leaves a note, and the segments stay.
       const doomedId = /\/doomed-([\w-]{22})\//.exec(doomedObjects()[0]!)![1];
       await expect
