@@ -93,7 +93,10 @@ async function look(client: ClusterClient, name: string) {
   return { found: topics[0]!, brokers };
 }
 
-/** The replica count of the consumers' offsets. If it is unset or unreadable: the number of brokers, up to 3. That is -1, the cluster's default, where such a topic grows when brokers join. */
+/**
+ * The replica count of the consumers' offsets. If it is unset or unreadable: the number of brokers, up to 3. Returns -1,
+ * the cluster's default, where such a topic grows when brokers join.
+ */
 async function usualReplicas(
   client: ClusterClient,
   { logger, startingBrokers = 1 }: RegistrySettings,
@@ -113,7 +116,8 @@ async function usualReplicas(
   const replicas = Math.min(REPLICAS, Math.max(registered, startingBrokers));
   if (replicas === REPLICAS) return replicas;
   const grows = usual !== undefined && !isSet(usual) && Number(usual.value) === REPLICAS;
-  if (grows && replicas <= registered) return -1;
+  // With a count, the creation fails until the brokers that are starting have registered.
+  if (grows) return replicas <= registered ? -1 : replicas;
   logger.warn('the topic of the schemas gets a replica on each broker. Give it more when brokers join', {
     replicas,
   });
