@@ -13,7 +13,6 @@ const FOREIGN = [
   'Message timed out',
   'SSL handshake failed',
   'Cluster authorization failed',
-  "only allowed for updateStrategy 'RollingUpdate'",
   'Report a vulnerability',
 ];
 
