@@ -98,8 +98,8 @@ export class SimProcess {
     const memory = new MemoryBudget();
     // Simulated logs are small, so only tiny budgets are ever reached.
     if (incarnation % 2 === 0) {
-      Object.assign(memory.responses, { limitBytes: 20_000 });
-      Object.assign(memory.indexes, { limitBytes: 2_000 });
+      memory.responses.part.capBytes = 20_000;
+      memory.indexes.capBytes = 2_000;
     }
     return {
       clock: this.clock,

@@ -1,3 +1,4 @@
+import { ElasticPart } from './memory-part.ts';
 import { ResponseBudget } from './response-budget.ts';
 
 const MIB = 1024 * 1024;
@@ -5,64 +6,93 @@ const MIB = 1024 * 1024;
 const TOTAL_BYTES_MIN = 64 * MIB;
 /** The total of a runtime without a machine, such as the simulator's. */
 const DEFAULT_TOTAL_BYTES = 2048 * MIB;
+/** The code, the stacks and the young objects of an idle node. */
+const PROGRAM_BYTES = 128 * MIB;
+/** All lasting state together. It lives on the heap, where the collector needs the rest to work. */
+const LASTING_PERCENT = 65;
+/** A lasting part always has this much, so that one kind of state cannot shut out the others. */
+const LASTING_FLOOR_PERCENT = 2;
 
 /** The environment variable with the number of nodes that share the memory of one machine or container. */
 export const NODES_VARIABLE = 'ODRADEK_NODES_ON_HOST';
 
-/** The memory of one kind. Its user keeps to the limit, and sets {@link usedBytes} for the metrics. */
-export interface MemoryPart {
-  /** The label in the metrics. */
-  readonly name: string;
-  readonly limitBytes: number;
-  usedBytes: () => number;
+/** The total for a process that may use `memoryBytes`. The rest is for garbage, worker threads and the page cache. */
+export function memoryTotalOf(memoryBytes: number, heapLimitBytes: number): number {
+  return Math.min((memoryBytes - PROGRAM_BYTES) * 0.6, heapLimitBytes);
 }
 
 /**
- * The total for a process that may use `memoryBytes`. Two thirds of these stay for the program, the metadata, garbage
- * and the page cache.
+ * The one total of a node, against which everything counts that grows with its data and its clients.
+ *
+ * | kind    | its limit                                             | at the limit                 |
+ * |---------|-------------------------------------------------------|------------------------------|
+ * | passing | what all other parts leave of the total               | clients wait                 |
+ * | lasting | what the other lasting parts leave of their 65 %      | new state is refused         |
+ * | cache   | a small constant share                                | the oldest entries give way  |
+ *
+ * Lasting state takes no notice of passing memory, so a burst of traffic refuses nothing: the limits of the passing
+ * parts shrink instead, and their use follows as requests end.
  */
-export function memoryTotalOf(memoryBytes: number, heapLimitBytes: number): number {
-  return Math.min(memoryBytes / 3, heapLimitBytes);
-}
-
-/** Divides a node's total among the kinds of memory that grow with its data and its clients. */
 export class MemoryBudget {
   readonly totalBytes: number;
-  readonly parts: MemoryPart[] = [];
+  readonly parts: ElasticPart[] = [];
+  /** The parts whose state stays until it expires or is deleted. */
+  readonly lastingParts: ElasticPart[] = [];
+
+  /** Requests of clients, from their first byte until their answer. */
+  readonly requests: ElasticPart;
   /** Responses to clients, from the read of their records until the socket has taken them. */
   readonly responses: ResponseBudget;
+
   /** The state of idempotent and transactional producers in all logs. */
-  readonly producers: MemoryPart;
+  readonly producers: ElasticPart;
+  readonly fetchSessions: ElasticPart;
+
   /** The indexes of local segments. */
-  readonly indexes: MemoryPart;
-  readonly fetchSessions: MemoryPart;
-  readonly tailCache: MemoryPart;
+  readonly indexes: ElasticPart;
+  readonly tailCache: ElasticPart;
   /** Reads from the tier that are running or wait for their consumer. */
-  readonly tierReads: MemoryPart;
+  readonly tierReads: ElasticPart;
   /** Downloaded bytes that later reads from the tier will need. */
-  readonly tierRecords: MemoryPart;
-  readonly tierIndexes: MemoryPart;
+  readonly tierRecords: ElasticPart;
+  readonly tierIndexes: ElasticPart;
 
   constructor(totalBytes = DEFAULT_TOTAL_BYTES) {
     this.totalBytes = Math.max(TOTAL_BYTES_MIN, Math.floor(totalBytes));
-    this.responses = new ResponseBudget(this.limitOf(25, 256 * MIB));
-    this.parts.push(this.responses);
-    this.producers = this.part('producers', 35);
-    this.indexes = this.part('indexes', 7, 32 * MIB);
-    this.fetchSessions = this.part('fetch_sessions', 10);
-    this.tailCache = this.part('tail_cache', 1, 2 * MIB);
-    this.tierReads = this.part('tier_reads', 9, 64 * MIB);
-    this.tierRecords = this.part('tier_records', 8, 48 * MIB);
-    this.tierIndexes = this.part('tier_indexes', 5, 32 * MIB);
+    this.requests = this.passing('requests', 10, this.share(40));
+    this.responses = new ResponseBudget(this.passing('responses', 10, this.share(40, 256 * MIB)));
+    this.producers = this.lasting('producers');
+    this.fetchSessions = this.lasting('fetch_sessions', 10);
+    this.indexes = this.cache('indexes', 5, 32 * MIB);
+    this.tailCache = this.cache('tail_cache', 1, 2 * MIB);
+    this.tierReads = this.cache('tier_reads', 7, 64 * MIB);
+    this.tierRecords = this.cache('tier_records', 6, 48 * MIB);
+    this.tierIndexes = this.cache('tier_indexes', 4, 32 * MIB);
   }
 
   /** Memory above `usefulBytes` does more good in the page cache. */
-  private limitOf(percent: number, usefulBytes = Number.POSITIVE_INFINITY): number {
+  private share(percent: number, usefulBytes = Number.POSITIVE_INFINITY): number {
     return Math.min(usefulBytes, Math.floor((this.totalBytes * percent) / 100));
   }
 
-  private part(name: string, percent: number, usefulBytes?: number): MemoryPart {
-    const part = { name, limitBytes: this.limitOf(percent, usefulBytes), usedBytes: () => 0 };
+  private passing(name: string, floorPercent: number, capBytes: number): ElasticPart {
+    const pool = { bytes: this.totalBytes, parts: this.parts };
+    return this.add(new ElasticPart(name, pool, this.share(floorPercent, capBytes), capBytes));
+  }
+
+  private lasting(name: string, capPercent = LASTING_PERCENT): ElasticPart {
+    const pool = { bytes: this.share(LASTING_PERCENT), parts: this.lastingParts };
+    const part = new ElasticPart(name, pool, this.share(LASTING_FLOOR_PERCENT), this.share(capPercent));
+    this.lastingParts.push(part);
+    return this.add(part);
+  }
+
+  private cache(name: string, percent: number, usefulBytes: number): ElasticPart {
+    const pool = { bytes: this.share(percent, usefulBytes), parts: [] };
+    return this.add(new ElasticPart(name, pool, 0, pool.bytes));
+  }
+
+  private add(part: ElasticPart): ElasticPart {
     this.parts.push(part);
     return part;
   }

@@ -1,3 +1,5 @@
+import type { ElasticPart } from './memory-part.ts';
+
 /** No response is made smaller than this. Socket buffers usually take it at once. */
 export const SMALL_RESPONSE_BYTES = 64 * 1024;
 
@@ -15,8 +17,7 @@ export const SMALL_RESPONSE_BYTES = 64 * 1024;
  * so a batch of any size gets through.
  */
 export class ResponseBudget {
-  readonly name = 'responses';
-  readonly limitBytes: number;
+  readonly part: ElasticPart;
   /** The APIs that have had large responses which cannot be made smaller, since the budget was last empty. */
   readonly largeApis = new Set<number>();
   /** The part of the use that waits for clients to read it. The connections keep this count. */
@@ -26,9 +27,14 @@ export class ResponseBudget {
   private readonly waiting = new Set<() => void>();
   private bytes = 0;
 
-  constructor(limitBytes: number) {
-    this.limitBytes = limitBytes;
-    this.encryptionRoomBytes = Math.floor(limitBytes / 4);
+  constructor(part: ElasticPart) {
+    this.part = part;
+    part.usedBytes = () => this.bytes;
+    this.encryptionRoomBytes = Math.floor(part.floorBytes / 2);
+  }
+
+  get limitBytes(): number {
+    return this.part.limitBytes;
   }
 
   usedBytes(): number {

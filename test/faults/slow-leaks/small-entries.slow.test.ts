@@ -12,7 +12,7 @@ import type { ObjectStore } from '../../../src/broker/tiered/store/object-store.
 import { compress } from '../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { NodeSocket } from '../../../src/common/runtime/node/network/node-socket.ts';
-import { ResponseBudget } from '../../../src/common/runtime/response-budget.ts';
+import { MemoryBudget } from '../../../src/common/runtime/memory-budget.ts';
 import { ManualRuntime } from '../../support/manual-runtime.ts';
 import { KNOWS_MALLOC, usedMemory } from '../../support/used-memory.ts';
 
@@ -105,7 +105,7 @@ describe.runIf(KNOWS_MALLOC)('a budget counts the memory that its smallest entri
       socket.destroy();
       server.close();
     });
-    const budget = new ResponseBudget(UNLIMITED);
+    const budget = new MemoryBudget().responses;
     const sender = new ResponseSender(new NodeSocket(socket), budget);
     // More than the buffers of the system take.
     sender.send([Buffer.alloc(64 * 1024 * 1024)], undefined, false);

@@ -20,6 +20,7 @@ export interface JournalLimits {
 }
 
 const PART_BYTES = 2 * 1024 * 1024;
+const PARTS_MIN = 16;
 const PARTS_MAX = 64;
 /** An fsync of a segment costs a volume about as much as this many bytes do. */
 const APPEND_BYTES = 128 * 1024;
@@ -32,7 +33,7 @@ const KEEP_MS = { min: 1_000, max: 30_000 };
 export function journalLimitsOf({ totalBytes }: MemoryBudget, fileDeleteDelayMs: number): JournalLimits {
   return {
     partBytes: PART_BYTES,
-    parts: Math.min(PARTS_MAX, Math.floor(totalBytes / 2 / PART_BYTES)),
+    parts: Math.min(PARTS_MAX, Math.max(PARTS_MIN, Math.floor(totalBytes / 3 / PART_BYTES))),
     appendBytes: APPEND_BYTES,
     keepMs: Math.min(KEEP_MS.max, Math.max(KEEP_MS.min, fileDeleteDelayMs / 2)),
   };

@@ -1,7 +1,7 @@
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import type { MemoryPart } from '../../../common/runtime/memory-budget.ts';
+import type { MemoryPart } from '../../../common/runtime/memory-part.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { MemoryAccount } from './producer-table.ts';
 

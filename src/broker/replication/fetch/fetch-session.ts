@@ -5,7 +5,7 @@ import { CONSUMER, type FetchPartition } from './fetch-params.ts';
 import { FetchTarget, type FetchTargetOwner, type TargetRead } from './fetch-target.ts';
 import type { PartitionProgress } from '../partition/partition-waits.ts';
 import type { FetchSource } from '../partition/replica.ts';
-import type { MemoryPart } from '../../../common/runtime/memory-budget.ts';
+import type { MemoryPart } from '../../../common/runtime/memory-part.ts';
 
 /**
  * Incremental fetches (KIP-227): a client names its partitions once and then only what changed, and the answers hold

@@ -85,7 +85,8 @@ export class NodeRuntime implements Runtime {
     this.network = new NodeNetwork(options.onAcceptError);
     this.tasks = options.tasks ?? new Map();
     const executor = new NodeExecutor(this.tasks, () =>
-      workerCountsOf(machineLimits().cores, this.memory.totalBytes),
+      // Workers live in the memory beside the total, which is two thirds as large.
+      workerCountsOf(machineLimits().cores, (this.memory.totalBytes * 2) / 3),
     );
     this.executor = executor;
     this.runTransfer = (location, input) => executor.runTransfer(location, input);

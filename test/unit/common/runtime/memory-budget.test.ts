@@ -4,11 +4,29 @@ import { MemoryBudget, memoryTotalOf } from '../../../../src/common/runtime/memo
 const MIB = 1024 * 1024;
 
 test('the total follows the smaller of the memory and the heap limit', () => {
-  expect(memoryTotalOf(768 * MIB, 4096 * MIB)).toBe(256 * MIB);
+  expect(memoryTotalOf(628 * MIB, 4096 * MIB)).toBe(300 * MIB);
   expect(memoryTotalOf(24_000 * MIB, 400 * MIB)).toBe(400 * MIB);
 });
 
-test.each([64, 300, 4096, 65_536])('the parts of %i MiB stay within that total', total => {
-  const { parts } = new MemoryBudget(total * MIB);
-  expect(parts.reduce((sum, part) => sum + part.limitBytes, 0)).toBeLessThanOrEqual(total * MIB);
+test.each([64, 300, 4096, 65_536])('parts that fill up in turn stay within a total of %i MiB', total => {
+  const { parts, lastingParts } = new MemoryBudget(total * MIB);
+  const passing = parts.filter(part => part.floorBytes > 0 && !lastingParts.includes(part));
+  for (const part of [...lastingParts, ...passing]) {
+    const { limitBytes } = part;
+    expect(limitBytes).toBeGreaterThanOrEqual(part.floorBytes);
+    part.usedBytes = () => limitBytes;
+  }
+  expect(parts.reduce((sum, part) => sum + part.usedBytes(), 0)).toBeLessThanOrEqual(total * MIB);
+});
+
+test('a lasting part may use what the others leave free, and passing memory gives way to it', () => {
+  const { producers, fetchSessions, requests } = new MemoryBudget(1000 * MIB);
+  const [alone, idle] = [producers.limitBytes, requests.limitBytes];
+  expect(alone).toBeGreaterThan(500 * MIB);
+  requests.usedBytes = () => idle;
+  expect(producers.limitBytes).toBe(alone);
+  fetchSessions.usedBytes = () => fetchSessions.floorBytes + 50 * MIB;
+  expect(producers.limitBytes).toBe(alone - 50 * MIB);
+  producers.usedBytes = () => alone - 50 * MIB;
+  expect(requests.limitBytes).toBeLessThan(idle);
 });

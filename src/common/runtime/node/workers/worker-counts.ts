@@ -16,8 +16,8 @@ export interface WorkerCounts {
 }
 
 /**
- * The workers of a process with `cores` and the memory total `totalBytes`. Each kind leaves a core to the event loop.
- * Together with the worker for transfers they fit into the total, unless that is too small for one of each kind.
+ * The workers of a process with `cores` and `totalBytes` for them. Each kind leaves a core to the event loop.
+ * Together with the worker for transfers they fit into that memory, unless that is too small for one of each kind.
  */
 export function workerCountsOf(cores: number, totalBytes: number): WorkerCounts {
   const fitting = (bytes: number, eachBytes: number): number => Math.max(1, Math.floor(bytes / eachBytes));

@@ -17,7 +17,7 @@ const batchFrom = (producerId: number, options: BatchOptions = {}) =>
 
 function runtimeFor(entries: number): ManualRuntime {
   const runtime = new ManualRuntime();
-  Object.assign(runtime.memory.producers, { limitBytes: entries * ENTRY_BYTES });
+  runtime.memory.producers.capBytes = entries * ENTRY_BYTES;
   return runtime;
 }
 
@@ -98,7 +98,7 @@ describe('the budget of producer state', () => {
     const send = (id: number, baseSequence: number) => () =>
       appendThroughGate(log, batchFrom(id, { baseSequence }), 0, { refusedBatches });
     for (let id = 0; id < 300; id++) expect(send(id, 0)).toThrow('no memory');
-    Object.assign(runtime.memory.producers, { limitBytes: Infinity });
+    runtime.memory.producers.capBytes = Infinity;
     expect(send(0, 1)).toThrow('may not come before 0');
     expect(send(299, 1)).toThrow('a connection is closed');
     await runtime.pass(3_600_000);

@@ -141,7 +141,7 @@ describe('the budget of responses', () => {
 
   it('is not filled by consumers without a session that retry on a disk that hangs', async () => {
     const { cluster, broker, fill, fetch, budget } = await start(2);
-    Object.assign(budget, { limitBytes: MIB });
+    budget.part.capBytes = MIB;
     await fill(1, 40_000);
     broker.disk.hangs = path => path.includes(`${TOPIC}-0`);
     for (let attempt = 0; attempt < 40; attempt++) {

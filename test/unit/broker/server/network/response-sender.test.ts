@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { ResponseSender } from '../../../../../src/broker/server/network/response-sender.ts';
-import { ResponseBudget } from '../../../../../src/common/runtime/response-budget.ts';
+import { MemoryBudget } from '../../../../../src/common/runtime/memory-budget.ts';
+import type { ResponseBudget } from '../../../../../src/common/runtime/response-budget.ts';
 import type { Socket } from '../../../../../src/common/runtime/runtime.ts';
 
 const KIB = 1024;
@@ -21,7 +22,9 @@ function respond(budget: ResponseBudget, isToNode = false) {
 }
 
 test('TLS connections share the room for large writes, and return it once when they close', () => {
-  const budget = new ResponseBudget(8192 * KIB);
+  const budget = new MemoryBudget().responses;
+  budget.part.capBytes = 8192 * KIB;
+  budget.encryptionRoomBytes = 2048 * KIB;
   const connections = [1, 2, 3, 4].map(() => respond(budget));
   expect(connections.map(({ largestKib }) => largestKib)).toEqual([1024, 1024, 192, 64]);
   expect(respond(budget, true).largestKib).toBe(1024);

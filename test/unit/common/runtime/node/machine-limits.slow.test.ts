@@ -24,7 +24,10 @@ test.runIf(process.platform === 'linux')(
   'the limits of a parent cgroup size the budgets and the workers',
   async () => {
     const memory = { 'memory.max': String(900 * MIB) };
-    expect(await sizesUnder(memory)).toEqual({ totalBytes: 300 * MIB, threadsMax: 5 });
+    expect(await sizesUnder(memory)).toEqual({
+      totalBytes: Math.floor((900 - 128) * MIB * 0.6),
+      threadsMax: 5,
+    });
     expect(await sizesUnder({ ...memory, 'cpu.max': '200000 100000' })).toMatchObject({ threadsMax: 2 });
   },
 );
