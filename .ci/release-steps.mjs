@@ -7,9 +7,16 @@ import { root } from './command.mjs';
 import { common, PACKAGING, tests } from './concerns.mjs';
 
 /** The pages whose commands the machines run. */
-const HOST_PAGES = ['INSTALLING', 'OPERATIONS', 'PRODUCTION', 'RECONFIGURING', 'RESTORE'].map(
-  name => `docs/operators/${name}.md`,
-);
+const HOST_PAGES = [
+  'INSTALLING',
+  'OPERATIONS',
+  'PRODUCTION',
+  'RECONFIGURING',
+  'RESTARTING',
+  'RESTORE',
+  'SECURITY',
+  'UPGRADING',
+].map(name => `docs/operators/${name}.md`);
 
 /** @type {readonly import('./steps.mjs').StepDefinition[]} */
 export const RELEASE = [

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { propertiesOf } from '../../support/document-snippets.ts';
+import { propertiesOf, snippetsOf, snippetWith } from '../../support/document-snippets.ts';
 import type { CommandResult } from '../../support/run-command.ts';
 import { untilPasses } from '../../support/until.ts';
 import { OPERATOR } from './base-system.ts';
@@ -20,6 +20,21 @@ export const PATIENCE = { timeout: 150_000, interval: 2000 };
 export function blocksOf(snippets: readonly { text: string }[]): Map<string, string> {
   return new Map(snippets.map(({ text }) => [text.split('\n')[0]!.slice(2), text]));
 }
+
+/** The blocks of the production guide, and those of the later tasks to which it links. */
+export const GUIDE = [
+  ...snippetsOf('docs/operators/PRODUCTION.md', 'sh'),
+  ...[
+    snippetWith('^# Pin a restore point\n'),
+    snippetWith('^# Change the version\n'),
+    snippetWith('^# Release the pin\n'),
+    snippetWith('^# Drain a machine\n'),
+    snippetWith('^# Undrain it\n'),
+    snippetWith('^# Renew the certificates\n'),
+    snippetWith('^# Replace a disk\n'),
+    snippetWith('^# Replace a machine\n'),
+  ].map(text => ({ text })),
+];
 
 /** Follows the manual on a workstation that has the package as `odradek.deb`. */
 export class Administrator {

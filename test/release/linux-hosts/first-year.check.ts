@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { snippetsOf } from '../../support/document-snippets.ts';
-import { ADMIN, Administrator, blocksOf, CHECK, FIRST, PATIENCE, START } from './administrator.ts';
+import { snippetsOf, snippetWith } from '../../support/document-snippets.ts';
+import { ADMIN, Administrator, blocksOf, CHECK, FIRST, GUIDE, PATIENCE, START } from './administrator.ts';
 import { OPERATOR } from './base-system.ts';
 import { builtPackage, releasedPackage } from './built-packages.ts';
 import { SteadyProducer } from './steady-producer.ts';
@@ -12,7 +12,10 @@ import type { Machine } from './machine.ts';
  * verdict must be clean, and every acknowledged record must be there.
  */
 
-const CHANGES = snippetsOf('docs/operators/RECONFIGURING.md', 'sh');
+const CHANGES = [
+  ...snippetsOf('docs/operators/RECONFIGURING.md', 'sh'),
+  { text: snippetWith('^# Add a disk\n') },
+];
 const RESTART = 'apply after a restart';
 const FILES = `find /etc/odradek /etc/systemd/system /run/odradek-install* ! -type d -printf '%p %i %T@\\n' 2>/dev/null | sort || true`;
 
@@ -61,9 +64,7 @@ async function obtainCertificates(names: readonly string[]): Promise<void> {
 
 beforeAll(async () => {
   const released = await releasedPackage('834a8d88');
-  administrator = await Administrator.arrive(
-    blocksOf([...snippetsOf('docs/operators/PRODUCTION.md', 'sh'), ...CHANGES]),
-  );
+  administrator = await Administrator.arrive(blocksOf([...GUIDE, ...CHANGES]));
   await Promise.all(FIRST.map(name => administrator.machines.boot(name)));
   third = administrator.machines.get('kafka-3');
   await administrator.takePackage(released);

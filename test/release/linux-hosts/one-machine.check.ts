@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { snippetsOf, snippetWith } from '../../support/document-snippets.ts';
-import { ADMIN, Administrator, blocksOf, PATIENCE } from './administrator.ts';
+import { snippetWith } from '../../support/document-snippets.ts';
+import { ADMIN, Administrator, blocksOf, GUIDE, PATIENCE } from './administrator.ts';
 import { OPERATOR } from './base-system.ts';
 import { SteadyProducer } from './steady-producer.ts';
 import type { Machine } from './machine.ts';
@@ -12,7 +12,7 @@ let first: Machine;
 let producer: SteadyProducer;
 
 beforeAll(async () => {
-  administrator = await Administrator.arrive(blocksOf(snippetsOf('docs/operators/PRODUCTION.md', 'sh')));
+  administrator = await Administrator.arrive(blocksOf(GUIDE));
   first = await administrator.machines.boot('kafka-1');
   await administrator.follow('Make a cluster of one machine');
   await administrator.follow('Use it');

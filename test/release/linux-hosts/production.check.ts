@@ -1,20 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { RELEASE } from '../../../src/common/base/version.ts';
-import { propertiesOf, snippetsOf } from '../../support/document-snippets.ts';
+import { propertiesOf } from '../../support/document-snippets.ts';
 import { builtPackage, reportedVersion } from './built-packages.ts';
 import type { SteadyProducer } from './steady-producer.ts';
 import type { Machine, MachineCommandOptions } from './machine.ts';
 import type { Machines } from './machines.ts';
 import { Prometheus } from './prometheus.ts';
-import { ADMIN, Administrator, blocksOf, CHECK, FIRST, PATIENCE, START } from './administrator.ts';
+import { ADMIN, Administrator, blocksOf, CHECK, FIRST, GUIDE, PATIENCE, START } from './administrator.ts';
 
 /*
  * The life of one cluster, made and run by the blocks of the production guide, unchanged, under a producer with acks=all.
  * The tests run in order.
  */
 
-const BLOCKS = blocksOf(snippetsOf('docs/operators/PRODUCTION.md', 'sh'));
+const BLOCKS = blocksOf(GUIDE);
 /** one-machine.check.ts follows these blocks. */
 const OF_ONE_MACHINE = ['Make a cluster of one machine', 'Grow to three machines'];
 const NEXT_VERSION = RELEASE.replace(/\d+$/, patch => `${Number(patch) + 1}`);
@@ -302,7 +302,7 @@ test('the topic has exactly the acknowledged records', async () => {
   expect(await producer.read()).toHaveLength(producer.acknowledged.length);
 });
 
-test('every block of the page has run', () => {
+test('every block of the guide has run', () => {
   expect([...administrator.followed, ...OF_ONE_MACHINE].sort()).toEqual([...BLOCKS.keys()].sort());
-  expect(snippetsOf('docs/operators/PRODUCTION.md', 'sh')).toHaveLength(BLOCKS.size);
+  expect(GUIDE).toHaveLength(BLOCKS.size);
 });
