@@ -88,11 +88,13 @@ const GATE = [
   SIMULATION,
   {
     name: 'released',
-    summary: 'the data and the surface of the second release',
+    summary: 'the data of the last release, and the snippets of its manual',
     limitMinutes: 10,
     needsRoot: INSTALLS,
     concerns: [...PRODUCT, ...tests('release/compatibility', 'interop/kafka-comparison', 'interop/clients')],
-    ...checks({ paths: ['test/release/compatibility/stored-', 'test/release/compatibility/surface.'] }),
+    ...checks({
+      paths: ['test/release/compatibility/stored-', 'test/release/compatibility/released-manual.'],
+    }),
   },
   {
     name: 'first-clients',
@@ -120,14 +122,14 @@ const FULL = [
     run: (run, _seed, flags = []) => run('npx', [...VITEST, '--project', 'tools', ...flags]),
   },
   {
-    name: 'first-release',
-    summary: 'the data and the surface of the first release',
-    limitMinutes: 10,
+    name: 'earlier-releases',
+    summary: 'the data of all releases before the last one',
+    limitMinutes: 20,
     needsRoot: INSTALLS,
     concerns: [...PRODUCT, ...tests('release/compatibility', 'interop/kafka-comparison', 'interop/clients')],
     run: checks({
-      paths: ['test/release/compatibility/stored-records.', 'test/release/compatibility/surface.'],
-      env: { RELEASE_FORMAT: '1' },
+      paths: ['test/release/compatibility/stored-'],
+      env: { RELEASES: 'earlier' },
     }).run,
   },
   {
@@ -345,7 +347,7 @@ const FULL = [
   {
     name: 'upgrade',
     summary:
-      'clusters of three releases, upgraded under traffic, and repairs and mirrors beside the latest release',
+      'an upgrade from the last release under traffic, stored drains and mirrors, and nodes that are too old',
     limitMinutes: 10,
     concerns: [...CORE, ...DRIVERS, ...UPGRADES],
     ...checks({ paths: UPGRADES }),

@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { apacheKafka, SHIPPED_FLAGS } from '../support/apache-kafka.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { projectRoot } from '../support/project.ts';
-import { RELEASES } from '../support/released-odradek.ts';
+import { LAST_RELEASE } from '../support/released-odradek.ts';
 import { runCommand } from '../support/run-command.ts';
 import { type AnyBenchCase, FULL, QUICK, say } from './bench-case.ts';
 import { CASES, casesNamed, GROUPS, HEADLINE_CASES } from './cases.ts';
@@ -71,7 +71,7 @@ const against = values.against ?? ['apache-kafka', 'floor'];
 const modes = values.mode ?? (values.store ? ['page-cache', 'fsync'] : ['defaults']);
 const commits = against
   .filter(name => name !== 'apache-kafka' && name !== 'floor')
-  .map(name => (name === 'release' ? RELEASES.at(-1)!.commit : name));
+  .map(name => (name === 'release' ? LAST_RELEASE : name));
 
 const chosen = values.only?.flatMap(casesNamed) ?? CASES;
 

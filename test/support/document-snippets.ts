@@ -11,16 +11,16 @@ export interface Snippet {
   readonly text: string;
 }
 
-/** All snippets that a reader may run: layouts, drawings and output are `text`. */
-export function documentSnippets(): Snippet[] {
-  const pages = readdirSync(join(projectRoot, 'docs'), { recursive: true, encoding: 'utf8' });
+/** All snippets that a reader of the checkout `root` may run: layouts, drawings and output are `text`. */
+export function documentSnippets(root = projectRoot): Snippet[] {
+  const pages = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' });
   // The other pages use the topics that the page on the commands creates.
   const first = ['README.md', 'docs/reference/COMMANDS.md'];
   const others = pages.filter(name => name.endsWith('.md')).map(name => `docs/${name}`);
   const files = [...new Set([...first, ...others.sort()])];
   return files
     .flatMap(file => {
-      const content = readFileSync(join(projectRoot, file), 'utf8');
+      const content = readFileSync(join(root, file), 'utf8');
       return [...content.matchAll(/^```([a-z]+)\n([\s\S]*?)^```$/gm)].map(
         ({ index, 1: language, 2: text }) => ({
           place: `${file}:${content.slice(0, index).split('\n').length + 1}`,

@@ -6,44 +6,32 @@ import { preparedFolder } from './prepared-folder.ts';
 import { projectRoot, toolsDirectory } from './project.ts';
 import { runCommand } from './run-command.ts';
 
-/**
- * The releases that CONTRIBUTING.md names, and some commits between them that introduced a data format, oldest first. Add
- * only releases. Their data and their programs must work with every later version. Format 2 adds users, ACLs, delegation tokens, and consumer, share and streams groups. Format 3
- * adds remote segments, the tier's checkpoint files and the backup. Format 4 adds the mark of a directory store, and the
- * entry of a partition whose first backup has failed; its backups are the last that do not name their remote segments.
- * Format 5 adds restore points, pins, notes of deletions, and the claims and tokens of a store's owner. Format 6 adds
- * the files of self-healing, the checksums of checkpoints, delays, the back-off of share groups, and the registry's
- * topic. Format 7 adds the manifest of each partition. Format 8 adds the keys and markers of restored topics, the binding
- * of a topic to a context of the registry, and cluster ids of any text. Format 9 adds the directories of removed
- * replicas that wait, and the manifest's record of losses. Format 10 adds the roll marks that name their file.
- * Format 11 adds mirrors. Format 12 adds the drains of nodes. Format 13 adds the start time of a drain.
- */
+/** The releases, oldest first. Each has a format of its own, which adds the stored data in its comment. */
 export const RELEASES = [
+  // Logs, transactions, classic groups and the metadata.
   { commit: 'e4659a3', format: 1 },
+  // Users, ACLs, delegation tokens, and consumer, share and streams groups.
   { commit: '25694bf', format: 2 },
-  { commit: '58d5279', format: 3 },
-  { commit: '5e6163d', format: 4 },
-  { commit: '594e4e1', format: 5 },
-  { commit: '9d02922a', format: 6 },
-  { commit: 'a3649162', format: 6 },
-  { commit: 'e1552f2f', format: 7 },
-  { commit: 'e2469f43', format: 8 },
-  { commit: '58374b60', format: 8 },
-  { commit: 'f9a3af87', format: 9 },
-  { commit: 'f678fee8', format: 10 },
-  { commit: '2f8e3df4', format: 11 },
-  { commit: '834a8d88', format: 11 },
-  { commit: '2ce9b21c', format: 12 },
-  { commit: '3148c632', format: 13 },
+  // Remote segments, the tier's checkpoint files, and a backup that does not name its remote segments.
+  { commit: '5e6163d', format: 3 },
+  // Restore points, a store's owner, the files of self-healing, delays, back-offs and the registry's topic.
+  { commit: 'a3649162', format: 4 },
+  // The manifest of each partition, roll marks, and the keys of restored topics.
+  { commit: 'f678fee8', format: 5 },
+  // Mirrors.
+  { commit: '834a8d88', format: 6 },
+  // The drains of nodes.
+  { commit: '2ce9b21c', format: 7 },
+  // The start time of a drain.
+  { commit: '3148c632', format: 8 },
 ] as const;
 
-/** The releases without tiered storage. test/interop/tiered-storage/ checks the later ones. */
-export const EARLY_RELEASES = RELEASES.filter(({ format }) => format <= 2);
+/** The only release whose nodes and programs must work with this version. Of the others, only the data must open. */
+export const LAST_RELEASE = RELEASES.at(-1)!.commit;
 
-/** The gate has time to build one release. `RELEASE_FORMAT=1` repeats its checks with the first one. */
-export const GATE_RELEASES = EARLY_RELEASES.filter(
-  ({ format }) => format === Number(process.env['RELEASE_FORMAT'] ?? 2),
-);
+/** The gate has time to build the last release. `RELEASES=earlier` repeats its checks with all others. */
+export const GATE_RELEASES =
+  process.env['RELEASES'] === 'earlier' ? RELEASES.slice(0, -1) : RELEASES.slice(-1);
 
 /** Checks a release out into a folder of `.tools/` and builds it there, once. Returns the folder. */
 export async function builtRelease(commit: string): Promise<string> {

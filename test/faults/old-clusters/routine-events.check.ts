@@ -21,7 +21,7 @@ import { readTopic, writeTopic } from '../../support/kcat-records.ts';
 import { odradek } from '../../support/odradek-process.ts';
 import { type History, OLD, withoutAge } from '../../support/old-cluster/history.ts';
 import { ALL_TOPICS, OLD_PARTITIONS, OLD_TOPIC, OldCluster } from '../../support/old-cluster/old-cluster.ts';
-import { RELEASES, releasedOdradek } from '../../support/released-odradek.ts';
+import { LAST_RELEASE, releasedOdradek } from '../../support/released-odradek.ts';
 import { runCommand } from '../../support/run-command.ts';
 import { residentBytesOf } from '../../support/server-process.ts';
 
@@ -196,7 +196,7 @@ describe('in an old cluster, at most twice the cost of', () => {
 });
 
 describe('in an old cluster of the last release, at most twice the cost of', () => {
-  const both = twins(() => releasedOdradek(RELEASES.at(-1)!.commit));
+  const both = twins(() => releasedOdradek(LAST_RELEASE));
 
   test.each([1, 2, 3])(
     'the upgrade of node %i',
@@ -221,7 +221,7 @@ describe('in an old cluster of the last release, at most twice the cost of', () 
 
 test.each([
   ['Apache Kafka', () => launchOf('apache-kafka-4.4.0')],
-  ['the last release', () => releasedOdradek(RELEASES.at(-1)!.commit)],
+  ['the last release', () => releasedOdradek(LAST_RELEASE)],
 ])(
   'a voter of %s that was away takes the snapshot in place of the records',
   async (_, launch) => {

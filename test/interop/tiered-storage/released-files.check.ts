@@ -60,7 +60,7 @@ function flip(paths: readonly string[], text: string, bits: number): void {
   writeFileSync(path, bytes);
 }
 
-describe.each(RELEASES.filter(({ format }) => format === 6))(
+describe.each(RELEASES.filter(({ format }) => format === 4))(
   'release $commit',
   { timeout: TEST_MS },
   ({ commit }) => {
@@ -189,7 +189,7 @@ describe.each(RELEASES.filter(({ format }) => format === 6))(
   },
 );
 
-test.each(RELEASES.filter(({ format }) => format >= 7))(
+test.each(RELEASES.filter(({ format }) => format >= 5))(
   'the manifest of release $commit shows this version that a segment is lost',
   { timeout: TEST_MS },
   async ({ commit }) => {

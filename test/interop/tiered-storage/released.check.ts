@@ -10,10 +10,8 @@ import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { readCatalogSnapshot } from '../../../src/broker/tiered/catalog/catalog-snapshot.ts';
 import { WireProducer } from '../../support/wire/wire-producer.ts';
 import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
-import { lossesOf, surfaceOf } from '../../support/surface/surface.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
-import { projectRoot } from '../../support/project.ts';
-import { builtRelease, EARLY_RELEASES, RELEASES } from '../../support/released-odradek.ts';
+import { LAST_RELEASE, RELEASES } from '../../support/released-odradek.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
@@ -88,16 +86,10 @@ async function expectWhole(client: ClusterClient): Promise<void> {
   expect((await committedOffsets(client, 'readers')).get('events-0')!.offset).toBe(3);
 }
 
-describe.each(RELEASES.slice(EARLY_RELEASES.length))(
+describe.each(RELEASES.filter(({ format }) => format >= 3))(
   'release $commit',
   { timeout: TEST_MS },
   ({ commit }) => {
-    test('has no export, command, option, key or API that this version lacks', async () => {
-      const released = await surfaceOf(await builtRelease(commit));
-      expect(released.commands['odradek cluster restore']).toContain('--rehearse');
-      expect(lossesOf(released, await surfaceOf(projectRoot))).toEqual([]);
-    });
-
     test('leaves directories on which this version goes on, and a store from which it restores', async () => {
       const site = new RestoreSite();
       onTestFinished(() => site.close());
@@ -142,7 +134,7 @@ describe.each(RELEASES.slice(EARLY_RELEASES.length))(
       client = site.connect(bootstrap);
       await expectWhole(client);
       // An early release has not noted its place, so this broker might be a copy, and would delete nothing for a week.
-      if (commit !== RELEASES.at(-1)!.commit)
+      if (commit !== LAST_RELEASE)
         expect(await site.run(`odradek cluster take-over ${configFile} -b ${bootstrap}`)).toMatchObject({
           exitCode: 0,
         });

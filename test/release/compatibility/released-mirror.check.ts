@@ -10,7 +10,7 @@ import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
 
 const TEST_MS = 420_000;
 
-test.each(RELEASES.filter(({ format }) => format >= 11))(
+test.each(RELEASES.filter(({ format }) => format >= 6))(
   'this version continues the mirror of release $commit, with its pause, stops, promotions and open transactions',
   async ({ commit }) => {
     const east = await ClusterWithClients.start({ topics: { orders: 1, moved: 1, overtaken: 1 } });

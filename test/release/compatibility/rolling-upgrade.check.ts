@@ -8,26 +8,23 @@ import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts'
 import { createTopic, leadersOf } from '../../support/cluster-process-admin.ts';
 import { writeTopic } from '../../support/kcat-records.ts';
 import { odradek } from '../../support/odradek-process.ts';
-import { EARLY_RELEASES, RELEASES, releasedOdradek } from '../../support/released-odradek.ts';
+import { LAST_RELEASE, RELEASES, releasedOdradek } from '../../support/released-odradek.ts';
 import { runTool } from '../../support/tool-runner.ts';
 
 const TEST_MS = 420_000;
 
-test.each([
-  ...EARLY_RELEASES.map(({ commit }) => ({ commit, ways: ['upgraded'] })),
-  { commit: RELEASES.at(-1)!.commit, ways: ['upgraded', 'rolled back'] },
-])(
-  'three nodes of release $commit are $ways, one after another, under load',
-  async ({ commit, ways }) => {
-    const [release, current] = [await releasedOdradek(commit), odradek()];
+test(
+  'three nodes of the last release are upgraded and rolled back, one after another, under load',
+  async () => {
+    const [release, current] = [await releasedOdradek(LAST_RELEASE), odradek()];
     const arena = await Arena.start({
       clients: ['java', 'kafkajs'],
       strictCommits: true,
       nodes: combinedNodes(release),
     });
     try {
-      for (const way of ways) {
-        arena.cluster.switchTo(way === 'upgraded' ? current : release);
+      for (const launch of [current, release]) {
+        arena.cluster.switchTo(launch);
         for (const { process } of arena.cluster.nodes) {
           await process.stop();
           await process.start();
@@ -43,7 +40,7 @@ test.each([
   TEST_MS,
 );
 
-test.each(RELEASES.filter(({ format }) => format >= 12))(
+test.each(RELEASES.filter(({ format }) => format >= 7))(
   'a node that release $commit has drained stays drained in this version, until it is undrained',
   async ({ commit }) => {
     const folder = temporaryFolder('released-drain');
@@ -105,8 +102,10 @@ test(
     for (const id of [2, 3])
       await expect.poll(() => readFileSync(pathOf(id, '.manifest.deleted'), 'utf8')).toContain('"keptEnd":1');
 
+    for (const { process } of cluster.nodes) await process.stop();
     cluster.switchTo(current);
-    for (const id of [1, 2, 3]) await restart(id);
+    await cluster.start();
+    await cluster.waitUntilHealthy(['kept']);
     await tool('kafka-leader-election --election-type preferred --topic kept --partition 0');
     for (const id of [2, 3]) {
       await expect.poll(() => existsSync(pathOf(id, oldest))).toBe(false);

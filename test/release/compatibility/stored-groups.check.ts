@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { viewOf } from '../../support/stored-data/broker-view.ts';
-import { GATE_RELEASES } from '../../support/released-odradek.ts';
+import { GATE_RELEASES, LAST_RELEASE } from '../../support/released-odradek.ts';
 import { GROUP_PROPERTIES, LiveGroups } from '../../support/stored-data/live-groups.ts';
 import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
 
@@ -10,7 +10,7 @@ describe.each(GATE_RELEASES.filter(({ format }) => format >= 2))(
   'the groups of release $commit',
   ({ commit }) => {
     test.each(['stop', 'kill'] as const)(
-      'go on in this version after %s, and in the release after it',
+      'go on in this version after %s, and after a rollback to the last release',
       async end => {
         const { released, current } = await onSameDirectory(commit, { properties: GROUP_PROPERTIES });
         await released.start();
@@ -37,8 +37,9 @@ describe.each(GATE_RELEASES.filter(({ format }) => format >= 2))(
         const grown = await groups.describe();
         const { groups: laterOffsets } = await viewOf(current);
         expect(laterOffsets).not.toEqual(offsets);
-        await current[end]();
+        if (commit !== LAST_RELEASE) return;
 
+        await current[end]();
         await released.start();
         await groups.reconnect();
         expect(await groups.describe()).toEqual(grown);

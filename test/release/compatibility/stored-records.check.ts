@@ -7,7 +7,7 @@ import type { BrokerProcess } from '../../support/broker-process.ts';
 import { deleteRecords } from '../../support/delete-records.ts';
 import { writeTopic } from '../../support/kcat-records.ts';
 import { activeSegmentStart, cleanedUpTo } from '../../support/log-directory-files.ts';
-import { GATE_RELEASES } from '../../support/released-odradek.ts';
+import { GATE_RELEASES, LAST_RELEASE } from '../../support/released-odradek.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { type BrokerView, viewOf } from '../../support/stored-data/broker-view.ts';
 import { fillBroker } from '../../support/stored-data/fill-broker.ts';
@@ -160,7 +160,7 @@ describe.each(GATE_RELEASES)('a directory that release $commit has written', ({ 
       await after.start();
       expect(await viewOf(after)).toEqual(grown);
 
-      if (end === 'kill') return;
+      if (end === 'kill' || commit !== LAST_RELEASE) return;
       // A rollback: the release goes on with what this version has written.
       await after[end]();
       await before.start();

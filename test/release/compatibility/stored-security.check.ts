@@ -10,7 +10,7 @@ import { createTopic } from '../../support/client-records.ts';
 import type { BrokerProcess } from '../../support/broker-process.ts';
 import type { SingleNodeOptions } from '../../support/cluster-process.ts';
 import { freePort } from '../../support/free-ports.ts';
-import { builtRelease, GATE_RELEASES } from '../../support/released-odradek.ts';
+import { builtRelease, GATE_RELEASES, LAST_RELEASE } from '../../support/released-odradek.ts';
 import { runCommand } from '../../support/run-command.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { logInByScram } from '../../support/wire/sasl-login.ts';
@@ -148,7 +148,7 @@ describe.each(GATE_RELEASES.filter(({ format }) => format >= 2))(
       { place: 'the metadata log', snapshotBytes: 20_000_000, end: 'kill' },
       { place: 'a snapshot', snapshotBytes: 1, end: 'stop' },
     ] as const)(
-      'are read from $place by this version, and by the release after it',
+      'are read from $place by this version, and after a rollback to the last release',
       async ({ snapshotBytes, end }) => {
         const loginPort = await freePort();
         const { released, current } = await onSameDirectory(
@@ -171,6 +171,8 @@ describe.each(GATE_RELEASES.filter(({ format }) => format >= 2))(
 
         await current.start();
         expect(await viewOf(current)).toEqual(written);
+        if (commit !== LAST_RELEASE) return;
+
         await current[end]();
         await released.start();
         expect(await viewOf(released)).toEqual(written);

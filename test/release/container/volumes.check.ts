@@ -2,7 +2,7 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { apacheKafka } from '../../support/apache-kafka.ts';
-import { builtRelease, RELEASES } from '../../support/released-odradek.ts';
+import { builtRelease, LAST_RELEASE } from '../../support/released-odradek.ts';
 import { runCommand } from '../../support/run-command.ts';
 import { COMMIT, Engine, IMAGE } from './engine.ts';
 import { type Container, Machine, type Service } from './machine.ts';
@@ -38,7 +38,7 @@ describe('a single node', () => {
     const machine = new Machine(engine, context);
     const kafka = { ports: PORTS, volumes: ['data:/var/lib/odradek'] };
     const start = ['server', 'start', '/etc/odradek/server.properties'];
-    const release = await builtRelease(RELEASES.at(-1)!.commit);
+    const release = await builtRelease(LAST_RELEASE);
     const earlier = {
       ...kafka,
       volumes: [...kafka.volumes, `${release}:/opt/earlier:ro`],

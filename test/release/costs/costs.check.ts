@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { projectRoot, toolsDirectory } from '../../support/project.ts';
-import { RELEASES, releaseWithCodecs } from '../../support/released-odradek.ts';
+import { LAST_RELEASE, releaseWithCodecs } from '../../support/released-odradek.ts';
 import { runCommand } from '../../support/run-command.ts';
 import { ACCEPTED_GROWTH } from './accepted-growth.ts';
 import { CountedCluster } from './counted-cluster.ts';
@@ -16,7 +16,6 @@ import { OPERATIONS } from './operations.ts';
  */
 
 const TEST_MS = 900_000;
-const LAST_RELEASE = RELEASES.at(-1)!.commit;
 const { COSTS_OF, COSTS_AGAINST } = process.env;
 
 /** Both builds have their addon, because it changes how records are read. */

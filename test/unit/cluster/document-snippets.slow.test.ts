@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
@@ -16,6 +16,7 @@ import {
 import { freePorts } from '../../support/free-ports.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand, startCommand } from '../../support/run-command.ts';
+import { programsOf, questionsOf, runProgram, runQuestions } from '../../support/run-snippets.ts';
 import { TestBroker } from '../../support/test-broker.ts';
 import { buildProgram } from '../../support/built-program.ts';
 
@@ -36,22 +37,8 @@ afterEach(async () => {
   rmSync(root, { recursive: true });
 });
 
-/** The commands that ask a cluster. */
-const QUESTIONS =
-  /^(bin\/)?odradek(\.mjs)? (topic|produce|group|why|config(?! diff)|acl(?! why)|quota|quorum|feature|log-dir|txn|perf) /m;
-
-/** A runbook begins with its title. Like the pages on the tier and the backup, it needs a cluster of its own. */
-const questions = documentSnippets().filter(
-  ({ place, text }) =>
-    QUESTIONS.test(text) && !text.startsWith('# ') && !/TIERED-STORAGE|BACKUP|RESTORE/.test(place),
-);
-
-/** Packages that the project does not have. */
-const OTHER_PACKAGES = /@(opentelemetry|confluentinc|platformatic)\//;
-
-const programs = documentSnippets().filter(
-  ({ language, text }) => language === 'js' && /^import /m.test(text) && !OTHER_PACKAGES.test(text),
-);
+const questions = questionsOf(projectRoot);
+const programs = programsOf(projectRoot);
 
 /** The snippets that no test runs, each by a part of its text, and why. */
 const NOT_RUN = {
@@ -80,41 +67,10 @@ async function runTools(text: string): Promise<string> {
 }
 
 describe('a snippet', { timeout: 200_000 }, () => {
-  test.each(programs)('of $place runs as a program of its own', async ({ text }) => {
-    cluster = await createCluster({ brokers: 1 });
-    // The package finds itself by its name there.
-    const args = ['--input-type=module', '--eval', atBroker(text, cluster.bootstrapServers)];
-    const env = { ...process.env, KAFKAJS_NO_PARTITIONER_WARNING: '1' };
-    await runCommand(process.execPath, args, { cwd: projectRoot, env, timeoutMs: 150_000 });
-  });
+  test.each(programs)('of $place runs as a program of its own', snippet => runProgram(snippet));
 
-  test('with commands that ask a cluster works from its first line to its last', async () => {
-    const acls = {
-      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-      'super.users': 'User:ANONYMOUS',
-    };
-    cluster = await createCluster({ properties: acls });
-    writeFileSync(join(root, 'lines'), 'key:value\n');
-    writeFileSync(
-      join(root, 'server.properties'),
-      readFileSync(join(projectRoot, 'config/server.properties')),
-    );
-    // The address is that of this cluster, and what would read on ends with the three records that are there.
-    const odradek = `odradek() {
-        case "$*" in
-          consume*-g*) set -- "$@" -n 3 ;;
-          consume*) set -- "$@" --exit ;;
-          'config check'*) '${process.execPath}' '${projectRoot}/bin/odradek.mjs' "$@"; return ;;
-        esac
-        '${process.execPath}' '${projectRoot}/bin/odradek.mjs' "$@" -b ${cluster.bootstrapServers}
-      }`;
-    const texts = questions.map(({ text }) => text);
-    expect(texts.length).toBeGreaterThan(3);
-    let program = [odradek, ...texts].join('\n').replaceAll(/^bin\/odradek\.mjs /gm, 'odradek ');
-    // It need not take long.
-    program = program.replaceAll('-n 1000000', '-n 1000');
-    await runCommand('sh', ['-e', '-c', program], { cwd: root, timeoutMs: 150_000 });
-  });
+  test('with commands that ask a cluster works from its first line to its last', () =>
+    runQuestions(projectRoot));
 
   test('with policies makes them work', async () => {
     mkdirSync(join(root, 'policies'));
