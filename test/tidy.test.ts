@@ -493,9 +493,10 @@ describe('all files', () => {
   });
 });
 
-test('the tarball bundles every dependency by name, because Yarn 1 fails on `true`', () => {
+test('the tarball bundles its dependencies by name, because Yarn 1 fails on `true`', () => {
   const { dependencies, bundleDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  expect(bundleDependencies).toEqual(Object.keys(dependencies));
+  // These two have a package for each platform, and a bundle would hold only that of the machine which packs.
+  expect([...bundleDependencies, 'koffi', 'snappy'].sort()).toEqual(Object.keys(dependencies));
 });
 
 test('tests are named and described by behaviour, not by a number in a list', () => {

@@ -9,7 +9,7 @@ const SLOW = 'test/**/*.slow.test.ts';
 /** The slow files that get a process of their own: they reset or patch modules, or measure its memory or its turns. */
 const ALONE = [
   'test/faults/hostile-input/*.slow.test.ts',
-  'test/**/{frame-decoder,kafkajs-program,missed-codecs,peer-certificate,real-time,small-entries}.slow.test.ts',
+  'test/**/{frame-decoder,kafkajs-program,peer-certificate,real-time,small-entries}.slow.test.ts',
 ];
 /** The slow files that the gate has no time for: of the programs and the mirror, and the simulator's scenarios. */
 const TOOLS = [

@@ -1,5 +1,5 @@
 /*
- * The code of third parties that is compiled into the addons and WebAssembly files of a release. No lock file names it.
+ * The code of third parties that is compiled into the addons of a release. No lock file names it.
  *
  * A release fails for a binary whose package and version have no row here. To write the row of an addon in Rust, run
  * `cargo tree --edges normal,no-proc-macro` on its sources, and copy the licenses of new crates into
@@ -33,9 +33,6 @@ const EMBEDDED = {
     ...RUST_ADDON,
     ...crates('snap itoa serde serde_core serde_json tokio tokio-stream zmij'),
   ],
-  '@node-rs/crc32@1.10.8': [...RUST_ADDON, ...crates('crc32c crc32fast')],
-  // Its WebAssembly is compiled from its own JavaScript.
-  'watr@5.13.8': [],
   // The packages of src/native/.
   'lz4@0.6.5': [library('lz4', { version: '1.9.2', license: 'BSD-2-Clause', noticeFile: CODECS })],
   'node-api-headers@1.9.0': [

@@ -6,7 +6,7 @@ import type { WarmBrokers } from './warm-brokers.ts';
 /** The first pattern that matches `file|symbol` names the part of a sample. Any other sample counts as "other". */
 const PARTS: readonly (readonly [name: string, pattern: RegExp])[] = [
   ['kernel', /\[k\]/],
-  ['JavaScript and WebAssembly', /^\[JIT\]|Builtins_/],
+  ['JavaScript', /^\[JIT\]|Builtins_/],
   ['addons', /\.node\b/],
   ['garbage collection', /Scaveng|Marking|MarkCompact|Sweep|Heap::/],
   ["V8's compiler", /compiler::|maglev::/],

@@ -24,5 +24,5 @@ export interface Addon {
 
 export const ADDON_PATH = `src/native/build/${process.platform}-${process.arch}.node`;
 
-/** The native codecs and checksums, from a release or `npm run codecs`; `undefined` if they are missing or do not load. */
+/** The native codecs and checksums. `undefined` if the build found no C compiler: then all codecs are portable. */
 export const addon = optionalFile<Addon>(ADDON_PATH);

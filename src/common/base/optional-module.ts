@@ -3,18 +3,6 @@ import { dirname, join } from 'node:path';
 
 const require = createRequire(import.meta.url);
 
-/**
- * The module `name`, or `undefined` where it is not installed or cannot be loaded (no prebuilt binary for this
- * platform, no compiler when it was installed). For optional dependencies that have a portable replacement.
- */
-export function optionalModule<T>(name: string): T | undefined {
-  try {
-    return require(name) as T;
-  } catch {
-    return undefined;
-  }
-}
-
 /** The folder of this installation. */
 export function packageRoot(): string {
   return dirname(require.resolve('odradek/package.json'));

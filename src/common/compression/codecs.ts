@@ -1,8 +1,8 @@
+import { addon } from '../base/addon.ts';
 import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { type CheckingCodec, lazy } from './codec.ts';
 import { CompressionType } from './compression-type.ts';
 import { nativeGzip } from './gzip.ts';
-import { DEFAULT_LEVEL as LZ4_DEFAULT_LEVEL } from './lz4-block.ts';
 import { nativeLz4, portableLz4 } from './lz4-frame.ts';
 import { withScratch } from './scratch.ts';
 import { loadNativeSnappy, portableSnappy } from './snappy.ts';
@@ -18,33 +18,9 @@ const NO_COMPRESSION: CheckingCodec = {
 };
 
 // The package is loaded with the first batch that needs it, which saves memory and time at startup.
-const snappy = lazy(() => loadNativeSnappy() ?? portableSnappy);
+const snappy = lazy(() => (addon === undefined ? portableSnappy : loadNativeSnappy()));
 const lz4 = nativeLz4 ?? portableLz4;
 const zstd = nativeZstd ?? portableZstd;
-
-/** The names of the codecs that run without native code in this process. */
-export function portableCodecs(): string[] {
-  return [
-    ...(snappy() === portableSnappy ? ['snappy'] : []),
-    ...(lz4 === portableLz4 ? ['lz4', 'zstd'] : []),
-  ];
-}
-
-/** A codec whose portable implementation is a disadvantage. */
-export type MissedCodec = 'lz4' | 'zstd';
-
-const missed: { listener?: (name: MissedCodec) => void } = {};
-
-/**
- * Calls `listener` when this thread first has a use for a native codec that is missing: an lz4 level has no effect, or
- * zstd is used. Call it before any codec is used.
- */
-export function onMissedCodec(listener: (name: MissedCodec) => void): void {
-  missed.listener = listener;
-}
-
-const noteLz4Level = lazy(() => nativeLz4 ?? missed.listener?.('lz4'));
-const noteZstd = lazy(() => nativeZstd ?? missed.listener?.('zstd'));
 
 function codec(type: CompressionType): CheckingCodec {
   switch (type) {
@@ -57,7 +33,6 @@ function codec(type: CompressionType): CheckingCodec {
     case CompressionType.LZ4:
       return lz4;
     case CompressionType.ZSTD:
-      noteZstd();
       return zstd;
     default:
       // The three codec bits of a batch's attributes can hold ids that no codec has.
@@ -70,7 +45,6 @@ function codec(type: CompressionType): CheckingCodec {
  * an implementation with fewer levels takes the nearest it has. The result may be `input` itself (for NONE).
  */
 export function compress(type: CompressionType, input: Buffer, level?: number, magic = 2): Buffer {
-  if (type === CompressionType.LZ4 && level !== undefined && level !== LZ4_DEFAULT_LEVEL) noteLz4Level();
   if (type === CompressionType.LZ4 && magic === MAGIC_V0) return lz4.compress(input, level, 'with-magic');
   return codec(type).compress(input, level);
 }

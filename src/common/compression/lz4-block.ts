@@ -1,17 +1,15 @@
 import { type Addon, addon } from '../base/addon.ts';
 import { lazy } from './codec.ts';
-import { COPY, copyMatch, failIf, integers, OVERRUN_BYTES, wasmModule } from './wasm.ts';
 import { xxhash32 } from './xxhash32.ts';
 
 /** LZ4 blocks: the format without frame, size or checksum. */
 export interface Lz4BlockCodec {
-  /** Whether `decompress` refuses a match that starts in the last 12 bytes before `end`, as the format asks. */
-  readonly checksFullBlocks?: true;
   /** Writes the compressed block to `output` from `at` on and returns its size; 0 if it would not be smaller. */
   compress(block: Buffer, output: Buffer, at: number, level: number | undefined): number;
   /**
    * Decompresses the block into `output` from `at` up to `end` (exclusive), and returns its size, or a negative
-   * number if the block is corrupt or too large. `output` may be overwritten up to `end` in any case.
+   * number if the block is corrupt or too large, or if a match starts in the last 12 bytes before `end`. `output` may
+   * be overwritten up to `end` in any case.
    */
   decompress(block: Buffer, output: Buffer, at: number, end: number): number;
   /** XXH32 of `bytes`, unsigned: the checksum that a frame uses for blocks and for its content. */
@@ -19,13 +17,13 @@ export interface Lz4BlockCodec {
 }
 
 /** Kafka's `compression.lz4.level` that stands for the fast compressor; other levels ask for the thorough one. */
-export const DEFAULT_LEVEL = 9;
+const DEFAULT_LEVEL = 9;
 
 const HASH_BITS = 13;
 export const MIN_MATCH = 4;
 /** The format ends every block with 5 literals at least, and starts no match in the last 12 bytes. */
 export const LAST_LITERALS = 5;
-export const MATCH_START_LIMIT = 12;
+const MATCH_START_LIMIT = 12;
 const MAX_DISTANCE = 0xffff;
 
 function hash(word: number): number {
@@ -95,57 +93,34 @@ function compressPortable(block: Buffer, output: Buffer, at: number): number {
   return writeLiterals(block, literals, block.length, output, next, 0) - at;
 }
 
-/** The decoder's memory has the block at 0, and its output here. A frame limits both to 4 MiB. */
-const OUTPUT = 4 * 1024 * 1024 + 2 * OVERRUN_BYTES;
-
-/** Four bits of the token; if they are all set, bytes are added up to the first that is not 255. */
-const readLength = (bits: string): string => `
-  (if (i32.eq (local.tee $length ${bits}) #15) (then
-    (loop $more
-      ${failIf('(i32.ge_u %at %size)')}
-      (local.set $byte (i32.load8_u %at))
-      (%at += #1)
-      (%length += %byte)
-      (br_if $more (i32.eq %byte #255)))))`;
-
-const DECODE = `
-(func (export "decode") ${integers('param', 'size end')} (result i32)
-  ${integers('local', 'at out token byte length distance from stop')}
-  (local.set $out #${OUTPUT})
-  (loop $sequence
-    (local.set $token (i32.load8_u %at))
-    (%at += #1)
-    ${readLength('(i32.shr_u %token #4)')}
-    (local.set $from %at)
-    (%at += %length)
-    ;; This also finds a token or a distance that was read past the end of the block.
-    ${failIf('(i32.gt_u %at %size)')}
-    ${failIf('(i32.gt_u (i32.add %out %length) %end)')}
-    ${COPY}
-    (if (i32.lt_u %at %size) (then
-      (local.set $distance (i32.load16_u %at))
-      (%at += #2)
-      ${readLength('(i32.and %token #15)')}
-      (%length += #${MIN_MATCH})
-      ${failIf('(i32.gt_u (i32.add %out %length) %end)')}
-      ${copyMatch(OUTPUT)}
-      (br $sequence))))
-  (i32.sub %out #${OUTPUT}))`;
-
-const decoder = lazy(() => {
-  const { decode, memory } = wasmModule<{ decode(size: number, end: number): number }>(2 * OUTPUT, DECODE)();
-  return { decode, memory: Buffer.from(memory.buffer) };
-});
+/** Accepts the same blocks as `lz4-decoder.h`. The decoder of the package `lz4` checks no lengths. */
+function decompressPortable(block: Buffer, output: Buffer, start: number, end: number): number {
+  let at = 0;
+  let out = start;
+  /** Four bits of the token; if they are all set, bytes are added up to the first that is not 255. */
+  const readLength = (bits: number): number => {
+    let length = bits;
+    for (let byte = bits === 15 ? 255 : 0; byte === 255; length += byte) byte = block[at++] ?? Infinity;
+    return length;
+  };
+  while (at < block.length) {
+    const token = block[at++]!;
+    const literals = readLength(token >>> 4);
+    if (literals > block.length - at || literals > end - out) return -1;
+    for (const stop = out + literals; out < stop;) output[out++] = block[at++]!;
+    if (at === block.length) return out - start;
+    if (block.length - at < 2 || end - out < MATCH_START_LIMIT) return -1;
+    const distance = block[at++]! | (block[at++]! << 8);
+    const length = MIN_MATCH + readLength(token & 15);
+    if (distance === 0 || distance > out - start || length > end - out) return -1;
+    for (const stop = out + length; out < stop; out++) output[out] = output[out - distance]!;
+  }
+  return -1;
+}
 
 export const portableLz4Blocks: Lz4BlockCodec = {
   compress: compressPortable,
-  decompress(block, output, at, end) {
-    const { decode, memory } = decoder();
-    memory.set(block);
-    const size = decode(block.length, OUTPUT + end - at);
-    if (size > 0) memory.copy(output, at, OUTPUT, OUTPUT + size);
-    return size;
-  },
+  decompress: decompressPortable,
   checksum: xxhash32,
 };
 
@@ -153,7 +128,6 @@ export const portableLz4Blocks: Lz4BlockCodec = {
 const THOROUGH_LEVEL = 9;
 
 const blocksOf = (native: Addon): Lz4BlockCodec => ({
-  checksFullBlocks: true,
   compress: (block, output, at, level = DEFAULT_LEVEL) =>
     native.lz4Compress(block, output.subarray(at), level === DEFAULT_LEVEL ? 0 : THOROUGH_LEVEL),
   decompress: native.lz4Decompress,

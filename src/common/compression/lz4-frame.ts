@@ -161,15 +161,7 @@ function decompressFrame(
     if (stored) output.append(block);
     else decompressBlock(blocks, block, output, blockBytesMax, maxOutputBytes);
     isCommon &&= output.size > start;
-    isCommon &&=
-      stored ||
-      endsProperly(
-        block,
-        output.buffer,
-        start,
-        output.size,
-        blocks.checksFullBlocks ? Infinity : blockBytesMax,
-      );
+    isCommon &&= stored || endsProperly(block, output.buffer, start, output.size);
     position = nextBlock;
   }
   const content = output.result();

@@ -1,5 +1,5 @@
-import { optionalModule, requiredModule } from '../base/optional-module.ts';
-import { type CheckingCodec, corrupt, OutputBuffer } from './codec.ts';
+import { requiredModule } from '../base/optional-module.ts';
+import { type CheckingCodec, corrupt, lazy, OutputBuffer } from './codec.ts';
 
 /** A raw block in and out. */
 interface BlockCodec {
@@ -26,7 +26,7 @@ const XERIAL_MAGIC_INT32 = XERIAL_HEADER.readInt32BE(0);
 /** The block size that the Java client uses. */
 const XERIAL_BLOCK_BYTES = 32 * 1024;
 
-const portable = requiredModule<PortableSnappy>('snappyjs');
+const portable = lazy(() => requiredModule<PortableSnappy>('snappyjs'));
 
 function nativeBlocks(native: NativeSnappy): BlockCodec {
   return {
@@ -40,8 +40,8 @@ function nativeBlocks(native: NativeSnappy): BlockCodec {
 /** snappyjs ignores writes past its output and does not see that bytes are missing. */
 const portableBlocks: BlockCodec = {
   isSafe: false,
-  compress: block => portable.compress(block),
-  uncompress: block => portable.uncompress(block),
+  compress: block => portable().compress(block),
+  uncompress: block => portable().uncompress(block),
 };
 
 /** A block's preamble: its uncompressed size, and the position where the tags start. */
@@ -204,8 +204,4 @@ function snappyWith(codec: BlockCodec): CheckingCodec {
  */
 export const portableSnappy: CheckingCodec = snappyWith(portableBlocks);
 
-/** `undefined` where there is no binary for this platform. */
-export function loadNativeSnappy(): CheckingCodec | undefined {
-  const native = optionalModule<NativeSnappy>('snappy');
-  return native === undefined ? undefined : snappyWith(nativeBlocks(native));
-}
+export const loadNativeSnappy = (): CheckingCodec => snappyWith(nativeBlocks(requiredModule('snappy')));

@@ -4,6 +4,9 @@ const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
 export const BLOCK_BYTES_MAX = 128 * 1024;
 const WINDOW_LOG_MAX = 27;
+/** The largest window of the library on all processors. */
+export const LIBRARY_WINDOW_LOG_MAX = 30;
+const SINGLE_SEGMENT = 0x20;
 /** Decoders before zstd 1.5.4 refuse a compressed block of fewer bytes, and one of {@link BLOCK_BYTES_MAX}. */
 const COMPRESSED_BYTES_MIN = 3;
 
@@ -84,9 +87,17 @@ export function zstdFrames(input: Buffer): ZstdFrame[] {
   return frames;
 }
 
+/** A copy of a frame with a window of at least `bytes`. A frame of a single segment has its content as its window. */
+export function withWindow(input: Buffer, { start, end }: ZstdFrame, bytes: number): Buffer {
+  const copy = Buffer.from(input.subarray(start, end));
+  if ((copy[4]! & SINGLE_SEGMENT) === 0)
+    copy[5] = (Math.min(Math.ceil(Math.log2(bytes)), LIBRARY_WINDOW_LOG_MAX) - 10) << 3;
+  return copy;
+}
+
 function readFrame(input: Buffer, start: number): ZstdFrame {
   const descriptor = input[start + 4]!;
-  const singleSegment = (descriptor & 0x20) !== 0;
+  const singleSegment = (descriptor & SINGLE_SEGMENT) !== 0;
   const hasChecksum = (descriptor & 0x04) !== 0;
   if ((descriptor & 0x08) !== 0) throw corrupt('zstd', 'a frame sets a reserved bit');
   if ((descriptor & 0x03) !== 0) throw corrupt('zstd', 'a frame needs a dictionary');

@@ -1,3 +1,4 @@
+import { blocksOf, type ZstdFrame } from './zstd-frames.ts';
 import { bitsAt, demand, endMark, readDistribution, statesOf } from './zstd-tables.ts';
 
 /*
@@ -6,7 +7,7 @@ import { bitsAt, demand, endMark, readDistribution, statesOf } from './zstd-tabl
  *     literals = header | weights, unless those of the block before hold | one stream, or 3 sizes and 4 streams
  */
 
-export interface Literals {
+interface Literals {
   readonly type: number;
   readonly hasFourStreams: boolean;
   readonly count: number;
@@ -15,14 +16,15 @@ export interface Literals {
   readonly end: number;
 }
 
-export const STORED = 0;
-export const REPEATED = 1;
-export const WITH_WEIGHTS = 2;
+const STORED = 0;
+const WITH_WEIGHTS = 2;
 const CODE_BITS_MAX = 12;
 const WEIGHTS_MAX = 255;
 /** From this value on, the first byte of the weights is their number plus 127, and each takes 4 bits. */
 const PLAIN_WEIGHTS = 128;
 const WEIGHT_LIMITS = { codes: 12, log: 6 };
+/** The length of the code with which the next bits of a stream begin. */
+const codeLengths = new Uint8Array(1 << CODE_BITS_MAX);
 const weightStates = new Int32Array(1 << WEIGHT_LIMITS.log);
 
 /** The header of the literals of the block at `start`. */
@@ -44,10 +46,36 @@ export function literalsAt(input: Buffer, start: number): Literals {
 }
 
 /**
- * Fills `table` from the weights at `start` (RFC 8878, section 4.2.1). Returns the length of the longest code, and the
- * position after the weights.
+ * Throws `MalformedError` unless each stream of literals ends with its last literal. Node's decoder must have accepted
+ * the frame. It does not check this, but the decoders of some clients do.
  */
-export function readHuffmanTable(input: Buffer, start: number, table: Uint16Array): [number, number] {
+export function checkLiterals(input: Buffer, frame: ZstdFrame): void {
+  let log = 0;
+  for (const block of blocksOf(input, frame)) {
+    if (block.type !== 'compressed') continue;
+    const { type, hasFourStreams, count, start, end } = literalsAt(input, block.start);
+    demand(Math.max(block.size, count) <= frame.blockBytesMax, 'a block holds more than its frame allows');
+    if (type < WITH_WEIGHTS) continue;
+    let sizes = start;
+    if (type === WITH_WEIGHTS) [log, sizes] = readCodeLengths(input, start);
+    const streams = hasFourStreams ? 4 : 1;
+    const share = Math.ceil(count / streams);
+    for (let stream = 0, from = sizes + 2 * (streams - 1); stream < streams; stream++) {
+      const to = stream === streams - 1 ? end : from + input.readUInt16LE(sizes + 2 * stream);
+      let bit = endMark(input, from, to) - from * 8;
+      for (let left = Math.min(share, count - stream * share); left > 0; left--)
+        bit -= codeLengths[bitsAt(input, from, bit - log, log)]!;
+      demand(bit === 0, 'a stream of literals does not end with its last literal');
+      from = to;
+    }
+  }
+}
+
+/**
+ * Fills {@link codeLengths} from the weights at `start` (RFC 8878, section 4.2.1). Returns the length of the longest code,
+ * and the position after the weights.
+ */
+function readCodeLengths(input: Buffer, start: number): [number, number] {
   const first = input[start]!;
   const end = start + 1 + (first < PLAIN_WEIGHTS ? first : (first - PLAIN_WEIGHTS + 2) >> 1);
   const weights = first < PLAIN_WEIGHTS ? readCompressedWeights(input, start + 1, end) : [];
@@ -60,11 +88,10 @@ export function readHuffmanTable(input: Buffer, start: number, table: Uint16Arra
   weights.push(32 - Math.clz32(rest));
   const isComplete = sum > 0 && (rest & (rest - 1)) === 0 && weights.includes(1);
   demand(isComplete && log <= CODE_BITS_MAX, 'the weights of the literals give no code');
-  for (let weight = 1, at = 0; weight <= log; weight++) {
-    for (let literal = 0; literal < weights.length; literal++) {
-      if (weights[literal] !== weight) continue;
-      for (let left = 1 << (weight - 1); left > 0; left--) table[at++] = (literal << 8) | (log + 1 - weight);
-    }
+  let at = 0;
+  for (const weight of weights.filter(each => each > 0).sort((a, b) => a - b)) {
+    codeLengths.fill(log + 1 - weight, at, at + (1 << (weight - 1)));
+    at += 1 << (weight - 1);
   }
   return [log, end];
 }

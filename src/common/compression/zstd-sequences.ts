@@ -36,31 +36,8 @@ const LIMITS = [
 ];
 const OFFSETS = 1;
 /** The extra bits that follow each code. */
-export const LITERAL_BITS = [...zeros(16), 1, 1, 1, 1, 2, 2, 3, 3, 4, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16];
-export const MATCH_BITS = [
-  ...zeros(32),
-  1,
-  1,
-  1,
-  1,
-  2,
-  2,
-  3,
-  3,
-  4,
-  4,
-  5,
-  7,
-  8,
-  9,
-  10,
-  11,
-  12,
-  13,
-  14,
-  15,
-  16,
-];
+const LITERAL_BITS = [...zeros(16), 1, 1, 1, 1, 2, 2, 3, 3, 4, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16];
+const MATCH_BITS = [...zeros(32), 1, 1, 1, 1, 2, 2, 3, 3, 4, 4, 5, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16];
 /** The offset values 1 to 3 repeat an earlier distance; the others are the distance plus 3. */
 const REPEAT_VALUES = 3;
 
@@ -82,7 +59,7 @@ export function keepsWindow(input: Buffer, frame: ZstdFrame): boolean {
 }
 
 /** Reads the header at `start`, behind the literals, and puts the block's own tables into `tables`. */
-export function readSequencesHeader(input: Buffer, start: number, tables: Distribution[]): Sequences {
+function readSequencesHeader(input: Buffer, start: number, tables: Distribution[]): Sequences {
   let position = start;
   let count = input[position++]!;
   if (count === 255) {

@@ -1,9 +1,15 @@
 import * as zlib from 'node:zlib';
 import { type Addon, addon } from '../base/addon.ts';
 import { MalformedError } from '../base/bytes/byte-reader.ts';
-import { type CheckingCodec, corrupt, lazy, OutputBuffer, tooLarge } from './codec.ts';
-import { ZstdDecoder } from './zstd-decoder.ts';
-import { type ZstdFrame, zstdFrames } from './zstd-frames.ts';
+import { type CheckingCodec, corrupt, lazy, OutputBuffer, tooLarge, zlibLimit } from './codec.ts';
+import {
+  BLOCK_BYTES_MAX,
+  LIBRARY_WINDOW_LOG_MAX,
+  type ZstdFrame,
+  withWindow,
+  zstdFrames,
+} from './zstd-frames.ts';
+import { checkLiterals } from './zstd-literals.ts';
 import { keepsWindow } from './zstd-sequences.ts';
 
 /** The level of the Java client and of the library. */
@@ -91,26 +97,45 @@ function nativeFrames(native: Addon): FrameCodec {
 /** `undefined` without the addon. */
 export const nativeZstd: CheckingCodec | undefined = addon && zstdWith(nativeFrames(addon));
 
-const portable: { decoder?: ZstdDecoder | undefined } = {};
+/** Node's decoder reads one block at a time, unless the declared content fits into a chunk. */
+function inflate(frame: Buffer, maxBytes: number): Buffer {
+  const { Z_DEFAULT_CHUNK, Z_MIN_CHUNK, ZSTD_d_windowLogMax } = zlib.constants;
+  return zlib.zstdDecompressSync(frame, {
+    chunkSize: Math.max(Z_MIN_CHUNK, Math.min(Z_DEFAULT_CHUNK, maxBytes - 1)),
+    maxOutputLength: zlibLimit(maxBytes),
+    params: { [ZSTD_d_windowLogMax]: LIBRARY_WINDOW_LOG_MAX },
+  });
+}
 
-/** A decoder that has grown larger is left to the garbage collector. */
-const KEPT_DECODER_BYTES = 16 * 1024 * 1024;
-
-const decodePortable: ZstdDecoder['decode'] = (input, frame, output) => {
-  portable.decoder ??= new ZstdDecoder();
+const decodePortable: Decode = (input, frame, output) => {
   try {
-    return portable.decoder.decode(input, frame, output);
-  } finally {
-    if (portable.decoder.memoryBytes > KEPT_DECODER_BYTES) portable.decoder = undefined;
+    // With the frame's own window, a match that reaches beyond it would give wrong bytes.
+    const content = inflate(
+      withWindow(input, frame, Math.max(output.length, BLOCK_BYTES_MAX)),
+      output.length,
+    );
+    checkLiterals(input, frame);
+    output.set(content);
+    if (content.length !== (frame.contentSize ?? content.length))
+      throw new Error('a frame holds less than it declares');
+    return content.length;
+  } catch (error) {
+    throw error instanceof MalformedError ? error : corrupt('zstd', error);
   }
 };
 
 export const portableZstd: CheckingCodec = zstdWith({
   compress: (input, level) =>
     zlib.zstdCompressSync(input, { params: { [zlib.constants.ZSTD_c_compressionLevel]: level } }),
-  decode: (input, frame, output) => decodePortable(input, frame, output).size,
+  decode: decodePortable,
   decodeCommon(input, frame, output) {
-    const { size, keepsLimits } = decodePortable(input, frame, output);
-    return keepsLimits ? size : -1;
+    const size = decodePortable(input, frame, output);
+    if (size <= frame.windowBytes) return size;
+    try {
+      // This refuses a block that exceeds the window.
+      return keepsWindow(input, frame) ? inflate(input, size).length : -1;
+    } catch {
+      return -1;
+    }
   },
 });

@@ -36,8 +36,8 @@ export function holderOf(context: NodeContext, path: string): number | undefined
 
 function uncheckedError(path: string, refusal: Error): ToolError {
   return new ToolError(
-    `${path}: cannot check whether a node uses this directory (${refusal.message}). The check writes a file there, ` +
-      "so run the command as the directory's owner, on a disk that is writable and not full",
+    `${path}: cannot check whether a node uses this directory (${refusal.message}). The check opens this file for writing, ` +
+      "so run the command as the directory's owner, on a disk that is writable",
   );
 }
 

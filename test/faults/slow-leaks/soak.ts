@@ -421,9 +421,7 @@ async function main(): Promise<number> {
   });
   const minutes = Number(values.minutes);
   if (!(minutes >= 2) || !KNOWS_MALLOC) {
-    process.stderr.write(
-      KNOWS_MALLOC ? USAGE : 'The soak needs Linux with glibc 2.33 or later, and the package koffi.\n',
-    );
+    process.stderr.write(KNOWS_MALLOC ? USAGE : 'The soak needs Linux with glibc 2.33 or later.\n');
     return 2;
   }
   const folder = temporaryFolder('soak');

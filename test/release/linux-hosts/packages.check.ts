@@ -267,7 +267,7 @@ test('the unit also starts the executable and an installation of npm', async () 
   const folder = await releasedFiles('others', ['--host', '--only', 'tarball,executable']);
   const prefix = mkdtempSync(join(tmpdir(), 'odradek-prefix-'));
   onTestFinished(() => rmSync(prefix, { recursive: true }));
-  const script = `npm install --offline --cache cache --global --prefix local ${folder}/odradek-${RELEASE}.tgz
+  const script = `npm install --prefer-offline --global --prefix local ${folder}/odradek-${RELEASE}.tgz
     cp ${process.execPath} local/bin/node
     tar -cf local.tar local`;
   await runCommand('sh', ['-ec', script], { cwd: prefix, timeoutMs: 400_000 });
@@ -332,7 +332,6 @@ describe.each([
 
   test('have the same Node and addons, all for that processor', async () => {
     expect(binaries.map(path => basename(path)).sort()).toEqual([
-      `crc32.linux-${arch}-gnu.node`,
       'koffi.node',
       `linux-${arch}.node`,
       'node',
@@ -414,7 +413,7 @@ describe.each([
   test('load their addons and run a broker under qemu', async () => {
     const lib = join(unpacked, LIB);
     const node = ['-cpu', 'neoverse-n1', '-L', '/usr/aarch64-linux-gnu', join(lib, 'node')];
-    const addons = ['koffi', 'snappy', '@node-rs/crc32', `./src/native/build/linux-${arch}.node`];
+    const addons = ['koffi', 'snappy', `./src/native/build/linux-${arch}.node`];
     const options = { cwd: lib, timeoutMs: 280_000 };
     await runCommand('qemu-aarch64', [...node, '--eval', `${JSON.stringify(addons)}.map(require)`], options);
     const dev = ['bin/odradek.mjs', 'dev', '--brokers', '1', '--topic', 'orders', '--', 'echo', 'served'];

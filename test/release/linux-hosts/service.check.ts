@@ -200,14 +200,6 @@ describe('a single node', () => {
     await status(machine).toBe('serving');
     await machine.run('rm /usr/local/bin/odradek; systemctl daemon-reload');
   }, 900_000);
-
-  test('starts without the optional native packages', async () => {
-    await machine.run(`systemctl stop odradek
-      koffi=$(find /usr/lib/odradek -name 'koffi*.node'); test -n "$koffi"; rm $koffi
-      systemctl start odradek`);
-    await status(machine).toBe('serving');
-    await expectFinalFailure(machine, ...MISSPELT);
-  });
 });
 
 describe('three voters', () => {

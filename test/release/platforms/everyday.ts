@@ -61,7 +61,7 @@ export function testEverydayUse(prepare: () => Promise<System>, addon: string): 
     expect(await second.ended).toMatchObject({ exitCode: 0 });
     expect(fs.readdirSync(there.path('data'))).toContain('.kafka_cleanshutdown');
     for (const { ended } of [first, second])
-      expect((await ended).output).not.toMatch(/"level":"error"|native codecs/);
+      expect((await ended).output).not.toMatch(/"level":"error"|native addon/);
   });
 
   return () => there;

@@ -27,13 +27,8 @@ test('a lock is free after a crash, even if another program has the id of its pr
   );
   await other.printed(/runs/);
   fs.mkdirSync(there.path('crashed'));
-  const stopWith = async (token: string): Promise<string> => {
-    fs.writeFileSync(there.path('crashed/.lock'), `${fs.readFileSync(there.path('pid'))} - ${token}\n`);
-    return (await there.odradek('server', 'stop', 'crashed').ended).output;
-  };
-  expect(await stopWith('0d10c00000abcdef')).toBe('No odradek server to stop\n');
-  // An earlier release holds no lock of the system, so its claim counts as long as the process exists.
-  expect(await stopWith('0d10000000abcdef')).toContain('is left alone');
+  fs.writeFileSync(there.path('crashed/.lock'), `${fs.readFileSync(there.path('pid'))} win32 -\n`);
+  expect((await there.odradek('server', 'stop', 'crashed').ended).output).toBe('No odradek server to stop\n');
   expect(other.child.exitCode).toBeNull();
 });
 
@@ -45,12 +40,12 @@ test('Windows and Linux share no locks, and neither displaces a silent holder of
   const first = start();
   await first.printed(STARTED);
   first.child.kill('SIGSTOP');
-  expect(() => takeLock(path)).toThrow(/the Windows system ".+" took this lock.*remove it/);
+  expect(() => takeLock(path)).toThrow(/a Windows system took this lock.*remove it/);
   await first.kill();
   fs.rmSync(path);
 
   const lock = takeLock(path);
-  const refusal = { exitCode: 1, output: expect.stringMatching(/the Linux system ".+" took this lock/) };
+  const refusal = { exitCode: 1, output: expect.stringMatching(/a Linux system took this lock/) };
   expect(await start().ended).toEqual(refusal);
   expect(await there.odradek('server', 'stop', 'shared').ended).toEqual(refusal);
   lock.release();

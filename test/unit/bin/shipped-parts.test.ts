@@ -3,7 +3,7 @@ import { read } from '../../../bin/build/release-parts.mjs';
 import { shippedParts } from '../../../bin/build/shipped-parts.mjs';
 
 const NOTICES = 'config/packages/notices.txt';
-const WATR = { name: 'watr', version: '5.13.8' };
+const SNAPPY = { name: '@napi-rs/snappy', version: '7.4.4' };
 
 function partsWith(manifest: { name: string; version: string }, files: Record<string, string>) {
   const own = Object.entries({ 'package.json': JSON.stringify(manifest), ...files });
@@ -25,12 +25,12 @@ test('a package needs a notice of its own', () => {
 });
 
 test.each(['\x7fELF', '\0asm'])('a new version of a binary that begins with %j is refused', code => {
-  expect(() => partsWith({ ...WATR, version: '9.0.0' }, { code })).toThrow('not known which code');
+  expect(() => partsWith({ ...SNAPPY, version: '9.0.0' }, { code })).toThrow('not known which code');
 });
 
 test('a crate that a binary names is listed with its version, and needs a notice', () => {
   const withCrate = (crate: string) =>
-    partsWith(WATR, { LICENSE: 'terms', code: `\0asm registry/src/index/${crate}/src/lib.rs` });
+    partsWith(SNAPPY, { LICENSE: 'terms', code: `\0asm registry/src/index/${crate}/src/lib.rs` });
   expect(withCrate('napi-sys-3.3.0')[1]).toMatchObject({
     name: 'napi-sys',
     version: '3.3.0',

@@ -1,7 +1,7 @@
 import type { Cause } from '../../../common/base/cause-journal.ts';
 import type { SubjectType } from '../../../common/base/logger.ts';
 import { VERSION } from '../../../common/base/version.ts';
-import { portableCodecs } from '../../../common/compression/codecs.ts';
+import { addon } from '../../../common/base/addon.ts';
 import { Errors, invalidRequest } from '../../../common/protocol/errors.ts';
 import { DESCRIBE_CAUSES } from '../../../common/protocol/messages/30000-describe-causes.ts';
 import { withoutAdministration } from '../../access/administrative-causes.ts';
@@ -57,7 +57,7 @@ export const describeCauses = defineHandler({
       errorCode: Errors.NONE,
       brokerTimestamp: runtime.clock.wallMs(),
       softwareVersion: VERSION,
-      codecs: portableCodecs().join(', ') || 'native',
+      codecs: addon === undefined ? 'snappy, lz4, zstd' : 'native',
       sinceTimestamp: causes.sinceMs,
       causes: names
         .flatMap(name => visibleCauses(name).map(cause => ({ subjectName: name, ...cause })))

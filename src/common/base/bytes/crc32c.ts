@@ -1,25 +1,16 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { addon } from '../addon.ts';
-import { optionalModule, requiredModule } from '../optional-module.ts';
+import { requiredModule } from '../optional-module.ts';
 
-type Continue = (bytes: Uint8Array, before: number) => number;
-
-/** Below this size the tables are faster: a call of the package costs as much as they take for 300 bytes. */
-const PACKAGE_MIN_BYTES = 320;
-
-/** CRC-32C without the addon. The optional package uses the processor's instruction, which WebAssembly cannot. */
+/** CRC-32C without the addon. */
 export function loadPortableCrc32c(): (
   bytes: Uint8Array,
   start: number,
   end: number,
   before: number,
 ) => number {
-  const tables = requiredModule<{ buf: Continue }>('crc-32/crc32c').buf;
-  const large = optionalModule<{ crc32c: Continue }>('@node-rs/crc32')?.crc32c ?? tables;
-  return (bytes, start, end, before) => {
-    const range = start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
-    return (range.length < PACKAGE_MIN_BYTES ? tables(range, before) : large(range, before)) >>> 0;
-  };
+  const { buf } = requiredModule<{ buf(bytes: Uint8Array, before: number): number }>('crc-32/crc32c');
+  return (bytes, start, end, before) => buf(bytes.subarray(start, end), before) >>> 0;
 }
 
 const castagnoli = addon?.crc32c ?? loadPortableCrc32c();

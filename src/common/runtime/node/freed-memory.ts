@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks';
 import { loadKoffi } from './koffi.ts';
 
 const PERIOD_MS = 60_000;
-/** A process that has never been larger has freed little, and does not load `koffi` for it. */
+/** A process that has never been larger has freed little. */
 const PEAK_KIB_MIN = 128 * 1024;
 /** A busier event loop would use the memory again at once, and would wait for the allocator's lock during a trim. */
 const UTILIZATION_MAX = 0.5;
@@ -17,7 +17,7 @@ interface Koffi {
 
 /**
  * Gives freed memory back to the system once a minute, in a thread of Node's pool. glibc keeps it otherwise, and
- * that part grows for hours as it fragments. Does nothing with another C library, or without the package `koffi`.
+ * that part grows for hours as it fragments. Does nothing with another C library.
  */
 export function returnFreedMemory(): void {
   let before = performance.eventLoopUtilization();

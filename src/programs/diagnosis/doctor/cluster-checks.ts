@@ -138,7 +138,9 @@ function compareVersions(brokers: readonly ReachedBroker[]): Finding {
 /** Portable codecs are no problem for a client, so the result is always `ok`. */
 function describeCodecs(address: HostAndPort, codecs: string): Finding {
   const detail =
-    codecs === 'native' ? codecs : `portable for ${codecs}; native codecs are faster (INSTALLING.md)`;
+    codecs === 'native'
+      ? codecs
+      : `portable for ${codecs}; the broker lacks its faster addon, and its log says how to build it`;
   return { check: 'codecs', target: formatHostAndPort(address), result: 'ok', detail };
 }
 

@@ -5,8 +5,8 @@ import { loadKoffi } from '../koffi.ts';
 
 /*
  * Calls of Linux that Node lacks: `sendfile` gives the pages of a file to a socket without a copy, `mincore` says
- * whether a page is still in memory, and `sync_file_range` writes pages back. They are reached through the optional
- * package `koffi`, which is loaded at the first use. Without it callers read and write the bytes.
+ * whether a page is still in memory, and `sync_file_range` writes pages back. They are reached through `koffi`,
+ * which is loaded at the first use. On other systems callers read and write the bytes.
  */
 
 const PROT_READ = 1;
@@ -49,23 +49,19 @@ interface Koffi {
 function loadSystemCalls(): SystemCalls | null {
   // The declarations below assume positions of 64 bits.
   if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch)) return null;
-  try {
-    const koffi = loadKoffi<Koffi>();
-    const library = koffi.load(null);
-    return {
-      pageBytes: library.func<() => number>('int getpagesize()')(),
-      mmap: library.func('intptr_t mmap(intptr_t, size_t, int, int, int, int64_t)'),
-      mincore: library.func('int mincore(intptr_t, size_t, void *)'),
-      fadvise: library.func('int posix_fadvise(int, int64_t, int64_t, int)'),
-      munmap: library.func('int munmap(intptr_t, size_t)'),
-      memset: library.func('uintptr_t memset(void *, int, size_t)'),
-      sendfile: library.func('intptr_t sendfile(int, int, void *, size_t)'),
-      syncFileRange: library.func('int sync_file_range(int, int64_t, int64_t, unsigned int)'),
-      errno: () => koffi.errno(),
-    };
-  } catch {
-    return null;
-  }
+  const koffi = loadKoffi<Koffi>();
+  const library = koffi.load(null);
+  return {
+    pageBytes: library.func<() => number>('int getpagesize()')(),
+    mmap: library.func('intptr_t mmap(intptr_t, size_t, int, int, int, int64_t)'),
+    mincore: library.func('int mincore(intptr_t, size_t, void *)'),
+    fadvise: library.func('int posix_fadvise(int, int64_t, int64_t, int)'),
+    munmap: library.func('int munmap(intptr_t, size_t)'),
+    memset: library.func('uintptr_t memset(void *, int, size_t)'),
+    sendfile: library.func('intptr_t sendfile(int, int, void *, size_t)'),
+    syncFileRange: library.func('int sync_file_range(int, int64_t, int64_t, unsigned int)'),
+    errno: () => koffi.errno(),
+  };
 }
 
 /** Files and sockets are named by their descriptors. */
@@ -136,7 +132,7 @@ class PageCache {
     }
   }
 
-  /** Memory that starts at the border of a page, as a write past the cache needs it. Any memory without `koffi`. */
+  /** Memory that starts at the border of a page, as a write past the cache needs it. Any memory outside Linux. */
   alignedBuffer(size: number): Buffer {
     const calls = this.load();
     if (calls === null) return Buffer.allocUnsafeSlow(size);

@@ -93,10 +93,7 @@ export class GssLibrary {
   private readonly functions = new Map<string, NativeFunction>();
 
   constructor() {
-    this.koffi = loaded(
-      () => loadKoffi<Koffi>(),
-      'the optional npm package koffi: install Odradek again, without --omit=optional',
-    );
+    this.koffi = loadKoffi<Koffi>();
     this.library = loaded(
       () => this.koffi.load(LIBRARY),
       `${LIBRARY} of MIT Kerberos: install libgssapi-krb5-2 (Debian, Ubuntu) or krb5-libs (Red Hat, Alpine)`,

@@ -1,24 +1,17 @@
-import { execFile } from 'node:child_process';
 import { loadKoffi } from '../koffi.ts';
 
-/*
- * Sends messages to systemd, as sd_notify(3) describes them. Node has no Unix datagram sockets. The optional package
- * `koffi` makes the system calls, or else the program `systemd-notify`, which is a part of systemd.
- */
-
-/** Sends the lines, each `KEY=value`, as one datagram. Rejects if they were not sent. */
-export type Notifier = (address: string, lines: readonly string[]) => Promise<void>;
+/* Sends messages to systemd, as sd_notify(3) describes them. Node has no Unix datagram sockets. */
 
 const AF_UNIX = 1;
 /** `SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC` */
 const SOCKET_TYPE = 0x80802;
-const CHILD_MS_MAX = 10_000;
 
 interface Koffi {
   load(library: null): { func(declaration: string): (...values: unknown[]) => number };
 }
 
-export const notifyWithKoffi: Notifier = async (address, lines) => {
+/** Sends the lines, each `KEY=value`, as one datagram. Rejects if they were not sent. */
+export async function notifySystemd(address: string, lines: readonly string[]): Promise<void> {
   const library = loadKoffi<Koffi>().load(null);
   const socket = library.func('int socket(int, int, int)');
   const sendto = library.func('long sendto(int, void *, size_t, int, void *, unsigned int)');
@@ -31,17 +24,4 @@ export const notifyWithKoffi: Notifier = async (address, lines) => {
   const sent = sendto(fd, message, message.length, 0, target, target.length);
   close(fd);
   if (sent < 0) throw new Error(`${address} does not take the message`);
-};
-
-export const notifyWithProgram: Notifier = (address, lines) =>
-  new Promise((resolve, reject) => {
-    const env = { ...process.env, NOTIFY_SOCKET: address };
-    execFile('systemd-notify', lines, { env, timeout: CHILD_MS_MAX }, (error, _output, reason) => {
-      if (error === null) resolve();
-      else reject(new Error(reason.trim() || error.message));
-    });
-  });
-
-/** Uses the first way that works. */
-export const notifySystemd: Notifier = (address, lines) =>
-  notifyWithKoffi(address, lines).catch(() => notifyWithProgram(address, lines));
+}

@@ -75,7 +75,6 @@ function startCommand(terminal: boolean): Command {
         const { config } = setup;
         const options: StartOptions = {
           formatIfNew: false,
-          isInImage: true,
           logLevel: logLevel ?? setup.logLevel ?? 'info',
           logFormat,
           prepareStorage: () => prepare(context, logger, setup),

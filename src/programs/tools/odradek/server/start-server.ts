@@ -45,8 +45,6 @@ export interface StartOptions {
   readonly statusChannel?: StatusChannel | undefined;
   /** Where the configuration comes from, if it is a file. */
   readonly file?: Omit<SupervisedNode, 'config'>;
-  /** Whether the node runs in the container image. */
-  readonly isInImage?: boolean;
   /** Replaces the checks and the formatting of empty storage. */
   readonly prepareStorage?: () => Promise<void>;
   /** The last step of the start, while the node already serves. With it, the caller calls {@link logReady}. */
@@ -116,9 +114,8 @@ export async function startServer(
     const { KafkaRaftServer } = await import('../../../../broker/server/wiring/kafka-raft-server.ts');
     const { WORKER_TASKS } = await import('../../../../broker/server/wiring/worker-tasks.ts');
     const { requestSpans } = await import('../../../../broker/server/metrics/request-spans.ts');
-    const { warnOfMissedCodecs } = await import('./missed-codecs.ts');
-    const isExecutable = context.programPath === process.execPath;
-    warnOfMissedCodecs(logger, isExecutable ? 'executable' : options.isInImage ? 'image' : 'package');
+    const { warnOfMissingAddon } = await import('./missing-addon.ts');
+    warnOfMissingAddon(logger);
     const server = new KafkaRaftServer(serverRuntime(logger, WORKER_TASKS), config, logger, {
       logging,
       tracksStatus: reporter !== undefined,

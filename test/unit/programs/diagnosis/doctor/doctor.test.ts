@@ -85,7 +85,7 @@ describe('odradek doctor', () => {
     ]);
     const { stdout } = await runTool(['doctor', broker.bootstrap]);
     expect(stdout).toMatch(/^check +of +result +detail\n/);
-    expect(stdout).toMatch(addon ? /^codecs .* native$/m : /^codecs .* portable for lz4, zstd;/m);
+    expect(stdout).toMatch(addon ? /^codecs .* native$/m : /^codecs .* portable for snappy, lz4, zstd;/m);
     expect(stdout).toContain('A client with these settings can connect to the brokers above.');
   });
 

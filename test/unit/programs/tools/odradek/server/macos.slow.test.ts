@@ -11,6 +11,7 @@ buildProgram();
 
 /** A model of macOS: the system has its name, and no `/proc`. So locks use `flock`, and `ps` describes processes. */
 const AS_MACOS = `
+require(${JSON.stringify(join(projectRoot, 'node_modules/koffi'))});
 Object.defineProperty(process, 'platform', { value: 'darwin' });
 const fs = require('node:fs');
 for (const [name, call] of Object.entries(fs))
@@ -62,11 +63,9 @@ test('on macOS a lock ends with its node, and server stop ends no program that h
   expect(await server('stop', 'data').ended).toBe('No odradek server to stop\n');
   expect(fs.readFileSync(lock, 'latin1')).toBe(claim);
   const viewer = run('tail', '-f', join(projectRoot, 'bin/odradek.mjs'));
-  // The claim of an earlier release counts as long as a process has its id.
-  fs.writeFileSync(lock, `${viewer.pid} - 0123456789abcdef\n`);
-  expect(await server('stop', 'data').ended).toContain(`process ${viewer.pid} is left alone`);
-
   fs.writeFileSync(lock, claim.replace(/^\d+/, String(viewer.pid)));
+  expect(await server('stop', 'data').ended).toBe('No odradek server to stop\n');
+
   const second = start();
   await expect.poll(second.output).toContain('"started"');
   expect(await server('stop', '--node-id', String(port)).ended).toBe(`Stopped process ${second.pid}\n`);
