@@ -80,15 +80,15 @@ describe('a sick leader', { timeout: 120_000 }, () => {
     expect(await trial.timeUntil(() => !trial.leads(victim))).toBeLessThan(1_500);
   });
 
-  test('at each end of a link that loses packets hands over to the third broker', async () => {
+  test('at each end of a link that loses packets goes on serving', async () => {
     const trial = await HandoverTrial.start(SEED);
     const { world } = trial;
-    const controller = world.activeController()!;
-    SICKNESSES.lossyLink(world, world.node((controller.id % 3) + 1));
-    const ms = await trial.timeUntil(() => trial.partitions.every(({ leader }) => leader === controller.id));
-    expect(ms).toBeLessThan(LIMIT_MS);
-    await trial.run(5_000);
-    expect(trial.leaderChanges).toHaveLength(2);
+    SICKNESSES.lossyLink(world, world.node((world.activeController()!.id % 3) + 1));
+    for (let period = 0; period < 4; period++) {
+      const sinceMs = world.nowMs;
+      expect(await trial.timeUntil(() => trial.hasServedSince(sinceMs))).toBeLessThan(30_000);
+      await trial.run(LIMIT_MS);
+    }
   });
 
   test('whose trouble comes and goes does not get its partition back in between', async () => {

@@ -25,15 +25,15 @@ const OWN_FIELD = { tag: 10_020, tagged: '0+', nullable: '0+', default: null } a
 const HEALTH_REPORT = struct('HealthReport', {
   /** Grows with each report of a process, so that the controller can ignore one that arrives late. */
   sequence: f('int64', '0+'),
-  /** The broker's event loop is often late, or it sends or receives in bulk. That delays its answers to probes. */
-  isBusy: f('bool', '0+'),
+  /** Unused. A controller of 0.3.0 ignores late answers of a broker for which this is true. */
+  isBusy: f('bool', '0+', { default: true }),
   links: f(
     array(
       struct('LinkHealth', {
         brokerId: f('int32', '0+', { entityType: 'brokerId' }),
         /** The {@link Condition} by probes without an answer. */
         silence: f('int8', '0+'),
-        /** The {@link Condition} by late answers. */
+        /** Unused. Brokers of 0.3.0 send the {@link Condition} by late answers. */
         delay: f('int8', '0+'),
       }),
     ),
@@ -70,7 +70,7 @@ const HEALTH_ADVICE = struct('HealthAdvice', {
   recoveryMs: f('int32', '0+'),
   /** The brokers that a leader does not wait for if they fall behind. */
   sickBrokers: f(array('int32'), '0+'),
-  /** The log directories of `sickBrokers` whose replicas are healthy. Earlier releases skip this field. */
+  /** The log directories of `sickBrokers` whose replicas are healthy. */
   soundDirectories: f(array('uuid'), '0+', { tag: 0, tagged: '0+' }),
 });
 
@@ -119,7 +119,9 @@ export const HeartbeatWithAdvice = message(
   },
 );
 
-export type HealthReport = Infer<typeof HEALTH_REPORT>;
+export type HealthReport = Omit<Infer<typeof HEALTH_REPORT>, 'isBusy' | 'links'> & {
+  readonly links: readonly { readonly brokerId: number; readonly silence: number }[];
+};
 export type HealthAdvice = Infer<typeof HEALTH_ADVICE>;
 export type WantedLog = Infer<typeof WANTED_LOG>;
 export type LogEnd = Infer<typeof LOG_END>;

@@ -17,12 +17,11 @@ export interface Finding {
   readonly peer?: number;
 }
 
-/** The way from one broker to another, on which probes are lost or late. */
+/** The way from one broker to another, on which probes are lost. */
 interface BadLink {
   readonly from: number;
   readonly to: number;
   readonly condition: number;
-  readonly trouble: 'no answers' | 'late answers';
 }
 
 /**
@@ -37,8 +36,8 @@ interface BadLink {
  *
  * "Most" is at least two, and more than half of the probed links. Each host has the same weight in that, however many
  * brokers it runs. Doubtful links count too, so that the blame does not depend on the order in which the links fail or
- * recover. Late answers of a busy broker are no evidence. In a cluster too large for all links to be probed, a broker
- * with mostly bad links is taken to have no good ones. A link to a `silent` broker is never more than doubtful.
+ * recover. In a cluster too large for all links to be probed, a broker with mostly bad links is taken to have no good
+ * ones. A link to a `silent` broker is never more than doubtful.
  */
 export function diagnose(
   plan: ProbePlan,
@@ -82,12 +81,12 @@ function* blame(plan: ProbePlan, links: readonly BadLink[]): Iterable<[brokerId:
       );
     const isDoubtful = missesMost(all);
     const isFailing = missesMost(all.filter(({ condition }) => condition === Condition.FAILING));
-    for (const { to, condition, trouble } of all) {
+    for (const { to, condition } of all) {
       if (unreached.has(to) || !isDoubtful) {
         const scope = isSample && unreached.has(to) ? {} : { peer: from };
-        yield [to, { condition, reason: `broker ${from} gets ${trouble} from it`, ...scope }];
+        yield [to, { condition, reason: `broker ${from} gets no answers from it`, ...scope }];
       } else {
-        const reason = `it gets ${trouble} from broker ${to}`;
+        const reason = `it gets no answers from broker ${to}`;
         const scope = isSample ? {} : { peer: to };
         yield [from, { condition: isFailing ? condition : Condition.DOUBTFUL, reason, ...scope }];
       }
@@ -108,17 +107,10 @@ function badLinks(
 ): BadLink[] {
   const links: BadLink[] = [];
   for (const [from, report] of reports) {
-    for (const { brokerId: to, silence, delay } of report.links.slice(0, PROBED_MAX)) {
-      // Apache Kafka does not say whether it is busy.
-      const isDelayEvidence = reports.get(to)?.isBusy === false;
-      const condition = known(Math.max(silence, isDelayEvidence ? delay : Condition.HEALTHY));
+    for (const { brokerId: to, silence } of report.links.slice(0, PROBED_MAX)) {
+      const condition = known(silence);
       if (condition === Condition.HEALTHY || to === from || !cluster.isActive(to)) continue;
-      links.push({
-        from,
-        to,
-        condition: silent.includes(to) ? Condition.DOUBTFUL : condition,
-        trouble: silence === Condition.HEALTHY ? 'late answers' : 'no answers',
-      });
+      links.push({ from, to, condition: silent.includes(to) ? Condition.DOUBTFUL : condition });
     }
   }
   return links;
@@ -129,7 +121,7 @@ function known(condition: number): number {
   return Math.max(Condition.HEALTHY, Math.min(Condition.FAILING, condition));
 }
 
-/** Both lists have the brokers at the other end of links. An earlier release may report links that are not planned. */
+/** Both lists have the brokers at the other end of links. A report may follow an older plan than the present one. */
 function isMost(plan: ProbePlan, bad: readonly number[], planned: readonly number[]): boolean {
   const hosts = groupBy(new Set([...planned, ...bad]), id => plan.placeOf(id));
   let badHosts = 0;

@@ -13,14 +13,6 @@ import { ProbePlan } from './probe-plan.ts';
 import { ROUNDS_PER_TIMEOUT, type Symptom } from './symptom.ts';
 import type { UnfitReplicas } from '../../replication/unfit-replicas.ts';
 
-/** The longest time between two ticks, in ms. Every pause that makes a probe late then makes a tick late too. */
-const TICK_MS = 100;
-/** A tick that is this late, in ms, shows a busy event loop. */
-const BUSY_MS = 40;
-/**
- * A broker is busy when it has had this many more rounds with late ticks than without, and for one timeout afterwards.
- */
-const BUSY_ROUNDS = 3;
 const REASON_LENGTH_MAX = 200;
 
 export interface HealthMonitorOptions {
@@ -33,8 +25,6 @@ export interface HealthMonitorOptions {
    * Sends a request that needs no work to another broker. Resolves with any answer, and rejects if none comes in time.
    */
   readonly probe: (brokerId: number, timeoutMs: number) => Promise<unknown>;
-  /** Whether large messages may fill the queues of this broker's links, where probes then wait. */
-  readonly hasBulkTraffic: () => boolean;
   /**
    * Asks for a heartbeat now. The report has changed, or the last one is half a timeout old: the controller would soon
    * take this broker for a silent one.
@@ -51,12 +41,8 @@ export class HealthMonitor {
   private readonly options: HealthMonitorOptions;
   private readonly links = new Map<number, LinkWatch>();
   private disks = new DiskWatch();
-  private busyRounds = 0;
-  private busyUntilMs = Number.NEGATIVE_INFINITY;
   private advice: HealthAdvice | null = null;
   private timer: Timer | undefined;
-  private ticks = 0;
-  private wasBusy = false;
   private probedCluster: ClusterImage | undefined;
   private sequence = 0;
   /** The observations of the last report, as JSON. */
@@ -73,7 +59,7 @@ export class HealthMonitor {
   onAdvice(advice: HealthAdvice | null): void {
     this.advice = advice;
     if (advice !== null && this.options.cluster().brokers.size > 1) {
-      if (this.timer === undefined) this.tickLater(advice);
+      if (this.timer === undefined) this.endRoundLater(advice);
       return;
     }
     this.timer?.cancel();
@@ -92,41 +78,19 @@ export class HealthMonitor {
     return { sequence: this.sequence++, ...observations };
   }
 
-  private tickLater({ timeoutMs }: HealthAdvice): void {
-    const { clock, timers } = this.runtime;
-    const roundMs = timeoutMs / ROUNDS_PER_TIMEOUT;
-    const ticksPerRound = Math.ceil(roundMs / TICK_MS);
-    const tickMs = Math.ceil(roundMs / ticksPerRound);
-    const dueMs = clock.monotonicMs() + tickMs;
-    this.timer = timers.after(tickMs, () => {
+  private endRoundLater({ timeoutMs }: HealthAdvice): void {
+    this.timer = this.runtime.timers.after(Math.ceil(timeoutMs / ROUNDS_PER_TIMEOUT), () => {
       const advice = this.advice!;
-      const lateMs = clock.monotonicMs() - dueMs;
-      if (lateMs >= BUSY_MS) this.noteBusy(lateMs / roundMs, advice);
-      this.tickLater(advice);
-      if (++this.ticks >= ticksPerRound) this.endRound(advice);
-      // A link with late answers gets more probes, so that nearly every round meets a lost packet.
-      else for (const link of this.links.values()) if (link.delay.isPresent) link.probe();
+      this.endRoundLater(advice);
+      this.endRound(advice);
     });
-  }
-
-  /** Counts by time, because the rounds of a busy broker are longer than those of the brokers that probe it. */
-  private noteBusy(lateRounds: number, { timeoutMs }: HealthAdvice): void {
-    this.busyRounds = Math.min(ROUNDS_PER_TIMEOUT, this.busyRounds + lateRounds + (this.wasBusy ? 0 : 1));
-    this.wasBusy = true;
-    if (this.busyRounds >= BUSY_ROUNDS) this.busyUntilMs = this.runtime.clock.monotonicMs() + timeoutMs;
   }
 
   private endRound(advice: HealthAdvice): void {
     const nowMs = this.runtime.clock.monotonicMs();
     this.updateLinks();
-    for (const link of this.links.values()) {
-      link.endRound(this.wasBusy || this.options.hasBulkTraffic());
-      link.probe();
-    }
+    for (const link of this.links.values()) link.endRound(nowMs);
     this.disks.endRound(this.options.logs(), nowMs);
-    if (!this.wasBusy) this.busyRounds = Math.max(0, this.busyRounds - 1);
-    this.wasBusy = false;
-    this.ticks = 0;
     const isOld = nowMs - this.reportedMs >= advice.timeoutMs / 2;
     if (isOld || JSON.stringify(this.observations(advice)) !== this.reported) this.options.onReportDue();
   }
@@ -144,26 +108,21 @@ export class HealthMonitor {
     for (const id of ids) {
       if (this.links.has(id)) continue;
       const send = () => probe(id, this.advice!.timeoutMs);
-      this.links.set(id, new LinkWatch(this.runtime.clock, cluster.broker(id)!.epoch, send));
+      this.links.set(id, new LinkWatch(cluster.broker(id)!.epoch, send));
     }
   }
 
   private observations({ recoveryMs }: HealthAdvice): Omit<HealthReport, 'sequence'> {
     const nowMs = this.runtime.clock.monotonicMs();
     const of = (symptom: Symptom): number => symptom.condition(nowMs, recoveryMs);
-    const links = Array.from(this.links, ([brokerId, { silence, delay }]) => ({
-      brokerId,
-      silence: of(silence),
-      delay: of(delay),
-    }));
+    const links = Array.from(this.links, ([brokerId, { silence }]) => ({ brokerId, silence: of(silence) }));
     const directories = Array.from(this.disks.directories, ([path, { fullness, stall }]) => ({
       id: this.options.directoryIdOf(path) ?? ZERO_UUID,
       fullness: of(fullness),
       stall: of(stall),
     }));
     return {
-      isBusy: nowMs < this.busyUntilMs || this.options.hasBulkTraffic(),
-      links: links.filter(({ silence, delay }) => Math.max(silence, delay) !== Condition.HEALTHY),
+      links: links.filter(({ silence }) => silence !== Condition.HEALTHY),
       directories: directories.filter(
         ({ fullness, stall }) => Math.max(fullness, stall) !== Condition.HEALTHY,
       ),

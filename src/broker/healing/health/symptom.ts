@@ -32,11 +32,6 @@ export class Symptom {
     this.isFailing = this.score >= (this.isFailing ? HALF : ROUNDS_PER_TIMEOUT);
   }
 
-  /** Whether there were bad rounds lately. */
-  get isPresent(): boolean {
-    return this.score > 0;
-  }
-
   condition(nowMs: number, recoveryMs: number): number {
     if (this.isFailing) return Condition.FAILING;
     return this.score >= HALF || nowMs - this.failedMs < recoveryMs ? Condition.DOUBTFUL : Condition.HEALTHY;

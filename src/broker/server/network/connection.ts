@@ -47,8 +47,6 @@ export interface ConnectionOptions {
   readonly maxFrameBytes: number;
   /** `connections.max.idle.ms`; negative for no limit. */
   readonly maxIdleMs: number;
-  /** Gets the size of each request, and of each write of responses. */
-  readonly onMessageBytes?: ((bytes: number) => void) | undefined;
 }
 
 /** The properties of a peer that are known when it connects. */
@@ -132,7 +130,7 @@ export class Connection implements Peer {
     this.runtime = runtime;
     this.share = runtime.turns.requests[peer.listenerKind];
     this.socket = socket;
-    this.sender = new ResponseSender(socket, runtime.memory.responses, owner.options.onMessageBytes);
+    this.sender = new ResponseSender(socket, runtime.memory.responses);
     this.principal = peer.principal;
     this.listenerName = peer.listenerName;
     this.listenerKind = peer.listenerKind;
@@ -375,7 +373,6 @@ export class Connection implements Peer {
       return false;
     }
     this.parked = undefined;
-    this.owner.options.onMessageBytes?.(frameBytes);
     const exchange = this.inFlight.add(request, frameBytes);
     const outcome = this.owner.router.dispatch(request);
     if (outcome instanceof Promise) {

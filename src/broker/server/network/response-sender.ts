@@ -27,16 +27,14 @@ export class ResponseSender {
   heldBytes = 0;
   private readonly socket: Socket;
   private readonly budget: ResponseBudget;
-  private readonly onBytes: ((bytes: number) => void) | undefined;
   private readonly queue: Queued[] = [];
   private queuedBytes = 0;
   /** This connection's part of {@link ResponseBudget.encryptionRoomBytes}. */
   private encryptionBytes = 0;
 
-  constructor(socket: Socket, budget: ResponseBudget, onBytes?: (bytes: number) => void) {
+  constructor(socket: Socket, budget: ResponseBudget) {
     this.socket = socket;
     this.budget = budget;
-    this.onBytes = onBytes;
   }
 
   get unsentBytes(): number {
@@ -54,7 +52,6 @@ export class ResponseSender {
     const chunks = this.unsentBytes > 0 ? answers.map(withOwnMemory) : answers;
     let bytes = 0;
     for (const chunk of chunks) bytes += chunk.length;
-    this.onBytes?.(bytes);
     if (this.isEncrypted && !isToNode) this.growEncryptionBuffer(bytes);
     const { pieceBytes } = this;
     if (this.isFlushed && (isToNode || bytes <= pieceBytes)) {

@@ -1,4 +1,3 @@
-import { BulkTraffic } from '../../../common/base/metrics/bulk-traffic.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { interBrokerClient } from '../../../common/client/connection/inter-broker-client.ts';
@@ -50,14 +49,12 @@ export function createBrokerContext(basis: BrokerBasis, stores: TlsStores) {
   const listenerName = staticConfig.interBrokerListenerName;
   const requestTimeoutMs = staticConfig.int('request.timeout.ms');
   const dynamicConfig = new DynamicBrokerConfig(staticConfig);
-  const bulk = new BulkTraffic(() => runtime.clock.monotonicMs());
   const connect = (purpose: string, maxFrameBytes = FRAME_MAX_BYTES): NetworkClient =>
     interBrokerClient(runtime, logger, staticConfig, {
       purpose,
       clusterId,
       maxFrameBytes,
       tls: stores.client(listenerName),
-      onAnswerBytes: bulk.note,
     });
   const openLeaderChannel: OpenLeaderChannel = (purpose, limits) => {
     const client = connect(purpose, limits?.maxFrameBytes);
@@ -69,7 +66,6 @@ export function createBrokerContext(basis: BrokerBasis, stores: TlsStores) {
     nodeId,
     requestTimeoutMs,
     dynamicConfig,
-    bulk,
     config: () => dynamicConfig.current,
     topicConfig: (topic: string) => dynamicConfig.logConfig(metadata().configs.topic(topic)),
     brokerEpoch: () => basis.parts().lifecycle.brokerEpoch,

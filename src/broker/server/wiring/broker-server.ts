@@ -512,7 +512,7 @@ export class BrokerServer {
     const socketServer = new SocketServer(
       runtime,
       logger,
-      { ...listenerLimits(runtime, staticConfig), onMessageBytes: this.context.bulk.note },
+      listenerLimits(runtime, staticConfig),
       quotas.connections,
     );
     const router = new RequestRouter(this.handlers, services, this.limitedLogger, {

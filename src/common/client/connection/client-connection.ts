@@ -41,8 +41,6 @@ export interface ClientConnectionOptions {
   readonly sasl?: SaslLogin | undefined;
   /** Where the connection counts what it sends and receives. */
   readonly traffic?: ClientTraffic | undefined;
-  /** Gets the size of each answer. */
-  readonly onAnswerBytes?: ((bytes: number) => void) | undefined;
 }
 
 /** The requests and answers of some connections, for metrics. */
@@ -508,7 +506,6 @@ export class ClientConnection {
       skipTaggedFields(reader);
     }
     const answer = codecOf(response, version).decode(reader);
-    this.options.onAnswerBytes?.(frame.length);
     this.noteMoved(oldest.bytes + frame.length);
     this.head++;
     if (this.head === this.inFlight.length) {

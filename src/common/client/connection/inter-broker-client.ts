@@ -12,8 +12,6 @@ export interface InterBrokerOptions {
   readonly maxFrameBytes: number;
   /** Returns the TLS settings of the inter-broker listener; `undefined` if it has no TLS. */
   readonly tls: (() => TlsSettings) | undefined;
-  /** Gets the size of each answer. */
-  readonly onAnswerBytes?: (bytes: number) => void;
 }
 
 /** Makes a client for a broker's requests to the inter-broker listeners of other brokers. */
@@ -21,7 +19,7 @@ export function interBrokerClient(
   runtime: Runtime,
   logger: Logger,
   config: KafkaConfig,
-  { purpose, clusterId, maxFrameBytes, tls, onAnswerBytes }: InterBrokerOptions,
+  { purpose, clusterId, maxFrameBytes, tls }: InterBrokerOptions,
 ): NetworkClient {
   return new NetworkClient(runtime, logger, {
     clientId: `broker-${config.nodeId}-${purpose}`,
@@ -29,7 +27,6 @@ export function interBrokerClient(
     clusterId,
     maxFrameBytes,
     tls,
-    onAnswerBytes,
     sasl: SaslLogin.at(runtime, logger, config, config.interBrokerListenerName),
   });
 }

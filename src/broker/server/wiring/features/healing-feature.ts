@@ -82,7 +82,6 @@ export class HealingFeature implements BrokerFeature {
       directoryIdOf: logDir => logManager.directoryIdOf(logDir),
       unfit: replicaManager.unfit,
       probe: (id, timeoutMs) => probeBroker(probes, nodeId, addressOf(id), timeoutMs),
-      hasBulkTraffic: () => this.context.bulk.isUnderWay,
       onReportDue: () => lifecycle.onHealthChanged(),
     });
     declareCorruptUnfit(logManager, replicaManager.unfit);

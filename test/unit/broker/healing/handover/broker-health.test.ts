@@ -30,10 +30,7 @@ function clusterWith(brokers: number, topics: Record<string, number[]>, troubles
   for (const id of ids) {
     health.record(id, id, {
       sequence: 0,
-      isBusy: false,
-      links: ids
-        .filter(to => has(`${id}>${to}`))
-        .map(brokerId => ({ brokerId, silence: FAILING, delay: HEALTHY })),
+      links: ids.filter(to => has(`${id}>${to}`)).map(brokerId => ({ brokerId, silence: FAILING })),
       directories: has(`${id}b`) ? [{ id: `${id}b`, fullness: FAILING, stall: HEALTHY }] : [],
       unfitReplicas: [],
     });

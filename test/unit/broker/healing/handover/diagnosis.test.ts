@@ -26,11 +26,11 @@ function clusterOf(sizes: readonly number[], hostsPerRack = sizes.length) {
   /** The brokers that are blamed if each broker reports the bad links among those that it probes. */
   const blamed = (isBad: (from: number, to: number) => boolean): number[] => {
     const reportOf = (from: number) => ({
-      ...{ sequence: 0, isBusy: false, directories: [], unfitReplicas: [] },
+      ...{ sequence: 0, directories: [], unfitReplicas: [] },
       links: plan
         .targetsOf(from)
         .filter(to => isBad(from, to))
-        .map(brokerId => ({ brokerId, silence: Condition.FAILING, delay: Condition.HEALTHY })),
+        .map(brokerId => ({ brokerId, silence: Condition.FAILING })),
     });
     return [...diagnose(plan, new Map(ids.map(id => [id, reportOf(id)])), []).keys()].sort((a, b) => a - b);
   };
@@ -41,11 +41,10 @@ test('the probes of all brokers are planned once while the brokers stay the same
   const { cluster } = clusterOf(Array(40).fill(1)).plan;
   const health = new BrokerHealth(new PartitionIndex());
   const blamedAfter = (sequence: number, brokerId: number): number[] => {
-    const links = [{ brokerId, silence: Condition.FAILING, delay: Condition.HEALTHY }];
+    const links = [{ brokerId, silence: Condition.FAILING }];
     health.record(0, cluster.broker(0)!.epoch, {
       sequence,
       links,
-      isBusy: false,
       directories: [],
       unfitReplicas: [],
     });
