@@ -1,3 +1,4 @@
+import type { AmazonProvider, CredentialLease } from './amazon.ts';
 import type { BatchSearch, CheckedRun } from './checked-run.ts';
 import type { Kerberos } from './kerberos.ts';
 import type { UntrustedPeerError } from './tls-failure.ts';
@@ -25,6 +26,8 @@ export interface Runtime {
   readonly http?: HttpClient | undefined;
   /** Absent if the runtime has no HTTP server. */
   readonly httpServer?: HttpServer | undefined;
+  /** Absent if the runtime cannot reach Amazon's providers of credentials. */
+  readonly askAmazon?: AskAmazon | undefined;
   /** Loads the Kerberos library, with the krb5.conf at `configFile` if that is given. Absent if the runtime has none. */
   readonly loadKerberos?: ((configFile: string | undefined) => Promise<Kerberos>) | undefined;
   /** Absent if the process is not dedicated to one node. */
@@ -480,6 +483,15 @@ export interface HttpClient {
    */
   askInWorker?(request: HttpRequest, task: string, key: unknown): Promise<HttpAnswer> | undefined;
 }
+
+/**
+ * Gets new credentials, or `undefined` if the profile names none. Requests to STS go through `ask`. The servers of a
+ * container and of an instance answer only their own machine, so they are asked directly.
+ */
+export type AskAmazon = (
+  provider: AmazonProvider,
+  ask: (request: Omit<HttpRequest, 'timeoutMs' | 'maxBytes'>) => Promise<HttpAnswer>,
+) => Promise<CredentialLease | undefined>;
 
 export interface RequestToSign<Key = unknown> {
   readonly request: Pick<HttpRequest, 'url' | 'method' | 'headers' | 'body'>;

@@ -51,6 +51,7 @@ export class Incarnation implements Runtime {
   readonly executor: Executor;
   readonly http: HttpClient | undefined;
   readonly httpServer: HttpServer | undefined;
+  readonly askAmazon: Runtime['askAmazon'];
   readonly loadKerberos: Runtime['loadKerberos'];
   /** Drops log lines after the kill. */
   readonly logger: Logger;
@@ -71,6 +72,7 @@ export class Incarnation implements Runtime {
     this.random = runtime.random;
     this.pageCache = runtime.pageCache;
     this.http = runtime.http;
+    this.askAmazon = runtime.askAmazon;
     this.loadKerberos = runtime.loadKerberos;
     const { httpServer } = runtime;
     this.httpServer = httpServer && {

@@ -1,8 +1,9 @@
+import { gzipSync } from 'node:zlib';
+import { packTar } from 'modern-tar';
 import { formatTime } from '../../common/base/text/time-text.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
 import { within } from '../../common/runtime/waits.ts';
 import { Redactor } from './redactor.ts';
-import { tarGzip } from './tar.ts';
 
 /** A part that is not in the bundle, or not whole. */
 export interface Gap {
@@ -63,17 +64,19 @@ export class SupportBundle {
   }
 
   /** Packs the files into the folder `folder` of an archive, with `contents.json`, which lists them and the gaps. */
-  pack(folder: string): PackedBundle {
+  async pack(folder: string): Promise<PackedBundle> {
     const wallMs = this.runtime.clock.wallMs();
     const files = [...this.contents.keys()].sort();
     const missing = this.gaps
       .map(({ part, reason }) => ({ part, reason: this.redactor.text(reason) }))
       .sort((a, b) => a.part.localeCompare(b.part));
     const index: Content = { json: { time: formatTime(wallMs), files, missing } };
-    const texts = [['contents.json', index] as const, ...this.contents].map(
-      ([file, content]) => [`${folder}/${file}`, `${this.textOf(content).trimEnd()}\n`] as const,
-    );
-    return { archive: tarGzip(texts, wallMs), files, missing };
+    const entries = [['contents.json', index] as const, ...this.contents].map(([file, content]) => {
+      const body = Buffer.from(`${this.textOf(content).trimEnd()}\n`);
+      return { header: { mode: 0o600, name: `${folder}/${file}`, size: body.length }, body };
+    });
+    const archive = gzipSync(await packTar(entries));
+    return { archive, files, missing };
   }
 
   private textOf(content: Content): string {

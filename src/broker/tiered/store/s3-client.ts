@@ -1,14 +1,15 @@
 import { setMaxListeners } from 'node:events';
 import { Backoff } from '../../../common/base/backoff.ts';
 import { type NamedProxy, proxyFor } from '../../../common/config/http-proxies.ts';
-import type { AwsCredentials, S3Config } from '../../../common/config/tier/s3-config.ts';
+import type { S3Config } from '../../../common/config/tier/s3-config.ts';
 import { decodeText } from '../../../common/config/properties/text-encoding.ts';
+import type { AwsCredentials } from '../../../common/runtime/amazon.ts';
 import type { HttpAnswer, HttpRequest, Runtime, TlsSettings } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
-import { CredentialCache, IssuerAwayError, signingTime } from './aws-credentials.ts';
+import { CredentialCache } from './credential-cache.ts';
 import { StoreError } from './object-store.ts';
 import { proxyAdvice, proxyRefusalOf, type Refusal, refusalOf } from './s3-refusal.ts';
-import { SIGNING_TASK, type SigningKey, signedHeaders } from './signing-task.ts';
+import { SIGNING_TASK, type SigningKey, signedHeaders, signingTime } from './signing-task.ts';
 
 const BACKOFF = new Backoff(100, Infinity, 3);
 /** An attempt is given up when no byte has moved for this time. */
@@ -74,8 +75,8 @@ export class S3Client {
     this.runtime = runtime;
     this.config = config;
     this.proxy = proxyFor(config.proxies, config.bucketUrl);
-    this.credentials = new CredentialCache(runtime, config.credentials, (request, route) => {
-      const proxy = route === 'direct' ? undefined : proxyFor(config.proxies, request.url);
+    this.credentials = new CredentialCache(runtime, config.credentials, request => {
+      const proxy = proxyFor(config.proxies, request.url);
       return this.ask({ ...request, proxy, timeoutMs: 5000, maxBytes: 65_536 }).catch((error: Error) => {
         throw proxy === undefined ? error : new Error(`${error.message}. ${proxyAdvice(proxy)}`);
       });
@@ -116,7 +117,12 @@ export class S3Client {
       credentials = await this.credentials.current();
     } catch (error) {
       const reason = `there are no credentials from ${this.credentials.origin}: ${(error as Error).message}`;
-      return { failure: 'credentials', code: '', reason, isPassing: error instanceof IssuerAwayError };
+      return {
+        failure: 'credentials',
+        code: '',
+        reason,
+        isPassing: this.config.credentials.kind === 'amazon',
+      };
     }
     const { method, body, target, maxBytes, element } = request;
     const { attemptTimeoutMs, region, bucket, bucketUrl } = this.config;

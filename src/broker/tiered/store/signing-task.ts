@@ -1,4 +1,5 @@
-import type { AwsCredentials } from '../../../common/config/tier/s3-config.ts';
+import { formatTime } from '../../../common/base/text/time-text.ts';
+import type { AwsCredentials } from '../../../common/runtime/amazon.ts';
 import type { HttpRequest, RequestToSign } from '../../../common/runtime/runtime.ts';
 import { md5Of } from './md5-task.ts';
 
@@ -10,6 +11,11 @@ export interface SigningKey {
   readonly region: string;
   /** See `signingTime`. */
   readonly datetime: string;
+}
+
+/** A time in the form of signature version 4. */
+export function signingTime(wallMs: number): string {
+  return formatTime(wallMs).replace(/[:-]|\.\d+/g, '');
 }
 
 /** The signer adds an entry for each day and each secret. */

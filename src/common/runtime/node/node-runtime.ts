@@ -1,5 +1,6 @@
 import type { Kerberos } from '../kerberos.ts';
 import type {
+  AskAmazon,
   Clock,
   Disk,
   Executor,
@@ -66,6 +67,9 @@ export class NodeRuntime implements Runtime {
     listen: async (...args) =>
       new (await import('./http/node-http-server.ts')).NodeHttpServer().listen(...args),
   };
+  /** Loaded on first use: only nodes with a role or a profile need it. */
+  readonly askAmazon: AskAmazon = async (...args) =>
+    (await import('./http/amazon-providers.ts')).askAmazon(...args);
   readonly loadKerberos = async (configFile: string | undefined): Promise<Kerberos> => {
     if (!this.kerberos.has(configFile)) {
       const { NodeKerberos } = await import('./kerberos/node-kerberos.ts');

@@ -1,4 +1,4 @@
-import { addressBytes, isMappedIpv4 } from '../../base/text/ip-address.ts';
+import { addressBytes, addressText, canonicalAddress } from '../../base/text/ip-address.ts';
 
 /** IP addresses that begin with the same bits, as an ACL names them in CIDR notation: `10.1.0.0/16`. */
 export interface AddressRange {
@@ -18,7 +18,7 @@ export function parseAddressRange(text: string): AddressRange {
     throw new RangeError(`'${text}' is no range of addresses: write it as 10.1.0.0/16 or fd00::/8`);
   }
   const network = addressBytes(text.slice(0, slash));
-  if (isMappedIpv4(network)) {
+  if (isIpv6 && !canonicalAddress(addressText(network)!)!.includes(':')) {
     throw new RangeError(
       `'${text}' has IPv4 addresses, which clients have without ::ffff: write it as 10.1.0.0/16`,
     );

@@ -66,7 +66,8 @@ export const supportBundleCommand = command({
       clientOf,
       admin: new NodeAdministration(),
     };
-    const { archive, files, missing } = (await collectBundle(context, sources, timeout * 1000)).pack(folder);
+    const bundle = await collectBundle(context, sources, timeout * 1000);
+    const { archive, files, missing } = await bundle.pack(folder);
     writeArchive(disk, path, archive);
 
     if (json) {

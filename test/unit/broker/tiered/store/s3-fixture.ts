@@ -1,9 +1,10 @@
-import { afterEach, beforeEach } from 'vitest';
+import { afterEach, beforeEach, vi } from 'vitest';
 import type { S3Config } from '../../../../../src/common/config/tier/s3-config.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import type { HttpRequest, Runtime } from '../../../../../src/common/runtime/runtime.ts';
 import { S3Store } from '../../../../../src/broker/tiered/store/s3-store.ts';
 import { MockS3 } from '../../../../support/mock-s3.ts';
+import { NO_CLOUD } from '../../../../support/no-cloud.ts';
 import { s3ConfigWith } from '../../../../support/tier/store-contract.ts';
 
 export const PART_BYTES = 2000;
@@ -30,6 +31,9 @@ export function s3Fixture() {
       return runtime;
     },
     open({ properties, variables, config }: Changes = {}): S3Store {
+      // Amazon's library reads the variables of the process.
+      vi.unstubAllEnvs();
+      for (const [name, value] of Object.entries({ ...NO_CLOUD, ...variables })) vi.stubEnv(name, value);
       const given = s3ConfigWith({ ...fixture.mock.properties, ...properties }, variables);
       const store = new S3Store(runtime, { ...given, partBytes: PART_BYTES, ...config });
       opened.push(store);
@@ -62,6 +66,7 @@ export function s3Fixture() {
   afterEach(() => {
     for (const store of opened.splice(0)) store.close();
     fixture.mock.close();
+    vi.unstubAllEnvs();
   });
   return fixture;
 }

@@ -9,7 +9,7 @@ import { startProxy } from '../../../../support/mock-proxy.ts';
 import { s3Error } from '../../../../support/mock-s3.ts';
 import { TEST_BUCKET, TEST_KEY_ID, TEST_SECRET } from '../../../../support/s3-properties.ts';
 import { s3Fixture } from './s3-fixture.ts';
-import { failureOf, s3ConfigWith } from '../../../../support/tier/store-contract.ts';
+import { failureOf } from '../../../../support/tier/store-contract.ts';
 
 const s3 = s3Fixture();
 const folder = mkdtempSync(join(tmpdir(), 'odradek-credentials-'));
@@ -46,6 +46,7 @@ async function startIssuer() {
     issuer.forms.push(body);
     if (issuer.cuts-- > 0) return void response.destroy();
     if (issuer.failure !== undefined) return void response.writeHead(403).end(issuer.failure);
+    if (url === '/garbled') return void response.end('hidden');
     if (url === '/latest/api/token') return void response.end('session');
     if (url!.endsWith('/security-credentials/')) return void response.end('broker-role\n');
     const Expiration = new Date(Date.now() + s3.aheadMs + HOUR_MS).toISOString();
@@ -54,7 +55,11 @@ async function startIssuer() {
     const elements = Object.entries({ ...fields, SessionToken: Token }).map(
       ([name, text]) => `<${name}>${text}</${name}>`,
     );
-    response.end(method === 'POST' ? elements.join('') : JSON.stringify({ ...fields, Token }));
+    const action = new URLSearchParams(body).get('Action');
+    const result = `<${action}Result><Credentials>${elements.join('')}</Credentials></${action}Result>`;
+    response.end(
+      action ? `<${action}Response>${result}</${action}Response>` : JSON.stringify({ ...fields, Token }),
+    );
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());
@@ -132,18 +137,20 @@ test.each([
 test('a web identity is exchanged once, and again with the new token before the credentials expire', async () => {
   const issuer = await startIssuer();
   const variables = {
-    AWS_WEB_IDENTITY_TOKEN_FILE: fileWith('identity', 'first\n'),
+    AWS_WEB_IDENTITY_TOKEN_FILE: fileWith('identity', 'first'),
     AWS_ROLE_ARN: 'arn:role',
   };
   const store = openWith('WebIdentityTokenFileCredentialsProvider', issuer.url, variables);
   await Promise.all([store.list(''), store.list('')]);
   expect(issuer.asked).toEqual([
-    expect.stringMatching(/^POST \/ Action=AssumeRoleWithWebIdentity.*RoleArn=arn%3Arole.*Token=first$/),
+    expect.stringMatching(
+      /^POST \/ Action=AssumeRoleWithWebIdentity.*RoleArn=arn%3Arole.*Token=first&RoleSessionName=odradek-1$/,
+    ),
   ]);
   fileWith('identity', 'second');
   s3.aheadMs = HOUR_MS - 60_000;
   await expect.poll(() => store.list('').then(lastToken)).toBe('token-2');
-  expect(issuer.asked.at(-1)).toMatch(/Token=second$/);
+  expect(issuer.asked.at(-1)).toMatch(/Token=second&/);
 });
 
 test('the credentials of a container serve while their server is away, until they expire', async () => {
@@ -158,7 +165,7 @@ test('the credentials of a container serve while their server is away, until the
   expect(lastToken()).toBe('token-1');
   s3.aheadMs = HOUR_MS + 60_000;
   expect(await failureOf(store.list(''))).toMatch(
-    /^credentials: .*the container at http.*: the server answers 403 AccessDenied$/,
+    /^credentials: .*the role of the container: Server responded with status: 403$/,
   );
 });
 
@@ -222,7 +229,7 @@ describe("Amazon's chain", () => {
       ],
       [
         { AWS_WEB_IDENTITY_TOKEN_FILE: fileWith('identity', 'x'), AWS_ROLE_ARN: 'r' },
-        /^token-\d POST .*Token=x$/,
+        /^token-\d POST .*Token=x&/,
       ],
       [
         { AWS_ACCESS_KEY_ID: TEST_KEY_ID, AWS_SECRET_ACCESS_KEY: TEST_SECRET, AWS_SESSION_TOKEN: 'env' },
@@ -241,7 +248,7 @@ describe("Amazon's chain", () => {
     const failureWith = (variables: Record<string, string>) => failureOf(open(variables).list(''));
     expect(
       await failureWith({ AWS_WEB_IDENTITY_TOKEN_FILE: join(folder, 'none'), AWS_ROLE_ARN: 'r' }),
-    ).toContain('none cannot be read');
+    ).toContain(`no such file or directory, open '${join(folder, 'none')}'`);
     expect(await failureWith({ AWS_PROFILE: 'typo' })).toMatch(/^credentials: .*the profile typo: /);
     expect(await failureWith({ AWS_EC2_METADATA_DISABLED: 'TRUE' })).toContain('AWS_EC2_METADATA_DISABLED');
     expect(issuer.asked).toEqual([]);
@@ -278,16 +285,16 @@ describe("Amazon's chain", () => {
     expect(issuer.asked.at(-1)).toMatch(
       new RegExp(`Credential=${TEST_KEY_ID}/\\d+/[\\w-]+/sts/.*x-amz-security-token`),
     );
-    expect(issuer.forms.at(-1)).toMatch(/^Action=AssumeRole&.*RoleArn=arn%3Arole.*ExternalId=7$/);
+    expect(issuer.forms.at(-1)).toMatch(/^Action=AssumeRole&.*RoleArn=arn%3Arole.*ExternalId=7\b/);
   });
 
   test.each([
-    ['credential_process = hidden', 'has credential_process, which is not supported'],
-    ['aws_access_key_id = hidden', 'lacks aws_secret_access_key'],
-    ['role_arn = a\nweb_identity_token_file = /none', '/none cannot be read'],
+    ['role_arn = a', 'Could not resolve credentials using profile: [default]'],
+    ['aws_access_key_id = hidden', 'Could not resolve credentials using profile: [default]'],
+    ['role_arn = a\nweb_identity_token_file = /none', "/none'"],
     [
       'role_arn = a\nsource_profile = b\n[profile b]\nrole_arn = b\nsource_profile = default',
-      'b has no source_profile',
+      'Detected a cycle',
     ],
   ])('names a profile with %j', async (lines, expected) => {
     const { issuer, open } = await setUp();
@@ -298,50 +305,35 @@ describe("Amazon's chain", () => {
     expect(failure).not.toContain('hidden');
   });
 
+  test('runs the program of a profile', async () => {
+    const { open } = await setUp();
+    const printed = {
+      Version: 1,
+      AccessKeyId: TEST_KEY_ID,
+      SecretAccessKey: TEST_SECRET,
+      SessionToken: 'printed',
+    };
+    const program = fileWith('print.mjs', `process.stdout.write('${JSON.stringify(printed)}');`);
+    const lines = `[default]\ncredential_process = "${process.execPath}" "${program}"`;
+    await open({ AWS_CONFIG_FILE: fileWith('program', lines) }).list('');
+    expect(lastToken()).toBe('printed');
+  });
+
   test("asks STS through the proxy, and a container's or an instance's server never", async () => {
     const { issuer, open } = await setUp();
     const proxy = await startProxy(Number(new URL(issuer.url).port));
     const identity = { AWS_WEB_IDENTITY_TOKEN_FILE: fileWith('identity', 'x'), AWS_ROLE_ARN: 'r' };
     await open({ ...identity, http_proxy: proxy.url, AWS_ENDPOINT_URL_STS: 'http://sts.test' }).list('');
-    for (const variable of ['AWS_CONTAINER_CREDENTIALS_FULL_URI', 'AWS_EC2_METADATA_SERVICE_ENDPOINT']) {
-      // The fixture refuses the direct request.
-      const store = open({ https_proxy: proxy.url, [variable]: 'https://role.test' });
-      expect(await failureOf(store.list(''))).toContain('a test must not ask https://role.test');
-    }
+    for (const variable of ['AWS_CONTAINER_CREDENTIALS_FULL_URI', 'AWS_EC2_METADATA_SERVICE_ENDPOINT'])
+      await open({ http_proxy: proxy.url, [variable]: issuer.url }).list('');
+    const others = s3.asked.filter(({ url }) => url.startsWith(issuer.url));
+    expect([others, lastToken()]).toEqual([[], 'token-3']);
     expect(proxy.asked).toEqual(['POST http://sts.test/']);
   });
 });
 
-// These tests only read the configuration: they open no store, and send nothing.
-describe("the address of a container's credentials", () => {
-  const sourceOf = (full: string, relative = '') =>
-    s3ConfigWith(
-      {
-        ...s3.mock.properties,
-        ...NO_KEYS,
-        'rsm.config.storage.aws.credentials.provider.class': 'ContainerCredentialsProvider',
-      },
-      { AWS_CONTAINER_CREDENTIALS_FULL_URI: full, AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: relative },
-    ).credentials;
-
-  test('is the relative URI if both are set', () => {
-    expect(sourceOf('https://role.test', '/v2/a')).toMatchObject({ url: 'http://169.254.170.2/v2/a' });
-    expect(sourceOf('https://role.test', '@role.test').kind).toBe('missing');
-  });
-
-  test('has plain HTTP only for loopback, ECS and EKS', () => {
-    const allowed = [
-      'localhost',
-      '127.1.2.3:80',
-      '[::1]',
-      '169.254.170.2',
-      '169.254.170.23',
-      '[fd00:ec2::23]',
-    ];
-    const others = ['role.test', '127.0.0.1.test', 'localhost.test', '169.254.170.22', '192.0.2.1'];
-    expect([...allowed, ...others].filter(host => sourceOf(`http://${host}/a`).kind === 'container')).toEqual(
-      allowed,
-    );
-    expect(sourceOf('https://role.test/a').kind).toBe('container');
-  });
+test('an answer that is not JSON is not quoted', async () => {
+  const issuer = await startIssuer();
+  const failure = await failureOf(openWith('ContainerCredentialsProvider', `${issuer.url}/garbled`).list(''));
+  expect(failure).toMatch(/the role of the container: the answer is not JSON$/);
 });
