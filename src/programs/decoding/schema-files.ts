@@ -1,7 +1,7 @@
 import { extname, join } from 'node:path';
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { ToolError } from '../../common/base/tool-error.ts';
-import { decodeText } from '../../common/config/properties/text-encoding.ts';
+import { strictText } from '../../common/config/properties/text-encoding.ts';
 import type { Disk } from '../../common/runtime/runtime.ts';
 import type { AvroType, NamedType } from '../../common/schemas/avro-schema.ts';
 import { parseAvroSchema, UnknownAvroName } from '../../common/schemas/avro-parser.ts';
@@ -66,7 +66,7 @@ function filesBelow(disk: Disk, folder: string, depth: number): string[] {
 
 function readSchema(disk: Disk, path: string): string {
   if ((disk.statSync(path)?.size ?? 0) > SCHEMA_BYTES_MAX) throw new Error('a schema may have 1 MiB at most');
-  return decodeText(disk.readFileSync(path)).text;
+  return strictText(disk.readFileSync(path));
 }
 
 /** The files may come in any order: a file that needs a type of a later file is parsed again after it. */

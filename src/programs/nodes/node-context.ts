@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { ToolError } from '../../common/base/tool-error.ts';
-import { decodeText } from '../../common/config/properties/text-encoding.ts';
+import { decodeText, strictText } from '../../common/config/properties/text-encoding.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
 
 /** The machine on which nodes are made and run, and the output for progress and warnings. */
@@ -16,9 +16,19 @@ export interface NodeContext {
   complain(line: string): void;
 }
 
-/** Reads a text file that the user has named: in UTF-8, UTF-16 or Latin-1, without its byte-order mark. */
+/** Reads a text file that the user has named, without its byte-order mark. Throws {@link ToolError}. */
 export function readTextFile(context: NodeContext, path: string): string {
-  return decodeText(readFile(context, path)).text;
+  const bytes = readFile(context, path);
+  try {
+    return strictText(bytes);
+  } catch (error) {
+    throw new ToolError(`${path}: ${(error as Error).message}`);
+  }
+}
+
+/** The text of a properties file, whose comments may be in any encoding. The parser reports such values. */
+export function readPropertiesText(context: NodeContext, path: string): string {
+  return decodeText(readFile(context, path));
 }
 
 /** Reads a file that the user has named. */

@@ -3,7 +3,7 @@ import { ByteReader, MalformedError } from '../../../common/base/bytes/byte-read
 import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
-import { decodeText } from '../../../common/config/properties/text-encoding.ts';
+import { strictText } from '../../../common/config/properties/text-encoding.ts';
 import { MetadataDelta } from '../../metadata/image/metadata-delta.ts';
 import { MetadataImage, NO_PROVENANCE } from '../../metadata/image/metadata-image.ts';
 import { decodeMetadataRecord, encodeMetadataRecord } from '../../metadata/records/metadata-record-serde.ts';
@@ -57,7 +57,7 @@ export function backupKeyOf(disk: Pick<Disk, 'readFileSync'>, config: KafkaConfi
 
 function readKeyFile(disk: Pick<Disk, 'readFileSync'>, path: string): string {
   try {
-    return decodeText(disk.readFileSync(path)).text;
+    return strictText(disk.readFileSync(path));
   } catch (error) {
     throw new ToolError(`backup.key.file: ${path} cannot be read: ${(error as Error).message}`);
   }

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { isUuid, type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { parsePropertiesFile, propertyLine } from '../../../common/config/properties/properties-file.ts';
+import { isMisread, NOT_UTF8 } from '../../../common/config/properties/text-encoding.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { isDiskError } from '../disk/log-directory-state.ts';
 
@@ -44,6 +45,7 @@ export function readMetaProperties(disk: Disk, logDir: string): MetaProperties |
   const given = (key: string): string => {
     const value = values.get(key);
     if (value === undefined || value === '') throw new MetaPropertiesError(`${path}: ${key} is missing`);
+    if (isMisread(value)) throw new MetaPropertiesError(`${path}: ${key}: ${NOT_UTF8}`);
     return value;
   };
   const version = !values.has('version') && values.has('broker.id') ? '0' : given('version');

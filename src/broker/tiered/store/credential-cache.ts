@@ -1,4 +1,4 @@
-import { parsePropertiesFile } from '../../../common/config/properties/properties-file.ts';
+import { parsePropertiesFile, readableEntries } from '../../../common/config/properties/properties-file.ts';
 import type { CredentialSource } from '../../../common/config/tier/s3-config.ts';
 import type { AwsCredentials, CredentialLease } from '../../../common/runtime/amazon.ts';
 import type { AskAmazon, Runtime } from '../../../common/runtime/runtime.ts';
@@ -98,7 +98,7 @@ export class CredentialCache {
 
   /** Reads the properties of Aiven's plug-in, or Amazon's credentials file if it has one profile. */
   private readFile(path: string): AwsCredentials {
-    const { entries } = parsePropertiesFile(path, this.runtime.disk.readFileSync(path));
+    const entries = readableEntries(parsePropertiesFile(path, this.runtime.disk.readFileSync(path)));
     if (entries.filter(({ key }) => key.startsWith('[')).length > 1) {
       throw new Error('the file has several profiles, and may have only one');
     }

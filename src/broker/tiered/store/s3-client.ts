@@ -204,7 +204,7 @@ export class S3Client {
     const { caPath } = this.config;
     if (http === undefined) throw new Error('this process cannot ask servers by HTTP');
     if (caPath !== undefined && [request, request.proxy].some(hop => hop?.url.startsWith('https:'))) {
-      this.tls ??= trusting(decodeText(disk.readFileSync(caPath)).text, caPath);
+      this.tls ??= trusting(decodeText(disk.readFileSync(caPath)), caPath);
     }
     const whole = { ...request, tls: this.tls, signal: this.closing.signal };
     if (key === undefined) return http.ask(whole);

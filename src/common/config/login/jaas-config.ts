@@ -1,3 +1,4 @@
+import { isMisread, NOT_UTF8 } from '../properties/text-encoding.ts';
 import type { Parsed } from '../listeners.ts';
 
 /** A login as `sasl.jaas.config` gives it: `module required option="value" ...;` */
@@ -51,12 +52,14 @@ export function parseJaasSections(
   text: string,
   properties: ReadonlyMap<string, string>,
 ): Parsed<JaasSections> {
-  const expand = (value: string, token: Token): string =>
-    value.replace(/\$\{\{.*?\}\}|\$\{([^{}]*)\}/g, (whole, name: string | undefined) => {
+  const expand = (value: string, token: Token): string => {
+    if (isMisread(value)) throw new JaasSyntaxError(token, NOT_UTF8);
+    return value.replace(/\$\{\{.*?\}\}|\$\{([^{}]*)\}/g, (whole, name: string | undefined) => {
       const property = name === undefined ? whole : properties.get(name);
       if (property !== undefined) return property;
       throw new JaasSyntaxError(token, 'the value refers to a system property that no -D in KAFKA_OPTS sets');
     });
+  };
   return parsed(
     at => `in line ${text.slice(0, at).split(/\r\n?|\n/).length}`,
     () => {

@@ -31,7 +31,7 @@ export function readJaasFile(
     const reason = (error as { code?: string }).code ?? String(error);
     return { path, sections: { ok: false, problem: `it cannot be read (${reason})` } };
   }
-  return { path, sections: parseJaasSections(decodeText(bytes).text, properties) };
+  return { path, sections: parseJaasSections(decodeText(bytes), properties) };
 }
 
 /** The krb5.conf that `-Djava.security.krb5.conf` names; `undefined` if it names none. */

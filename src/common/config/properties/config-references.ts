@@ -1,5 +1,6 @@
 import { join, posix, resolve } from 'node:path';
-import { parsePropertiesFile } from './properties-file.ts';
+import { parsePropertiesFile, readableEntries } from './properties-file.ts';
+import { strictText } from './text-encoding.ts';
 
 /** The machine that a configuration is read on. */
 export interface ConfigMachine {
@@ -152,8 +153,8 @@ export class ConfigReferences {
       throw new Error(`config.providers.${name}.param.allowed.paths leaves ${file} out`);
     }
     const content = this.read(file);
-    if (kind === 'directory' || path === undefined) return Buffer.from(content).toString().trim();
-    const entry = parsePropertiesFile(file, content).entries.findLast(each => each.key === key);
+    if (kind === 'directory' || path === undefined) return strictText(content).trim();
+    const entry = readableEntries(parsePropertiesFile(file, content)).findLast(each => each.key === key);
     if (entry === undefined) throw new Error(`${file} has no key ${key}`);
     return entry.value;
   }

@@ -1,5 +1,6 @@
 import { type Pair, parseLines } from 'dot-properties';
-import { decodeText } from './text-encoding.ts';
+import { ToolError } from '../../base/tool-error.ts';
+import { decodeText, isMisread, NOT_UTF8 } from './text-encoding.ts';
 
 /** One `key=value` of a properties file. */
 export interface PropertyEntry {
@@ -33,19 +34,15 @@ const LONE_RETURN =
 
 /**
  * Parses Java's properties syntax: `#` and `!` comments, `=`, `:` or blanks between key and value, lines that go on
- * after a backslash, and escapes. The file may be in UTF-8, UTF-16 or, as Java reads it, Latin-1. Lines of
+ * after a backslash, and escapes. Only comments may have bytes that {@link decodeText} cannot read. Lines of
  * PEM text that lack the backslashes are one problem and no entries: their keys would be parts of a private key.
  */
 export function parsePropertiesFile(name: string, bytes: Uint8Array): PropertiesFile {
-  const { text, doubtfulAt } = decodeText(bytes);
+  const text = decodeText(bytes);
   const lineOf = lineCounter(text);
   const entries: PropertyEntry[] = [];
   const problems: { line: number; message: string }[] = [];
   const warnings: { line: number; key: string; message: string }[] = [];
-  if (doubtfulAt !== undefined) {
-    const message = 'the file is not in UTF-8 here, and is read as Latin-1';
-    warnings.push({ line: lineCounter(text)(doubtfulAt), key: '', message });
-  }
   let isInPem = false;
   let isPemReported = false;
   for (const node of parseLines(text, true)) {
@@ -53,6 +50,9 @@ export function parsePropertiesFile(name: string, bytes: Uint8Array): Properties
     const { key, value, range } = node as Required<Pair>;
     const line = lineOf(range[0]);
     const source = text.slice(range[0], range[range.length - 1]);
+    if (isMisread(source)) problems.push({ line, message: NOT_UTF8 });
+    // In UTF-16 without a byte-order mark, every further line would repeat the problem.
+    if (key.includes('\0')) break;
     if (/^-----(BEGIN|END)$/.test(key) || (isInPem && !key.includes('.'))) {
       if (!isPemReported) problems.push({ line, message: BROKEN_PEM });
       isPemReported = true;
@@ -76,6 +76,13 @@ export function parsePropertiesFile(name: string, bytes: Uint8Array): Properties
     else entries.push({ key, value, line, lacksEqualsSign: true });
   }
   return { name, entries, problems, warnings };
+}
+
+/** The entries, for a reader that accepts errors of syntax. Throws {@link ToolError} if one is in another encoding. */
+export function readableEntries({ name, entries, problems }: PropertiesFile): readonly PropertyEntry[] {
+  const misread = problems.find(({ message }) => message === NOT_UTF8);
+  if (misread !== undefined) throw new ToolError(`${name}:${misread.line}: ${NOT_UTF8}`);
+  return entries;
 }
 
 /** Returns a function that maps a position to its line. Call it with ascending positions. */

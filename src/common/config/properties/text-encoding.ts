@@ -1,26 +1,26 @@
 import { isUtf8 } from 'node:buffer';
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
+
+export const NOT_UTF8 =
+  'this line is not in UTF-8. Save the file as UTF-8, or convert it from its encoding, as in: iconv -f LATIN1 -t UTF-8 FILE';
 
 /**
- * Decodes text by its byte-order mark, or else by guessing from its bytes. `doubtfulAt` is the position of the first
- * character that may be misread: bytes that are not UTF-8 could be in any legacy encoding.
+ * Decodes UTF-8, or the encoding that a byte-order mark names. Invalid bytes become U+FFFD, so use it only for a format
+ * with comments, and check the values with {@link isMisread}.
  */
-export function decodeText(bytes: Uint8Array): { text: string; doubtfulAt?: number } {
-  const decode = (encoding: string): { text: string } => ({ text: new TextDecoder(encoding).decode(bytes) });
-  const marked = utf16MarkOf(bytes);
-  if (marked !== undefined) return decode(marked);
-  const [first, second] = bytes;
-  // A properties file starts with ASCII, so without a mark the position of the zero byte gives the byte order.
-  if (first !== 0 && second === 0) return decode('utf-16le');
-  if (first === 0 && second !== 0) return decode('utf-16be');
-  if (isUtf8(bytes)) return decode('utf-8');
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
-  const lines = text.match(/[^\n]*\n?/g) ?? [];
-  const doubtful = lines.findIndex(line => !isUtf8(Buffer.from(line, 'latin1')));
-  return { text, doubtfulAt: lines.slice(0, doubtful).join('').length };
+export function decodeText(bytes: Uint8Array): string {
+  return legacyHookDecode(bytes, 'utf-8');
 }
 
-/** The encoding that a UTF-16 byte-order mark at the start of `bytes` names; `undefined` without such a mark. */
-export function utf16MarkOf([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | undefined {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  return first === 0xfe && second === 0xff ? 'utf-16be' : undefined;
+/** Whether decoded text has traces of another encoding: U+FFFD, or the zeros of UTF-16 without a byte-order mark. */
+export function isMisread(text: string): boolean {
+  return text.includes('\ufffd') || text.includes('\0');
+}
+
+/** As {@link decodeText}, but throws an error with the line and the remedy if any part is in another encoding. */
+export function strictText(bytes: Uint8Array): string {
+  const text = decodeText(bytes);
+  // Valid UTF-8 may have U+FFFD as a character.
+  if (isUtf8(bytes) ? !text.includes('\0') : !isMisread(text)) return text;
+  throw new Error(`line ${text.split(/\r\n?|\n/).findIndex(isMisread) + 1}: ${NOT_UTF8}`);
 }

@@ -1,3 +1,4 @@
+import { strictText } from '../../config/properties/text-encoding.ts';
 import { fileURLToPath } from 'node:url';
 import { VERSION } from '../../base/version.ts';
 import { type HttpProxies, proxyFor } from '../../config/http-proxies.ts';
@@ -33,7 +34,7 @@ export function readSmallFile({ disk }: Runtime, path: string): string {
   if (stat === undefined) throw new Error('there is no such file');
   if (stat.isDirectory) throw new Error('it is a directory');
   if (stat.size > ANSWER_MAX_BYTES) throw new Error(`the file has more than ${ANSWER_MAX_BYTES} bytes`);
-  return disk.readFileSync(path).toString('utf8');
+  return strictText(disk.readFileSync(path));
 }
 
 /**

@@ -1,5 +1,6 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { DerTag, DerValue } from '../../base/bytes/der.ts';
+import { decodeText } from '../../config/properties/text-encoding.ts';
 import { decryptPbe } from './password-encryption.ts';
 import { type StoreContents, StoreError } from './store-contents.ts';
 
@@ -19,7 +20,7 @@ const OLD_ENCRYPTION =
 
 /** Whether `content` holds anything in PEM. */
 export function isPem(content: Buffer): boolean {
-  return content.includes('-----BEGIN ');
+  return decodeText(content).includes('-----BEGIN ');
 }
 
 /**
@@ -44,9 +45,11 @@ export function readPemCertificates(text: string): Buffer[] {
     .map(([, , body]) => Buffer.from(body!, 'base64'));
 }
 
-/** A certificate that was saved as UTF-16 and appended to the file has a zero byte beside each character. */
 function blocksIn(text: string): RegExpExecArray[] {
-  return [...text.replaceAll('\0', '').matchAll(BLOCK)];
+  // Without this, a certificate that Windows has appended would be skipped in silence.
+  if (text.includes('-\0-\0-'))
+    throw new StoreError('has a part in UTF-16. Save each part as UTF-8, and join them again');
+  return [...text.matchAll(BLOCK)];
 }
 
 function readKey(label: string, body: string, password: string | undefined): KeyObject {

@@ -1,4 +1,5 @@
 import { DerError, DerTag } from '../../base/bytes/der.ts';
+import { decodeText } from '../../config/properties/text-encoding.ts';
 import { isJks, readJks } from './jks.ts';
 import { isPem, readPem, readPemCertificates } from './pem.ts';
 import { readPkcs12 } from './pkcs12.ts';
@@ -15,7 +16,7 @@ import {
  */
 export function readStore(content: Buffer, passwords: StorePasswords): StoreContents {
   return parsing(() => {
-    if (isPemStore(content)) return readPem(content.toString('utf8'), passwords.key ?? passwords.store);
+    if (isPemStore(content)) return readPem(decodeText(content), passwords.key ?? passwords.store);
     const { keys, trusted } = readBinaryStore(content, passwords);
     return { keys: keys.map(({ decrypt, ...key }) => ({ ...key, privateKey: decrypt() })), trusted };
   });
@@ -26,7 +27,7 @@ export function readStore(content: Buffer, passwords: StorePasswords): StoreCont
  * the trusted entries, and the first certificate of each key. No private key is decrypted. Throws {@link StoreError}.
  */
 export function readTrustStore(content: Buffer, password: string | undefined): Buffer[] {
-  if (isPemStore(content)) return readPemCertificates(content.toString('utf8'));
+  if (isPemStore(content)) return readPemCertificates(decodeText(content));
   const { keys, trusted } = parsing(() => readBinaryStore(content, { store: password, key: undefined }));
   return [...trusted, ...keys.flatMap(({ certificates }) => certificates.slice(0, 1))];
 }

@@ -1,6 +1,6 @@
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { DIRECTORY_KEYS } from '../../../common/config/loader/value-habits.ts';
 import { parsePropertiesFile } from '../../../common/config/properties/properties-file.ts';
-import { utf16MarkOf } from '../../../common/config/properties/text-encoding.ts';
 import type { MigrationFinding } from './finding.ts';
 
 /** Writes each byte beyond ASCII as the escape of the letter that Java reads. It leaves a byte-order mark alone. */
@@ -12,7 +12,7 @@ const ESCAPE_COMMAND = String.raw`perl -pi -e 's/^\xef\xbb\xbf(*SKIP)(*F)|[\x80-
  * of either reading by itself.
  */
 export function misreadLines(name: string, bytes: Uint8Array): MigrationFinding[] {
-  if (utf16MarkOf(bytes) !== undefined) return [];
+  if (getBOMEncoding(bytes)?.startsWith('utf-16')) return [];
   const settingsIn = (content: Uint8Array) =>
     new Map(parsePropertiesFile(name, content).entries.map(entry => [entry.key, entry]));
   const ofJava = settingsIn(Buffer.from(Buffer.from(bytes).toString('latin1')));

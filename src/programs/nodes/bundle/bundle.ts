@@ -1,17 +1,15 @@
-import { isUtf8 } from 'node:buffer';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
-import { decodeText } from '../../../common/config/properties/text-encoding.ts';
 import { FORMAT_ARGUMENTS_FILE, parseFormatArguments } from '../format/format-arguments.ts';
-import { CONFIGURATION_FILE, HOST_FILE } from '../layout.ts';
+import { CONFIGURATION_FILE } from '../layout.ts';
 import { type NodeContext, readTextFile } from '../node-context.ts';
 
 /*
  * A bundle is stored as JSON, and holds secrets:
  *
- *   { odradekBundle: FORMAT, createdMs, host, revisions: [...], files: { NAME: TEXT | { base64 } } }
+ *   { odradekBundle: FORMAT, createdMs, host, revisions: [...], files: { NAME: { base64 } } }
  *
- * Format 2 adds binary files and host.conf. A bundle without them has format 1, so that 0.1.0 can install it.
+ * Earlier releases stored a text file as a string, and gave a bundle of only such files the format 1.
  */
 
 export const BUNDLE_SUFFIX = '.bundle';
@@ -44,24 +42,9 @@ export function isBundledName(name: string): boolean {
   return /^\w[\w.-]{0,99}$/.test(name) && !name.endsWith(BUNDLE_SUFFIX);
 }
 
-/** Converts text in any usual encoding to UTF-8 without a byte-order mark. Key stores and keytabs stay as they are. */
-export function portableContent(bytes: Buffer): Buffer {
-  const converted = Buffer.from(decodeText(bytes).text);
-  return isText(converted) ? converted : bytes;
-}
-
-function isText(bytes: Buffer): boolean {
-  const TAB = 9;
-  return isUtf8(bytes) && bytes.every(byte => byte >= TAB);
-}
-
 export function bundleText({ files, ...rest }: Bundle): string {
-  const isFirstFormat = !files.has(HOST_FILE) && [...files.values()].every(isText);
-  const stored = [...files].map(([name, bytes]) => [
-    name,
-    isText(bytes) ? bytes.toString() : { base64: bytes.toString('base64') },
-  ]);
-  const content = { odradekBundle: isFirstFormat ? 1 : 2, ...rest, files: Object.fromEntries(stored) };
+  const stored = [...files].map(([name, bytes]) => [name, { base64: bytes.toString('base64') }]);
+  const content = { odradekBundle: LATEST_FORMAT, ...rest, files: Object.fromEntries(stored) };
   return `${JSON.stringify(content, null, 2)}\n`;
 }
 

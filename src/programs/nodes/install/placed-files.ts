@@ -2,7 +2,7 @@ import { dirname } from 'node:path';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { Ownership } from '../../../common/runtime/administration.ts';
 import { type NodeContext, readFile } from '../node-context.ts';
-import { type Bundle, bundleText, portableContent } from '../bundle/bundle.ts';
+import { type Bundle, bundleText } from '../bundle/bundle.ts';
 import { replaceFiles } from '../security/secured-files.ts';
 import type { Installation } from './installation.ts';
 import {
@@ -15,9 +15,9 @@ import {
 } from '../layout.ts';
 import { relationOf } from '../bundle/revisions.ts';
 
-/** The content of a file of this machine, in the form that it would have in a bundle. */
+/** The content of a file of this machine, if it exists. */
 export function presentContent(context: NodeContext, path: string): Buffer | undefined {
-  return context.runtime.disk.statSync(path) && portableContent(readFile(context, path));
+  return context.runtime.disk.statSync(path) && readFile(context, path);
 }
 
 /**

@@ -3,7 +3,7 @@ import { REPLICATION_FACTOR_KEYS } from '../../../broker/controller/topics/inter
 import { RACK_AWARE_REPLICA_SELECTOR } from '../../../broker/replication/fetch/replica-selector.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { propertyLine } from '../../../common/config/properties/properties-file.ts';
-import { type NodeContext, readTextFile } from '../node-context.ts';
+import { type NodeContext, readPropertiesText } from '../node-context.ts';
 import { SecuredDirectory } from '../security/secured-directory.ts';
 import { type NewFile, refuseOverwriting, replaceFiles, writeNewFiles } from '../security/secured-files.ts';
 import { planSecuredNodes } from '../security/security-init.ts';
@@ -129,7 +129,7 @@ function backupOf(context: NodeContext, { backup, s3Credentials, overrides, dire
   ];
   if (s3Credentials !== undefined) {
     const path = join(directory, 's3.credentials');
-    files.push({ path, content: readTextFile(context, s3Credentials), isPrivate: true });
+    files.push({ path, content: readPropertiesText(context, s3Credentials), isPrivate: true });
     values.push([CREDENTIALS_KEY, path]);
   } else if (isBucket && ![...overrides.keys()].some(name => name.startsWith('rsm.config.storage.aws.'))) {
     values.push(['rsm.config.storage.aws.credentials.provider.class', 'DefaultCredentialsProvider']);

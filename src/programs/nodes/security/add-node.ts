@@ -4,7 +4,7 @@ import { parsePropertiesFile } from '../../../common/config/properties/propertie
 import { saslCredentialsOf } from '../../../common/config/login/sasl-config.ts';
 import { clusterFormatArguments, FORMAT_ARGUMENTS_FILE } from '../format/format-arguments.ts';
 import { loadConfig } from '../configuration-files.ts';
-import { readTextFile, type NodeContext } from '../node-context.ts';
+import { readPropertiesText, type NodeContext } from '../node-context.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { FolderAuthority } from './folder-authority.ts';
 import { UNKNOWN_VALUE } from './folder-node.ts';
@@ -20,7 +20,7 @@ const AUTO_JOIN = 'controller.quorum.auto.join.enable';
 export async function addNode(context: NodeContext, source: string, directory: string): Promise<void> {
   const secured = SecuredDirectory.read(context, directory);
   const { config } = loadConfig(context, source);
-  const text = readTextFile(context, source);
+  const text = readPropertiesText(context, source);
   const file = parsePropertiesFile(source, Buffer.from(text));
   const problem = whyNotSecurable(file, config);
   if (problem !== undefined) throw new ToolError(`${source}: ${problem}`);

@@ -47,8 +47,7 @@ export async function checkCredentials(secured: SecuredDirectory, findings: Fold
 }
 
 function checkAdministrator({ files, nodes }: SecuredDirectory, findings: FolderFindings): void {
-  const user =
-    files.has(ADMIN_FILE) && /^[^#\n]*username="([^"]+)"/m.exec(files.read(ADMIN_FILE).toString())?.[1];
+  const user = files.has(ADMIN_FILE) && /^[^#\n]*username="([^"]+)"/m.exec(files.text(ADMIN_FILE))?.[1];
   for (const node of nodes.filter(({ config }) => user && lacksSuperUser(config, user)))
     findings.warn(node, `super.users lacks User:${user}, so ${ADMIN_FILE} may do only what ACLs allow`);
 }

@@ -6,6 +6,7 @@ import {
 } from '../../../common/security/tls/certificate-authority.ts';
 import { OWN_AUTHORITY } from '../../../common/security/tls/listener-tls.ts';
 import { pemOf, readPemCertificates } from '../../../common/security/tls/pem.ts';
+import { StoreError } from '../../../common/security/tls/store-contents.ts';
 import type { FolderFiles } from './folder-files.ts';
 import { NODE_COMMON_NAME } from './secured-configuration.ts';
 import { AUTHORITY_FILE, AUTHORITY_KEY_FILE, type NewFile } from './secured-files.ts';
@@ -22,7 +23,7 @@ export class FolderAuthority {
 
   /** Throws {@link ToolError} if its files are missing, or do not belong together. */
   constructor(folder: FolderFiles) {
-    const privateKey = folder.read(AUTHORITY_KEY_FILE).toString();
+    const privateKey = folder.text(AUTHORITY_KEY_FILE);
     let key: KeyObject;
     try {
       key = createPrivateKey(privateKey);
@@ -79,11 +80,12 @@ export class FolderAuthority {
 export function certificatesOf(
   folder: FolderFiles,
   name: string,
-  text = folder.read(name).toString(),
+  text = folder.text(name),
 ): X509Certificate[] {
   try {
     return readPemCertificates(text).map(encoded => new X509Certificate(encoded));
-  } catch {
+  } catch (error) {
+    if (error instanceof StoreError) throw new ToolError(`${folder.pathOf(name)} ${error.message}`);
     throw new ToolError(`${folder.pathOf(name)}: a certificate in it is corrupt. Put your saved copy back`);
   }
 }

@@ -84,7 +84,7 @@ function checkFiles({ files }: SecuredDirectory, node: FolderNode, findings: Fol
     if (/^[^/]*\.properties$/.test(source))
       findings.warn(node, `'odradek cluster restore' would take ${path} for a node. Give it another ending`);
     if (!MODULE_KEY.test(key)) continue;
-    const imports = Array.from(files.read(source).toString().matchAll(IMPORT), ([, name]) => name!);
+    const imports = Array.from(files.text(source).matchAll(IMPORT), ([, name]) => name!);
     const foreign = imports.filter(name => !isBuiltin(name));
     if (foreign.length === 0) continue;
     findings.refuse(
@@ -99,7 +99,7 @@ function checkHost({ files, nodes }: SecuredDirectory, node: FolderNode, finding
   const { hostFile } = node;
   if (hostFile === undefined) return;
   const path = files.pathOf(hostFile);
-  const reason = whyNoHostStarts(files.read(hostFile).toString());
+  const reason = whyNoHostStarts(files.text(hostFile));
   if (reason !== undefined) {
     findings.refuse(node, `${path} ${reason}`);
     return;

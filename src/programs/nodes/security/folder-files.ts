@@ -1,5 +1,5 @@
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
-import { portableContent } from '../bundle/bundle.ts';
+import { decodeText } from '../../../common/config/properties/text-encoding.ts';
 import { FORMAT_ARGUMENTS_FILE } from '../format/format-arguments.ts';
 import { hiddenAbove, KEY_DIRECTORY } from '../layout.ts';
 import { type NodeContext, readFile } from '../node-context.ts';
@@ -44,12 +44,15 @@ export class FolderFiles {
     return this.pendingFile(name) !== undefined || this.exists(join(this.absolute, name));
   }
 
-  /** Returns text as UTF-8, however it was saved. Throws `ToolError`. */
+  /** Throws `ToolError`. */
   read(name: string): Buffer {
     const pending = this.pendingFile(name);
-    return pending
-      ? Buffer.from(pending.content)
-      : portableContent(readFile(this.context, this.pathOf(name)));
+    return pending ? Buffer.from(pending.content) : readFile(this.context, this.pathOf(name));
+  }
+
+  /** The text of a file, without its byte-order mark. Throws `ToolError`. */
+  text(name: string): string {
+    return decodeText(this.read(name));
   }
 
   /**

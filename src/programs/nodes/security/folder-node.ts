@@ -63,7 +63,7 @@ export class FolderNode {
     this.folder = folder;
     this.id = id;
     this.configuration = folder.pathOf(name);
-    this.text = folder.read(name).toString();
+    this.text = folder.text(name);
     this.file = parsePropertiesFile(this.configuration, Buffer.from(this.text));
     this.moved = movedValues(this.file, named => this.take(named));
     const { config, problems, warnings } = inspectKeys(this.inputOn(folder.context.hostName));
@@ -90,7 +90,7 @@ export class FolderNode {
   machineConfigs(): KafkaConfig[] | undefined {
     const { folder, hostFile, config } = this;
     if (hostFile === undefined) return [config];
-    const count = brokerCountIn(startCommandsIn(folder.read(hostFile).toString()).at(-1) ?? '');
+    const count = brokerCountIn(startCommandsIn(folder.text(hostFile)).at(-1) ?? '');
     if (count === undefined) return undefined;
     const input = this.inputOn(this.host);
     return planHost(config, count).map(
@@ -101,11 +101,13 @@ export class FolderNode {
   /** The files of the node's bundle, by their names on the machine. */
   bundledFiles(): Map<string, Buffer> {
     const { folder, hostFile } = this;
+    // systemd reads no byte-order mark, and neither do earlier releases in the arguments.
+    const plain = (name: string): Buffer => Buffer.from(folder.text(name));
     const files = new Map(this.carried.map(({ name, source }) => [name, folder.read(source)]));
-    files.set(FORMAT_ARGUMENTS_FILE, folder.read(FORMAT_ARGUMENTS_FILE));
+    files.set(FORMAT_ARGUMENTS_FILE, plain(FORMAT_ARGUMENTS_FILE));
     if (folder.has(CONTROLLER_ARGUMENTS_FILE))
-      files.set(CONTROLLER_ARGUMENTS_FILE, folder.read(CONTROLLER_ARGUMENTS_FILE));
-    if (hostFile !== undefined) files.set(HOST_FILE, folder.read(hostFile));
+      files.set(CONTROLLER_ARGUMENTS_FILE, plain(CONTROLLER_ARGUMENTS_FILE));
+    if (hostFile !== undefined) files.set(HOST_FILE, plain(hostFile));
     return files.set(CONFIGURATION_FILE, Buffer.from(this.textWith(this.moved)));
   }
 

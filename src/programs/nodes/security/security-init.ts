@@ -1,4 +1,3 @@
-import { isUtf8 } from 'node:buffer';
 import { join, resolve } from 'node:path';
 import { randomUuid } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
@@ -17,7 +16,7 @@ import {
 import { createAuthority, issueCertificate } from '../../../common/security/tls/certificate-authority.ts';
 import { CONTROLLER_ARGUMENTS_FILE, FORMAT_ARGUMENTS_FILE } from '../format/format-arguments.ts';
 import { parsedConfiguration } from '../configuration-files.ts';
-import { readTextFile, type NodeContext } from '../node-context.ts';
+import { readPropertiesText, type NodeContext } from '../node-context.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { namedFilesOf } from '../bundle/named-files.ts';
 import { FolderFiles } from './folder-files.ts';
@@ -104,7 +103,7 @@ interface Source {
  */
 export function initSecurity(context: NodeContext, options: SecurityOptions): SecuredCluster {
   const paths = options.sources.flatMap(path => configurationsAt(context, path));
-  const texts = paths.map(path => ({ path, text: readTextFile(context, path) }));
+  const texts = paths.map(path => ({ path, text: readPropertiesText(context, path) }));
   const looksForData = options.dataDirectory === undefined;
   const { cluster, files } = planSecuredNodes(context, texts, { ...options, looksForData });
   writeNewFiles(context, options.directory, files);
@@ -239,12 +238,8 @@ function controllerAddress(config: KafkaConfig): string {
 function parseSources(context: NodeContext, texts: readonly Pick<Source, 'path' | 'text'>[]): Source[] {
   const nodes = texts
     .map(({ path, text }): Source => {
-      const bytes = Buffer.from(text, 'utf8');
-      if (text.includes('\0') || text.includes('\ufffd') || !isUtf8(bytes)) {
-        throw new ToolError(`${path}: it is not in UTF-8; convert it first`);
-      }
       const config = parsedConfiguration(context, path, text);
-      const source = { path, text, file: parsePropertiesFile(path, bytes), config };
+      const source = { path, text, file: parsePropertiesFile(path, Buffer.from(text)), config };
       const problem = whyNotSecurable(source.file, config);
       if (problem !== undefined) throw new ToolError(`${path}: ${problem}`);
       return source;

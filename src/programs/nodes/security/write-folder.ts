@@ -52,7 +52,7 @@ export async function checkedBundles(secured: SecuredDirectory): Promise<NewFile
 
 function readRevisions(folder: FolderFiles): Map<number, readonly string[]> {
   const revisions = new Map<number, readonly string[]>();
-  const text = folder.has(REVISIONS_FILE) ? folder.read(REVISIONS_FILE).toString() : '';
+  const text = folder.has(REVISIONS_FILE) ? folder.text(REVISIONS_FILE) : '';
   for (const line of text.split(/[\r\n]+/).map(each => each.trim())) {
     if (line === '' || line.startsWith('#')) continue;
     if (!/^\d+( [\da-f]{16})+$/.test(line)) {
@@ -70,7 +70,7 @@ function readRevisions(folder: FolderFiles): Map<number, readonly string[]> {
 /** The administrator's file, if it must change to trust what the nodes trust. Authorities that only it has stay. */
 function adminFile(folder: FolderFiles): NewFile[] {
   if (!folder.has(ADMIN_FILE) || !folder.has(AUTHORITY_FILE)) return [];
-  const bytes = folder.read(ADMIN_FILE);
+  const bytes = Buffer.from(folder.text(ADMIN_FILE));
   const file = parsePropertiesFile(ADMIN_FILE, bytes);
   const before = valuesOf(file).get(INLINE_AUTHORITY_KEY);
   // The file of an earlier version names the authority by its path.

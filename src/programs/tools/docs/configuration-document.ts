@@ -32,7 +32,7 @@ export function configurationDocument(): string {
     'with its file and line before anything is written, and the exit code is 1. `odradek config check FILE` prints what',
     'a file changes, where it says so and what that does; with `--all` the other keys too, with `--json` for programs.',
     '',
-    'The file may be in UTF-8, UTF-16 or Latin-1. A value may stand elsewhere: `${env:NAME}` is a variable of the',
+    'The file is in UTF-8, or in UTF-16 with a byte-order mark. A value may stand elsewhere: `${env:NAME}` is a variable of the',
     'environment, `${file:PATH:KEY}` a key of another properties file, `${file:PATH}` a whole file. `config.providers` can',
     'give them other names and limits, as in Apache Kafka. Quotes, `~` and a comment behind a value are part of the value,',
     'and a single backslash is lost, as in Apache Kafka: a warning names the line.',

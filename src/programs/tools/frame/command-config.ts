@@ -2,12 +2,15 @@ import {
   type ConnectionSecurity,
   parseConnectionSecurity,
 } from '../../../common/client/connection/connection-security.ts';
+import { readableEntries } from '../../../common/config/properties/properties-file.ts';
 import { readPropertiesFile } from '../../nodes/configuration-files.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 
 /** Reads a properties file of Kafka's clients. Throws {@link ToolError}. */
 export function readClientProperties(context: ToolContext, path: string): Map<string, string> {
-  return new Map(readPropertiesFile(context, path).entries.map(({ key, value }) => [key, value.trim()]));
+  return new Map(
+    readableEntries(readPropertiesFile(context, path)).map(({ key, value }) => [key, value.trim()]),
+  );
 }
 
 /** The settings for connections among the properties of a client. `path` names them in errors. */

@@ -1,4 +1,4 @@
-import { utf16MarkOf } from '../../../common/config/properties/text-encoding.ts';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
@@ -43,8 +43,8 @@ export async function* asUtf8(input: AsyncIterable<Buffer>): AsyncGenerator<Buff
     if (start !== undefined) {
       chunk = start = Buffer.concat([start, chunk]);
       if (start.length < 2) continue;
-      const encoding = utf16MarkOf(start);
-      decoder = encoding && new TextDecoder(encoding);
+      const encoding = getBOMEncoding(start);
+      decoder = encoding?.startsWith('utf-16') ? new TextDecoder(encoding) : undefined;
       start = undefined;
     }
     yield decoder === undefined ? chunk : Buffer.from(decoder.decode(chunk, { stream: true }));

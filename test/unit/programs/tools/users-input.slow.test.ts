@@ -83,7 +83,6 @@ describe('a JSON file', () => {
   test.each([
     ['a byte-order mark', `\ufeff${json}`],
     ['UTF-16', utf16(`\ufeff${json}`)],
-    ['UTF-16 without a mark', utf16(json)],
   ])('with %s', async (_, content) => {
     expect((await run(line, content)).stdout).toContain('vv-0\tlow_watermark: 0');
   });

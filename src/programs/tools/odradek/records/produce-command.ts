@@ -1,5 +1,5 @@
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { compressionTypeOf } from '../../../../common/compression/compression-type.ts';
-import { utf16MarkOf } from '../../../../common/config/properties/text-encoding.ts';
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { command } from '../../frame/command.ts';
 import { INCOMPLETE } from '../../frame/exit-codes.ts';
@@ -93,7 +93,7 @@ export const produceCommand = command({
       return encoder ? encodedRecord(encoder, record, lineNumber) : record;
     };
     const recordsOf = (line: Buffer): RoutedRecord[] => {
-      if (++lineNumber === 1 && utf16MarkOf(line) !== undefined) context.complain(UTF16_WARNING);
+      if (++lineNumber === 1 && getBOMEncoding(line)?.startsWith('utf-16')) context.complain(UTF16_WARNING);
       const notes = args.json ? exportNotesOf(line) : undefined;
       if (notes !== undefined) exitCode = INCOMPLETE;
       for (const note of notes ?? [])

@@ -96,16 +96,10 @@ test('a node starts with an expired certificate that only clients see, and takes
   );
 });
 
-test('an authority that was appended to a key store as UTF-16 is part of the chain', async () => {
+test('an authority that was appended to a key store as UTF-16 is not skipped in silence', async () => {
   const path = store('a.pem', issue('first'));
   appendFileSync(path, Buffer.from(`\ufeff${authority.certificate}`, 'utf16le'));
-  await stores.load(configOf(path));
-  expect(
-    stores
-      .listener('SSL')!
-      .settings()
-      .certificateChain!.match(/BEGIN CERTIFICATE/g),
-  ).toHaveLength(2);
+  await expect(stores.check(configOf(path))).rejects.toThrow('has a part in UTF-16');
 });
 
 describe('a key and a certificate in separate files', () => {

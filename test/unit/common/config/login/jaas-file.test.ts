@@ -92,7 +92,7 @@ describe('the JAAS file of KAFKA_OPTS', () => {
   test.each([
     ['=/etc/jaas.conf', Buffer.from(`\ufeff${FILE}`, 'utf16le')],
     ['file:///etc/jaas.conf', Buffer.from(`\ufeff${FILE}`)],
-    ['../etc/jaas.conf', Buffer.from(FILE, 'latin1')],
+    ['../etc/jaas.conf', Buffer.from(FILE)],
   ])('gives the tools its section KafkaClient: %s', (location, bytes) => {
     const environment = { KAFKA_OPTS: `${KAFKA_OPTS} -Djava.security.auth.login.config=${location}` };
     const file = readJaasFile({ environment, readFile: () => bytes }, '/srv');

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import {
   parsePropertiesFile,
+  readableEntries,
   propertyLine,
 } from '../../../../../src/common/config/properties/properties-file.ts';
 
@@ -48,23 +49,31 @@ test('lines of a properties file may end as on Windows', () => {
   ]);
 });
 
-test('a properties file that is not in UTF-8 is read as Latin-1, with a warning', () => {
-  const { entries, warnings } = parsePropertiesFile('f', Buffer.from('a=1\r\nname=M\u00fcller\n', 'latin1'));
-  expect(entries[1]).toEqual({ key: 'name', value: 'M\u00fcller', line: 2 });
-  expect(warnings).toEqual([
-    { line: 2, key: '', message: 'the file is not in UTF-8 here, and is read as Latin-1' },
-  ]);
+test('a byte of Latin-1 is harmless in a comment, also beside a value in UTF-8', () => {
+  const bytes = Buffer.concat([Buffer.from('# Zürich\n', 'latin1'), Buffer.from('name=Müller\n')]);
+  expect(parsePropertiesFile('f', bytes)).toMatchObject({
+    entries: [{ key: 'name', value: 'Müller', line: 2 }],
+    problems: [],
+    warnings: [],
+  });
 });
 
-test('a properties file is read right in UTF-8 and UTF-16, with a byte-order mark or without', () => {
+test.each([
+  ['a value in Latin-1', Buffer.from('a=1\r\nname=Müller\n', 'latin1'), 2],
+  ['UTF-16 without a byte-order mark', Buffer.from('a=1\nb=2\n', 'utf16le'), 1],
+  ['big-endian UTF-16 without a byte-order mark', Buffer.from('a=1\nb=2\n', 'utf16le').swap16(), 1],
+])('%s is a problem with its line and the remedy', (_, bytes, line) => {
+  const file = parsePropertiesFile('f', bytes);
+  expect(file.problems).toEqual([{ line, message: expect.stringContaining('Save the file as UTF-8') }]);
+  expect(() => readableEntries(file)).toThrow(`f:${line}: this line is not in UTF-8`);
+});
+
+test('a properties file is read right in UTF-8, and in UTF-16 with a byte-order mark', () => {
   const text = '# a comment\nname=M\u00fcller\n';
-  const utf16le = Buffer.from(text, 'utf16le');
   const marked = Buffer.from(`\ufeff${text}`, 'utf16le');
   for (const bytes of [
     Buffer.from(text),
     Buffer.from(`\ufeff${text}`),
-    utf16le,
-    Buffer.from(utf16le).swap16(),
     marked,
     Buffer.from(marked).swap16(),
   ]) {

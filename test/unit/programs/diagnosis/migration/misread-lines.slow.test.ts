@@ -23,8 +23,8 @@ test.each([
   expect(blockedKeys(Buffer.from(text))).toEqual(keys);
 });
 
-test('a file in Latin-1 has no blocker', () => {
-  expect(blockedKeys(Buffer.from('broker.rack=zürich\n', 'latin1'))).toEqual([]);
+test('a value in Latin-1 is a blocker, and a comment is none', () => {
+  expect(blockedKeys(Buffer.from('# Zürich\nbroker.rack=zürich\n', 'latin1'))).toEqual(['broker.rack']);
 });
 
 test.runIf(process.platform !== 'win32')(

@@ -219,5 +219,8 @@ test('a bundle is read as users copy it, and refused if it is cut short or names
   const renamed = ['../passwd', 'node.bundle'].map(name => text.replace('"authority.pem"', `"${name}"`));
   for (const wrong of ['', 'null', '[]', text.slice(0, -40), here.read('secure/admin.conf'), ...renamed])
     expect(() => read(wrong)).toThrow('copy is not a bundle');
-  expect(() => read(text.replace('"odradekBundle": 1', '"odradekBundle": 3'))).toThrow('a newer version');
+  // Release 0.3.0 stored text as strings.
+  const files = Object.fromEntries([...bundle.files].map(([name, bytes]) => [name, String(bytes)]));
+  expect(read(JSON.stringify({ ...JSON.parse(text), odradekBundle: 1, files }))).toEqual(bundle);
+  expect(() => read(text.replace('"odradekBundle": 2', '"odradekBundle": 3'))).toThrow('a newer version');
 });

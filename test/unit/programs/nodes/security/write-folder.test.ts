@@ -41,7 +41,7 @@ test('a bundle carries each file that its configuration names, also from a folde
   renameSync(join(here.root, 'secure'), join(here.root, 'kept'));
   expect(await here.odradek('cluster bundle -d kept')).toContain('other brokers have the listener EXTERNAL');
   const { files, bundle } = machine(here, 'kafka-1', 'kept');
-  expect(files.get('tls-one-key_store.pem')).toBe(store);
+  expect(bundle.files.get('tls-one-key_store.pem')).toEqual(Buffer.from(`\ufeff${store}`, 'utf16le'));
   expect(files.get('server.properties')).toContain('location=/etc/odradek/tls-one-key_store.pem\n');
   expect(files.get('server.properties')).toContain('{file:/etc/odradek/secrets:partitions}\n');
   expect([files.get('secrets'), bundle.files.get('assertion'), bundle.host]).toEqual([
