@@ -3,6 +3,7 @@ import type { HashSecret } from '../log/cleaner/key-hash.ts';
 import type { AbortedTransaction, FetchDataInfo } from '../log/read/fetch-data-info.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
 import { inFormatV2, storedBatchesOf } from '../../common/record/stored-batch.ts';
+import type { BatchRoom } from '../../common/runtime/batch-room.ts';
 import type { Executor } from '../../common/runtime/runtime.ts';
 import type { FetchIsolation } from '../log/state/read-limit.ts';
 import type { FetchedBatch } from './in-flight-records.ts';
@@ -30,6 +31,7 @@ export interface LogExtent {
   /** The number of records for consumers. The batch that reaches it is read as a whole. */
   readonly records: number;
   readonly isolation: FetchIsolation;
+  readonly room?: BatchRoom | undefined;
 }
 
 /**
@@ -40,7 +42,7 @@ export async function readBatches(
   log: ShareLog,
   offset: Offset,
   first: FetchDataInfo,
-  { maxBytes, records, isolation }: LogExtent,
+  { maxBytes, records, isolation, room }: LogExtent,
   options: LogBatchesOptions,
 ): Promise<LogBatches> {
   const all: LogBatches[] = [];
@@ -51,7 +53,7 @@ export async function readBatches(
   for (let next = offset; ;) {
     const slices: Buffer[] = [];
     for (const slice of data.slices)
-      slices.push(slice.isLoaded ? (slice.load() as Buffer) : await slice.load());
+      slices.push(slice.isLoaded ? (slice.load() as Buffer) : await slice.load(room));
     const looked = logBatches(log, slices, data.abortedTransactions, options);
     const part = looked instanceof Promise ? await looked : looked;
     const last = part.batches.at(-1);

@@ -1,5 +1,6 @@
 import type { Uuid } from '../../common/base/uuid.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import { BatchRoom } from '../../common/runtime/batch-room.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import {
   type SharePartition,
@@ -163,9 +164,12 @@ export class ShareFetch {
       return errors;
     }
     responses.take(sizeInBytes);
+    const room = new BatchRoom(responses);
     try {
-      return await this.acquireAll(reads, errors);
+      return await this.acquireAll(reads, errors, room);
     } finally {
+      if (!responses.hasRoomForBatch && !this.isDone) responses.wait(this.onRecords);
+      room.release();
       responses.release(sizeInBytes);
     }
   }
@@ -198,6 +202,7 @@ export class ShareFetch {
   private async acquireAll(
     reads: Found['reads'],
     errors: readonly ShareFetchResult[],
+    room: BatchRoom,
   ): Promise<readonly ShareFetchResult[]> {
     const { memberId, maxRecords, isStrict, batchSize, quota } = this.params;
     const results = [...errors];
@@ -214,6 +219,7 @@ export class ShareFetch {
         maxRecords: left,
         isStrict,
         batchSize,
+        room,
         isOver: () => this.isDone,
         waiter: this.onRecords,
       };

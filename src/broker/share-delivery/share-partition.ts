@@ -4,6 +4,7 @@ import type { ShareStatePersister } from '../coordinator/share-state/share-state
 import type { HashSecret } from '../log/cleaner/key-hash.ts';
 import type { FetchDataInfo } from '../log/read/fetch-data-info.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import type { BatchRoom } from '../../common/runtime/batch-room.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import { acquiredBytes } from './acquired-bytes.ts';
 import type { DeadLetterQueue } from './dead-letter-queue.ts';
@@ -38,6 +39,8 @@ export interface ShareAcknowledgement {
 
 /** A fetch's request to acquire records of one share partition. */
 export interface ShareAcquire {
+  /** Counts a first batch that exceeds the limit of the read. */
+  readonly room?: BatchRoom;
   readonly memberId: string;
   readonly maxRecords: number;
   /** See `AcquireRequest`. */
@@ -314,7 +317,7 @@ export class SharePartition {
     try {
       const { isolation } = services.config(this.groupId);
       const keysFrom = records.keysWantedFrom;
-      const extent = { maxBytes: read.maxBytes, records: wanted.maxRecords, isolation };
+      const extent = { maxBytes: read.maxBytes, records: wanted.maxRecords, isolation, room: wanted.room };
       const batches = await readBatches(this.log, read.offset, read.data, extent, {
         origin: this.origin,
         keysFrom: keysFrom === undefined ? undefined : add64(this.origin, keysFrom),

@@ -1,5 +1,5 @@
 import { readInt32BE } from '../base/bytes/big-endian.ts';
-import { MemoryReference, memoryPool } from '../base/bytes/counted-memory.ts';
+import { type MemoryReference, memoryPool } from '../base/bytes/counted-memory.ts';
 
 /** A frame whose length is negative or above the limit. Nothing after it can be read: the connection has to close. */
 export class FrameError extends Error {
@@ -20,7 +20,7 @@ export class FrameError extends Error {
 /** The size of the length before each frame. */
 export const LENGTH_BYTES = 4;
 /** The initial buffer size of a partial frame. It doubles as bytes arrive, up to the declared length. */
-const PARTIAL_MIN_BYTES = 4096;
+const PARTIAL_MIN_BYTES = 2048;
 /** Frames below this size share memory: an allocation of its own would cost more than it holds. */
 const POOLED_MAX_BYTES = 2048;
 
@@ -76,6 +76,16 @@ export class FrameDecoder {
     return this.frameBytes < 0 ? 0 : this.frameBytes - this.partialFilled;
   }
 
+  /** The declared length of the frame that has begun; 0 between frames. */
+  get partialFrameBytes(): number {
+    return Math.max(0, this.frameBytes);
+  }
+
+  /** The unused bytes in the buffer of the frame that has begun. */
+  get spareBytes(): number {
+    return this.partial === undefined ? 0 : this.partial.bytes.length - this.partialFilled;
+  }
+
   /** The API key of the request that has begun; `undefined` until it has arrived. */
   get partialApiKey(): number | undefined {
     return this.partialFilled < 2 ? undefined : this.partial!.bytes.readInt16BE(0);
@@ -97,6 +107,11 @@ export class FrameDecoder {
    */
   next(): Buffer | undefined {
     return this.nextReference()?.bytes;
+  }
+
+  /** The frame that {@link next} would return. */
+  peek(): Buffer | undefined {
+    return this.frames[this.head]?.bytes;
   }
 
   /** As {@link next}, for a caller that releases the frame, so that its memory serves later frames. */
@@ -167,7 +182,7 @@ export class FrameDecoder {
     const { partial, frameBytes } = this;
     if (partial !== undefined && partial.bytes.length >= size) return partial;
     if (size === frameBytes && partial === undefined) {
-      return size < POOLED_MAX_BYTES ? new MemoryReference(Buffer.allocUnsafe(size)) : memoryPool.take(size);
+      return size < POOLED_MAX_BYTES ? memoryPool.takeShared(size) : memoryPool.take(size);
     }
     const larger = memoryPool.take(Math.min(frameBytes, Math.max(PARTIAL_MIN_BYTES, size * 2)));
     if (partial !== undefined) {

@@ -22,10 +22,14 @@ export class ResponseBudget {
   readonly largeApis = new Set<number>();
   /** The part of the use that waits for clients to read it. The connections keep this count. */
   unsentBytes = 0;
+  /** The part of the use that each `BatchRoom` has taken. */
+  batchBytes = 0;
   /** The bytes by which TLS connections may still enlarge their encryption buffers. `limitBytes` excludes them. */
   encryptionRoomBytes: number;
   private readonly waiting = new Set<() => void>();
   private bytes = 0;
+  /** Resolves when the last of the queued long lists is encoded. */
+  private lastList: Promise<void> | undefined;
 
   constructor(part: ElasticPart) {
     this.part = part;
@@ -61,6 +65,24 @@ export class ResponseBudget {
 
   get isFull(): boolean {
     return this.bytes >= this.limitBytes;
+  }
+
+  /** Planned reads do not count here: if they did, each could be refused for the others, again and again. */
+  get hasRoomForBatch(): boolean {
+    return this.unsentBytes + this.batchBytes < this.limitBytes;
+  }
+
+  /**
+   * Waits until a long list may be encoded. Its size is unknown until its end, so only one at a time is in the making,
+   * and only while the budget has room. The caller must call the result at the end of the list.
+   */
+  async beginList(): Promise<() => void> {
+    const earlier = this.lastList;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.lastList = promise;
+    await earlier;
+    while (this.isFull) await new Promise<void>(wake => this.wait(wake));
+    return resolve;
   }
 
   take(bytes: number): void {

@@ -360,6 +360,8 @@ export interface Socket {
 export interface SocketHandlers {
   /** The chunk is valid only during this call: the next read reuses its memory. */
   onData(chunk: Buffer): void;
+  /** Asked after each chunk for the most bytes of the next one. Only accepted connections without TLS keep to it. */
+  nextReadBytes?(): number;
   /** `bufferedBytes` has come down to 0 after a write that was buffered. */
   onDrain(): void;
   /** Called once, after which nothing else is called. */

@@ -8,6 +8,7 @@ import {
   LOG_OVERHEAD,
   RECORD_BATCH_OVERHEAD,
 } from '../../../common/record/record-batch.ts';
+import type { BatchRoom } from '../../../common/runtime/batch-room.ts';
 import type { BatchSearch, CheckedRun } from '../../../common/runtime/checked-run.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogState } from '../state/log-state.ts';
@@ -34,6 +35,14 @@ export interface ReadLimits {
   readonly maxOffset: Offset;
   readonly minOneMessage: boolean;
   readonly isolation: FetchIsolation;
+}
+
+/** What the reader of batches can take. */
+export interface Receiver {
+  /** Whether the batches may stay in their file. */
+  readonly sendsFiles: boolean;
+  /** Decides on a first batch that exceeds the limit. Without it, a batch of any size is read. */
+  readonly room: BatchRoom | undefined;
 }
 
 /** Checked batches with the offsets [`firstOffset`, `nextOffset`). The receiver releases their memory. */
@@ -68,19 +77,19 @@ export class DiskReader {
 
   /**
    * The whole batches from the one that holds `startOffset`, or follows it, up to `maxBytes` and to those that end at
-   * `maxOffset` or above (not included). `firstPosition` is at or before that batch. With `sendsFiles` they may stay in
-   * their file. `undefined` if there are none, also if the log has changed since the read was planned: the reader then
-   * plans a new one. CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR; OFFSET_OUT_OF_RANGE if the segment was deleted meanwhile.
+   * `maxOffset` or above (not included). `firstPosition` is at or before that batch. `undefined` if there are none,
+   * also if the receiver has no room, or the log has changed since the read was planned: the reader then plans a new
+   * one. CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR; OFFSET_OUT_OF_RANGE if the segment was deleted meanwhile.
    */
   async load(
     firstSegment: LogSegment,
     firstPosition: number,
     limits: ReadLimits,
-    sendsFiles: boolean,
+    receiver: Receiver,
   ): Promise<LoadedBatches | undefined> {
     let segment: LogSegment | undefined = firstSegment;
     for (let position = firstPosition; segment !== undefined; position = 0) {
-      const batches = await this.loadFrom(segment, position, limits, sendsFiles);
+      const batches = await this.loadFrom(segment, position, limits, receiver);
       if (batches !== 'passed') return batches;
       // After a compaction the next segment is not the one that followed when the read was planned.
       segment = segment.replaced ? undefined : this.log.segments.higher(segment.baseOffset);
@@ -93,7 +102,7 @@ export class DiskReader {
     segment: LogSegment,
     firstPosition: number,
     { startOffset, maxBytes, maxOffset, minOneMessage: minOneBatch, isolation }: ReadLimits,
-    sendsFiles: boolean,
+    { sendsFiles, room }: Receiver,
   ): Promise<LoadedBatches | 'passed' | undefined> {
     const passed = segment.corruption.findLast(
       each => each.endOffset <= startOffset && each.endPosition > firstPosition,
@@ -139,6 +148,7 @@ export class DiskReader {
       }
       // A first batch that is too large would be read only to be left out.
       if (run.nextOffset === startOffset && !minOneBatch && run.nextBytes > maxBytes) return undefined;
+      if (more > Math.max(wanted, INDEX_SLACK_BYTES) && room?.take(more - wanted) === false) return undefined;
       // The range ends inside a batch that the read needs: read again from the start of that batch.
       position = run.to;
       expected = run.nextOffset;

@@ -1,13 +1,14 @@
 import { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import { min64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { BatchRoom } from '../../../common/runtime/batch-room.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { type ReadSteps, runIfQuick, runInTurns } from '../segment/read-steps.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import type { LogState } from '../state/log-state.ts';
 import { cutAt, skipBelow } from './batch-cuts.ts';
-import { DiskReader, type LoadedBatches, type ReadLimits } from './disk-reader.ts';
+import { DiskReader, type LoadedBatches, type ReadLimits, type Receiver } from './disk-reader.ts';
 import {
   type AbortedTransaction,
   type FetchDataInfo,
@@ -118,7 +119,7 @@ export class LogReader {
       startOffset > (segment.indexes.offsets.last?.offset ?? segment.baseOffset);
     const sizeInBytes = mayGoOn ? maxBytes : Math.min(maxBytes, segment.writtenBytes - (position ?? 0));
     const read: ColdRead = { limits, segment, position, search, aborted: [] };
-    const slice = new ColdSlice(sizeInBytes, sendsFiles => this.load(read, sendsFiles));
+    const slice = new ColdSlice(sizeInBytes, receiver => this.load(read, receiver));
     return {
       fetchOffset: { offset: startOffset, segmentBaseOffset: segment.baseOffset },
       slices: sizeInBytes > 0 || limits.minOneMessage ? [slice] : [],
@@ -140,7 +141,7 @@ export class LogReader {
   /** Has no batches if the log has changed since the read was planned: the reader then plans a new one. */
   private async load(
     { limits, segment, position, search, aborted }: ColdRead,
-    sendsFiles: boolean,
+    receiver: Receiver,
   ): Promise<LoadedBatches['records'] | undefined> {
     const { changes } = this;
     const { truncations, deleted } = segment;
@@ -148,7 +149,7 @@ export class LogReader {
     try {
       const start = position ?? (await runInTurns(segment.indexes.floorSteps(limits.startOffset)));
       if (segment.truncations !== truncations) return undefined;
-      batches = await this.disk.load(segment, start, limits, sendsFiles);
+      batches = await this.disk.load(segment, start, limits, receiver);
       if (search === undefined || batches === undefined) return batches?.records;
       const found = await runInTurns(search(batches.firstOffset, batches.nextOffset));
       // Compaction and retention take the entries of the transaction indexes with them.
@@ -182,7 +183,7 @@ function fill(aborted: AbortedTransaction[], found: readonly AbortedTransaction[
 class ColdSlice implements FetchSlice {
   readonly isLoaded = false;
   readonly sizeInBytes: number;
-  private readonly read: (sendsFiles: boolean) => Promise<LoadedBatches['records'] | undefined>;
+  private readonly read: (receiver: Receiver) => Promise<LoadedBatches['records'] | undefined>;
   private loaded: LoadedBatches['records'] | undefined;
 
   constructor(sizeInBytes: number, read: ColdSlice['read']) {
@@ -190,16 +191,16 @@ class ColdSlice implements FetchSlice {
     this.read = read;
   }
 
-  load(): Promise<Buffer> {
-    return this.take(false) as Promise<Buffer>;
+  load(room?: BatchRoom): Promise<Buffer> {
+    return this.take({ sendsFiles: false, room }) as Promise<Buffer>;
   }
 
-  loadForSocket(): Promise<Buffer | FileRange> {
-    return this.take(true);
+  loadForSocket(room?: BatchRoom): Promise<Buffer | FileRange> {
+    return this.take({ sendsFiles: true, room });
   }
 
-  private async take(sendsFiles: boolean): Promise<Buffer | FileRange> {
-    const loaded = await this.read(sendsFiles);
+  private async take(receiver: Receiver): Promise<Buffer | FileRange> {
+    const loaded = await this.read(receiver);
     this.loaded = loaded;
     return loaded instanceof MemoryReference ? loaded.bytes : (loaded ?? Buffer.alloc(0));
   }

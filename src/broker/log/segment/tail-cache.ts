@@ -1,3 +1,4 @@
+import { ownCopy } from '../../../common/base/bytes/own-copy.ts';
 import { ALLOCATION_BYTES, VIEW_BYTES } from '../../../common/base/bytes/buffer-overhead.ts';
 import { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import type { Offset } from '../../../common/base/int64.ts';
@@ -64,10 +65,7 @@ export class TailCache {
   cacheable(records: Buffer): Buffer {
     const pinsMuch =
       records.length * COPY_IF_PINNED_TIMES < records.buffer.byteLength && !this.pinned.has(records.buffer);
-    if (!pinsMuch && !isOfPool(records)) return records;
-    const copy = Buffer.allocUnsafeSlow(records.length);
-    records.copy(copy);
-    return copy;
+    return pinsMuch || isOfPool(records) ? ownCopy(records) : records;
   }
 
   /** For {@link TailCacheOfLog}: adds an entry, and drops the oldest ones if the limit is exceeded. */

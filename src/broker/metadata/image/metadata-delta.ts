@@ -1,3 +1,4 @@
+import { ownCopy } from '../../../common/base/bytes/own-copy.ts';
 import { unreachable } from '../../../common/base/assert.ts';
 import type { AccessControlEntry } from './acls-image.ts';
 import { ClientQuotasDelta } from './client-quotas-delta.ts';
@@ -197,9 +198,9 @@ export class MetadataDelta {
     // The bytes are views of the log's buffer, which an image must not keep alive.
     this.getOrCreateScram().set(scramKey(data.mechanism, data.name), {
       ...data,
-      salt: Buffer.from(data.salt),
-      storedKey: Buffer.from(data.storedKey),
-      serverKey: Buffer.from(data.serverKey),
+      salt: ownCopy(data.salt),
+      storedKey: ownCopy(data.storedKey),
+      serverKey: ownCopy(data.serverKey),
     });
   }
 }

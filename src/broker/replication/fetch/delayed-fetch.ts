@@ -123,10 +123,12 @@ export class DelayedFetch {
   }
 
   /** Whether the budget has no room for `read`. The fetch then looks again when there is room. */
-  private waitsForMemory({ isCold, sizeInBytes }: FetchRead): boolean {
+  private waitsForMemory({ isCold, sizeInBytes, reads }: FetchRead): boolean {
     const { responses } = this.runtime.memory;
     if (!responses.isFull || this.params.replicaId !== CONSUMER) return false;
     if (!isCold && sizeInBytes <= SMALL_RESPONSE_BYTES) return false;
+    // Records that were loaded too late count until a fetch takes them, and may fill the budget by themselves.
+    if (reads.some(({ target }) => target.pendingLoad?.late?.isRunning === false)) return false;
     responses.wait(this.lookSoon);
     return true;
   }
@@ -171,7 +173,9 @@ export class DelayedFetch {
     else if (this.isDue(loaded)) this.complete(loaded.reads);
     else {
       this.pass(loaded);
+      const { responses } = this.runtime.memory;
       if (this.hasProgress) this.lookSoon();
+      else if (!responses.hasRoomForBatch) responses.wait(this.lookSoon);
     }
   }
 

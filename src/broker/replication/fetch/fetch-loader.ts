@@ -5,14 +5,13 @@ import type { FetchIsolation } from '../../log/state/read-limit.ts';
 import type { FetchRead } from './delayed-fetch.ts';
 import type { FetchPartitionResult } from './fetch-params.ts';
 import { type FetchTarget, releaseRead, type TargetRead, withoutRecords } from './fetch-target.ts';
+import { BatchRoom } from '../../../common/runtime/batch-room.ts';
 import type { ResponseBudget } from '../../../common/runtime/response-budget.ts';
 
 /** How long an answer waits for the disk when it can leave records out, ms. */
 const PATIENCE_MS = 100;
 /** How long records that loaded too late for a response are kept, in ms. */
 const KEEP_LATE_MS = 10_000;
-/** An empty budget has room for this many loads, however large a topic's batches may be. */
-const LOADS_MIN = 32;
 
 export interface FetchLoaderOptions {
   readonly timers: Timers;
@@ -46,10 +45,12 @@ export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): 
     options.budget?.release(heldBytes);
     heldBytes = bytes;
   };
+  const room = options.budget && new BatchRoom(options.budget);
   try {
-    return await loadInPasses(first, options, hold);
+    return await loadInPasses(first, options, hold, room);
   } finally {
     // The connection counts the response from here on, before any other fetch is planned.
+    room?.release();
     hold(0);
   }
 }
@@ -59,6 +60,7 @@ async function loadInPasses(
   first: FetchRead,
   options: FetchLoaderOptions,
   hold: (bytes: number) => void,
+  room: BatchRoom | undefined,
 ): Promise<FetchRead> {
   const { timers, isSession, budget, due, readMore, isOver } = options;
   const { maxBytes } = first;
@@ -72,9 +74,11 @@ async function loadInPasses(
   let mustAnswer = false;
   let awaitsTier = false;
   for (let pass = first; ;) {
-    const sizes = loadSizes(pass, sizeInBytes === 0, budget);
+    const sizes = pass.reads.map(({ result: { data } }) =>
+      budget === undefined || data === undefined || isInMemory(data) ? 0 : data.sizeInBytes,
+    );
     const loads = pass.reads.map((read, index) =>
-      sizes[index]! > 0 && isBacklogged(read.target) ? undefined : loadTarget(read, options),
+      sizes[index]! > 0 && isBacklogged(read.target) ? undefined : loadTarget(read, options, room),
     );
     hold(sizes.reduce((sum, size, index) => sum + (loads[index] instanceof Promise ? size : 0), sizeInBytes));
     const mayBeLate = isSession && pass.isCold;
@@ -107,6 +111,7 @@ async function loadInPasses(
     for (const { target } of planned) tried.add(target);
     if (planned.length === 0 || sizeInBytes * 2 > maxBytes || isOver()) break;
     const isEmpty = sizeInBytes === 0;
+    if (isEmpty && budget?.hasRoomForBatch === false) break;
     isBacklogged = backlogTest(options, maxBytes);
     const rest = due().filter(
       target => !settled.has(target) && (isEmpty || !tried.has(target)) && !isBacklogged(target),
@@ -117,22 +122,6 @@ async function loadInPasses(
   }
   const reads = [...answer.values()];
   return { reads, sizeInBytes, maxBytes, isEnough: sizeInBytes > 0, mustAnswer, isCold: false, awaitsTier };
-}
-
-/**
- * The memory that each read of `pass` may take when it is loaded. With `isFirst`, the first batch may exceed its limit,
- * so it counts as the topic's largest.
- */
-function loadSizes(pass: FetchRead, isFirst: boolean, budget: ResponseBudget | undefined): number[] {
-  let mayExceed = isFirst;
-  return pass.reads.map(({ target, result: { data } }) => {
-    if (budget === undefined || data === undefined) return 0;
-    const isCut = mayExceed && data.sizeInBytes >= Math.min(pass.maxBytes, target.wanted.maxBytes);
-    mayExceed &&= data.sizeInBytes === 0;
-    if (isInMemory(data)) return 0;
-    const batchBytes = isCut ? (target.partition?.log?.config.maxMessageBytes ?? 0) : 0;
-    return Math.max(data.sizeInBytes, Math.min(batchBytes, Math.floor(budget.limitBytes / LOADS_MIN)));
-  });
 }
 
 /**
@@ -198,13 +187,14 @@ function keepLate(target: FetchTarget, bytes: number, { timers, budget }: FetchL
 /** Returns `read` with its records as a range of a file, or in memory, in slices that belong to the caller alone. */
 function loadTarget(
   read: TargetRead,
-  { isSession, isolation, sendsFiles }: FetchLoaderOptions,
+  { isSession, isolation, sendsFiles, budget }: FetchLoaderOptions,
+  roomOfFetch: BatchRoom | undefined,
 ): TargetRead | Promise<TargetRead> {
   const { target, result } = read;
   const { data } = result;
   const { partition } = target;
   if (data === undefined || isInMemory(data)) return read;
-  if (!isSession || partition === undefined) return loadFrom(read, data, sendsFiles);
+  if (!isSession || partition === undefined) return loadFrom(read, data, sendsFiles, roomOfFetch);
   const fetchOffset = data.fetchOffset.offset;
   const { leaderEpoch } = partition;
   let load = target.pendingLoad;
@@ -214,7 +204,16 @@ function loadTarget(
     load.isolation !== isolation ||
     load.sendsFiles !== sendsFiles
   ) {
-    load = { fetchOffset, leaderEpoch, isolation, sendsFiles, read: loadFrom(read, data, sendsFiles) };
+    // The load may outlive this fetch.
+    const room = budget && new BatchRoom(budget);
+    load = {
+      fetchOffset,
+      leaderEpoch,
+      isolation,
+      sendsFiles,
+      room,
+      read: loadFrom(read, data, sendsFiles, room),
+    };
     target.setPendingLoad(load);
   }
   const { highWatermark, lastStableOffset, logStartOffset } = result;
@@ -228,13 +227,18 @@ function loadTarget(
 }
 
 /** Returns `read` with its records checked, and releases `read`. */
-async function loadFrom(read: TargetRead, data: FetchDataInfo, sendsFiles: boolean): Promise<TargetRead> {
+async function loadFrom(
+  read: TargetRead,
+  data: FetchDataInfo,
+  sendsFiles: boolean,
+  room: BatchRoom | undefined,
+): Promise<TargetRead> {
   const { target, result } = read;
   const removals = target.partition?.log?.removals;
   const count = removals?.count;
   try {
     const records = await Promise.all(
-      data.slices.map(slice => (sendsFiles ? slice.loadForSocket?.() : undefined) ?? slice.load()),
+      data.slices.map(slice => (sendsFiles ? slice.loadForSocket?.(room) : undefined) ?? slice.load(room)),
     );
     // After a removal the records may come from the new segment, and `result.removals` would not describe them.
     const isOutdated = target.owner.isFollower && removals?.count !== count;

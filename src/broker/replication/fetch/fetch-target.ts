@@ -4,6 +4,7 @@ import type { FetchIsolation } from '../../log/state/read-limit.ts';
 import type { FetchPartition, FetchPartitionResult } from './fetch-params.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { PartitionProgress, PartitionWatcher } from '../partition/partition-waits.ts';
+import type { BatchRoom } from '../../../common/runtime/batch-room.ts';
 import type { Timer } from '../../../common/runtime/runtime.ts';
 
 /** The session or fetch that is notified when a target may have more to read. */
@@ -23,6 +24,8 @@ export interface PendingLoad {
   readonly sendsFiles: boolean;
   /** Never rejects: a failure is in the result. */
   readonly read: Promise<TargetRead>;
+  /** Undefined for a follower. */
+  readonly room: BatchRoom | undefined;
   /** Set when a response was sent without these records. They then count against the budget until `release`. */
   late?: { readonly bytes: number; isRunning: boolean; release(): void };
   /** Drops late records that no fetch takes. */
@@ -70,6 +73,7 @@ export class FetchTarget implements PartitionWatcher {
     former?.timer?.cancel();
     void former?.read.then(read => {
       releaseRead(read);
+      former.room?.release();
       former.late?.release();
     });
     this.load = load;

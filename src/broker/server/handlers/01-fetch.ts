@@ -31,7 +31,7 @@ import type { FileRange } from '../../../common/runtime/runtime.ts';
 import { UnreadableBatchError } from '../../../common/record/unreadable-batch.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
 import { type Answer, defineHandler } from './handler.ts';
-import type { RequestContext } from '../network/request-context.ts';
+import { allowedWaitMs, type RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
 import { knownErrorCode } from './storage-error.ts';
 import { behindUnreadable, hasOldFormat, inOldFormat } from './01-fetch-old-formats.ts';
@@ -255,7 +255,7 @@ function paramsOf(
     ignoresHighWatermark: replicaId !== CONSUMER && !broker.replicaManager.selectsByRack,
     replicaEpoch: context.apiVersion >= FIRST_VERSION_OF_REPLICA_STATE ? brokerEpochOf(request, broker) : -1,
     clientRack: canMove ? request.rackId : undefined,
-    maxWaitMs: request.maxWaitMs,
+    maxWaitMs: allowedWaitMs(context, request.maxWaitMs),
     minBytes: Math.min(request.minBytes, maxBytes),
     maxBytes,
     isolation: isDebugging

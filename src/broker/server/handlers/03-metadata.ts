@@ -54,7 +54,7 @@ export const metadata = defineHandler({
       first.push(next.value);
       partitions += next.value.partitions?.length ?? 0;
     }
-    const encoded = encodeList(broker.runtime.turns.answers, TOPIC_ENTRY, apiVersion, chained(first, topics));
+    const encoded = encodeList(broker.runtime, TOPIC_ENTRY, apiVersion, chained(first, topics));
     return encoded.then(list => ({ ...answer, topics: list as never }));
   },
   failure: (request, errorCode, _message, { apiVersion }) => ({
@@ -67,8 +67,10 @@ export const metadata = defineHandler({
   }),
 });
 
-function* chained<T>(...lists: Iterable<T>[]): Iterable<T> {
-  for (const list of lists) yield* list;
+/** Empties `first`, so that a list which waits for its turn does not keep the entries that it has encoded. */
+function* chained<T>(first: T[], rest: Iterable<T>): Iterable<T> {
+  for (first.reverse(); first.length > 0;) yield first.pop()!;
+  yield* rest;
 }
 
 /** Versions 10 and 11 have a field for topic ids, which brokers support only from version 12 on. */

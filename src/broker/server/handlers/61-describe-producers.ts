@@ -77,7 +77,7 @@ async function describe(
   try {
     const log = broker.replicaManager.partitionOrThrow({ topic, partition: partitionIndex }).anyLog();
     const states = statesOf([...log.producerState.activeProducers.values()]);
-    const encoded = await encodeList(broker.runtime.turns.answers, PRODUCER, version, states);
+    const encoded = await encodeList(broker.runtime, PRODUCER, version, states);
     return { partitionIndex, errorCode: Errors.NONE, activeProducers: encoded as never };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;

@@ -6,7 +6,7 @@ import type { ShareTopicPartition } from '../../share-delivery/share-log.ts';
 import { FINAL_EPOCH, type ShareSession } from '../../share-delivery/share-session.ts';
 import { ShareFetchQuota } from '../quotas/share-fetch-quota.ts';
 import type { BrokerServices } from '../services/broker-services.ts';
-import type { RequestContext } from '../network/request-context.ts';
+import { allowedWaitMs, type RequestContext } from '../network/request-context.ts';
 import { defineHandler } from './handler.ts';
 import {
   acknowledgeAll,
@@ -166,7 +166,7 @@ function paramsOf(
   );
   return {
     memberId,
-    maxWaitMs: request.maxWaitMs,
+    maxWaitMs: allowedWaitMs(context, request.maxWaitMs),
     minBytes: Math.min(request.minBytes, maxBytes),
     maxBytes,
     maxRecords: maxBytes <= 0 ? 0 : request.maxRecords,

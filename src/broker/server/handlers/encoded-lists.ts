@@ -2,7 +2,10 @@ import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
 import { codecOf } from '../../../common/protocol/codec.ts';
 import { EncodedList } from '../../../common/protocol/codec-support.ts';
 import type { ArrayType, Message, StructType } from '../../../common/protocol/schema.ts';
-import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+
+/** A list that has grown to this size waits for its turn in the budget of responses. */
+const LONG_BYTES = 16 * 1024;
 
 /** One entry of the nested list at `path` of a response, as a message of its own. */
 export function entryMessageOf(response: Message, ...path: string[]): Message {
@@ -13,7 +16,7 @@ export function entryMessageOf(response: Message, ...path: string[]): Message {
 
 /** Encodes a list that can take many megabytes, over several turns. `entry` is from {@link entryMessageOf}. */
 export async function encodeList(
-  share: LoopShare,
+  { turns: { answers: share }, memory }: Pick<Runtime, 'turns' | 'memory'>,
   entry: Message,
   version: number,
   items: Iterable<unknown>,
@@ -21,14 +24,23 @@ export async function encodeList(
   const codec = codecOf(entry, version);
   const list = new EncodedList();
   let writer = new ByteWriter();
-  for (const item of items) {
-    if (share.isOver) {
-      if (writer.size > 0) list.chunks.push(writer.concat());
-      await share.next();
-      writer = new ByteWriter();
+  let flushedBytes = 0;
+  let endTurn: (() => void) | undefined;
+  try {
+    for (const item of items) {
+      if (endTurn === undefined && flushedBytes + writer.size > LONG_BYTES)
+        endTurn = await memory.responses.beginList();
+      if (share.isOver) {
+        flushedBytes += writer.size;
+        if (writer.size > 0) list.chunks.push(writer.concat());
+        await share.next();
+        writer = new ByteWriter();
+      }
+      codec.encodeAnswer(writer, item as never);
+      list.length++;
     }
-    codec.encodeAnswer(writer, item as never);
-    list.length++;
+  } finally {
+    endTurn?.();
   }
   if (writer.size > 0) list.chunks.push(writer.concat());
   return list;

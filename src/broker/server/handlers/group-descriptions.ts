@@ -48,7 +48,7 @@ export function topicsRefused({ groupId = '' }: DescribedGroup) {
  * megabytes, so they are encoded here, over several turns of the event loop.
  */
 export async function describeAuthorizedGroups<Group extends DescribedGroup>(
-  { turns }: Runtime,
+  runtime: Runtime,
   apiVersion: number,
   request: { readonly groupIds: readonly string[]; readonly includeAuthorizedOperations: boolean },
   rights: Rights<'Describe Group' | 'Describe Topic'>,
@@ -80,7 +80,7 @@ export async function describeAuthorizedGroups<Group extends DescribedGroup>(
       continue;
     }
     const group = authorized(groupId);
-    const members = await encodeList(turns.answers, describer.member, apiVersion, group.members ?? []);
+    const members = await encodeList(runtime, describer.member, apiVersion, group.members ?? []);
     described.push(members.length === 0 ? group : { ...group, members });
   }
   return { groups: [...refused, ...described] };

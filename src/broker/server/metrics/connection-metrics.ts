@@ -86,14 +86,11 @@ function* writeOpenConnections(page: MetricPage, servers: readonly SocketServer[
   const channel = 'kafka_network_requestchannel';
   page.gauge(`${channel}_requestqueuesize`, 'Connections whose next request cannot start yet.', requests);
   page.gauge(`${channel}_responsequeuesize`, 'Answers that wait for an earlier one.', answers);
-  const queued = servers.flatMap(({ queuedBytes }) => queuedBytes ?? []);
-  if (queued.length > 0) {
-    page.gauge(
-      'kafka_network_socketserver_memorypoolused',
-      'Bytes of requests that count against queued.max.request.bytes.',
-      queued.reduce((sum, bytes) => sum + bytes),
-    );
-  }
+  page.gauge(
+    'kafka_network_socketserver_memorypoolused',
+    'Bytes of requests that count against queued.max.request.bytes.',
+    servers.reduce((sum, { queuedBytes }) => sum + queuedBytes, 0),
+  );
   page.open('kafka_server_socketservermetrics_connections', 'gauge', 'Open connections by client software.');
   for (const [labels, count] of bySoftware) page.add(count, labels);
 }

@@ -5,7 +5,8 @@ import type { Runtime, Socket } from '../../../common/runtime/runtime.ts';
 import type { CallShare } from '../../../common/runtime/turn-budget.ts';
 import type { Identity } from '../../access/modules/module-types.ts';
 import { RefusedBatches } from '../../replication/partition/refused-batches.ts';
-import type { RequestAccount, RequestBudget } from './request-budget.ts';
+import { RequestAccount } from './request-account.ts';
+import type { RequestBudget } from './request-budget.ts';
 import type { Outcome, Peer, RoutedRequest } from './request-router.ts';
 import { UnanswerableRequestError } from './request-codec.ts';
 import { AnswerWriter } from './answer-writer.ts';
@@ -19,8 +20,7 @@ import { ResponseSender } from './response-sender.ts';
 export interface ConnectionOwner extends ReaderEndpoint {
   readonly logger: LimitedLogger;
   readonly options: ConnectionOptions;
-  /** Defined if `queued.max.request.bytes` is set. */
-  readonly budget?: RequestBudget | undefined;
+  readonly budget: RequestBudget;
   /** False while the broker starts: connections are accepted and wait until {@link Connection.serve} is called. */
   readonly isServing: boolean;
   onClosed(connection: Connection): void;
@@ -110,7 +110,7 @@ export class Connection implements Peer {
 
   private state: 'open' | 'closing' | 'closed' = 'open';
   private role: PeerRole = 'unknown';
-  /** Undefined without a budget, and for nodes: the requests of clients wait for theirs. */
+  /** Undefined for nodes: the requests of clients wait for theirs. */
   private account: RequestAccount | undefined;
   /** The next request, if it is being prepared or waits for earlier requests. */
   private parked: Decoded | undefined;
@@ -145,7 +145,10 @@ export class Connection implements Peer {
       onLoginFailed: () => this.onLoginFailed(),
       onDecided: () => this.pump(),
     });
-    this.account = owner.budget?.open(this.reader.frames, () => this.adjustReading());
+    this.account = new RequestAccount(owner.budget, this.reader.frames, {
+      onAdmitted: () => this.adjustReading(),
+      wake: this.schedulePump,
+    });
     this.inFlight = new InFlightRequests(this.account, runtime.memory.responses);
     this.mute = new ConnectionMute(runtime, nowMs => {
       this.deadlines.onActive(nowMs);
@@ -154,6 +157,7 @@ export class Connection implements Peer {
     this.writer = new AnswerWriter(runtime.clock, this.sender, this.deadlines);
     socket.setHandlers({
       onData: chunk => this.onData(chunk),
+      nextReadBytes: () => this.account?.nextReadBytes ?? Number.POSITIVE_INFINITY,
       onDrain: () => this.onDrain(),
       onClose: () => this.onClose(),
     });
@@ -237,7 +241,6 @@ export class Connection implements Peer {
     }
     if (this.account?.isStalling(this.reading)) {
       this.drop('a connection is closed because its request does not start, and others wait for its bytes', {
-        key: 'queued.max.request.bytes',
         address: this.clientAddress,
       });
       return;
@@ -386,17 +389,24 @@ export class Connection implements Peer {
     return true;
   }
 
-  /** Whether the budget has no room for a response that may be large. The request then waits for room. */
+  /**
+   * Whether the budget has no room for a response that may be large, or for one more to a client that does not read.
+   * The request then waits for room.
+   */
   private waitsForMemory({ context }: RoutedRequest): boolean {
     const { responses } = this.runtime.memory;
-    if (!responses.isFull || this.role === 'node' || !responses.largeApis.has(context.apiKey)) return false;
+    const mayHoldMuch = this.sender.heldBytes > 0 || responses.largeApis.has(context.apiKey);
+    if (!mayHoldMuch || this.role === 'node' || !responses.isFull) return false;
     responses.wait(this.schedulePump);
     return true;
   }
 
   private decodeNext(nowMs: number): Decoded | undefined {
+    if (this.account?.mayDecode() === false) return undefined;
     try {
       const next = this.reader.next(nowMs);
+      if (next !== undefined)
+        this.account?.onDecoded(next.request.context.apiKey, next.request.context.entries);
       if (next !== undefined && this.role === 'unknown' && !this.identify(next.request)) return undefined;
       return next;
     } catch (error) {
@@ -497,8 +507,9 @@ export class Connection implements Peer {
       !this.isPreparing &&
       !this.reader.isDeciding &&
       !this.pumpScheduled &&
+      this.account?.waitsToDecode !== true &&
       this.hasRoom();
-    const read = this.account?.mayRead(wantsTo, this.role !== 'unknown') ?? wantsTo;
+    const read = this.account?.mayRead(wantsTo, this.inFlight.isEmpty && !this.hasRequest) ?? wantsTo;
     if (read === this.reading) return;
     this.reading = read;
     if (read) {

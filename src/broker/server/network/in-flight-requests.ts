@@ -1,6 +1,6 @@
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
-import type { ResponseBudget } from '../../../common/runtime/response-budget.ts';
-import type { RequestAccount } from './request-budget.ts';
+import { type ResponseBudget, SMALL_RESPONSE_BYTES } from '../../../common/runtime/response-budget.ts';
+import type { RequestAccount, RequestCharge } from './request-account.ts';
 import type { Outcome, RoutedContext, RoutedRequest } from './request-router.ts';
 
 /** The most unanswered requests of one connection. Most clients send up to 5 at a time, librdkafka more. */
@@ -17,8 +17,8 @@ export interface Exchange {
   outcome: Outcome | undefined;
   readonly context: RoutedContext;
   readonly frameBytes: number;
-  /** The bytes that the request holds of the `RequestBudget`. */
-  countedBytes: number;
+  /** Defined while the request counts against the `RequestBudget`. */
+  charge: RequestCharge | undefined;
 }
 
 /**
@@ -86,8 +86,10 @@ export class InFlightRequests {
 
   /** Call it just before the request is dispatched. */
   add(request: RoutedRequest, frameBytes: number): Exchange {
-    const countedBytes = this.account?.onStarted(request.context.apiKey, frameBytes) ?? 0;
-    const exchange: Exchange = { outcome: undefined, context: request.context, frameBytes, countedBytes };
+    const { context } = request;
+    const charge = this.account?.onStarted(context.apiKey, frameBytes);
+    context.mayWait = charge?.mayWait ?? true;
+    const exchange: Exchange = { outcome: undefined, context, frameBytes, charge };
     this.exchanges.push(exchange);
     this.inFlightBytes += frameBytes;
     this.running++;
@@ -105,7 +107,7 @@ export class InFlightRequests {
     const bytes = sizeOf(outcome);
     const { apiKey } = exchange.context;
     this.readyBytes += bytes;
-    if (bytes > UNSENT_BYTES_MAX && !FETCH_APIS.has(apiKey)) this.responses.largeApis.add(apiKey);
+    if (bytes > SMALL_RESPONSE_BYTES && !FETCH_APIS.has(apiKey)) this.responses.largeApis.add(apiKey);
   }
 
   /**
@@ -142,9 +144,9 @@ export class InFlightRequests {
 
   /** Returns the bytes of a request to the `RequestBudget`. */
   uncount(exchange: Exchange): void {
-    if (exchange.countedBytes === 0) return;
-    this.account?.onEnded(exchange.countedBytes);
-    exchange.countedBytes = 0;
+    const { charge } = exchange;
+    exchange.charge = undefined;
+    if (charge !== undefined) this.account?.onEnded(charge);
   }
 
   /** Returns all bytes to the `RequestBudget`, and counts no later request. */

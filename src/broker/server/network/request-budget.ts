@@ -1,218 +1,159 @@
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
-import { type FrameDecoder, LENGTH_BYTES } from '../../../common/protocol/frame-decoder.ts';
+import type { ElasticPart } from '../../../common/runtime/memory-part.ts';
 
-/** A connection that holds less than this always reads, so that heartbeats, commits and logins never wait. */
-const SMALL_BYTES = 16 * 1024;
-/** While others wait, a connection with an incomplete request may be silent for this many sweeps of a second. */
-const SILENT_SWEEPS_MAX = 3;
-/** While others wait, a connection must start its next request within this many sweeps. */
-const HOLDING_SWEEPS_MAX = 20;
+/** One kind never waits for another: a Produce needs the fetches of followers, and must not hold up commands. */
+export type RequestKind = 'produce' | 'fetch' | 'other';
 
-/** These requests wait as long as their client wishes, or for other clients. They count only until they start. */
-const LONG_POLLS: ReadonlySet<number> = new Set([
-  ApiKeys.FETCH,
-  ApiKeys.SHARE_FETCH,
-  ApiKeys.JOIN_GROUP,
-  ApiKeys.SYNC_GROUP,
-]);
+/** Larger frames all take the lane of Produce, so that only one of them at a time exceeds the limit. */
+const SIDE_FRAME_BYTES_MAX = 8 * 1024 * 1024;
 
-/** Connections that wait for room for the rest of their frames. */
-interface Lane {
+/** A connection that waits for room for the rest of its frame. */
+export interface WaitingFrame {
+  readonly frameBytes: number;
+  /** Lets it read the whole frame. It adds the frame to the bytes of its lane, and leaves the queue. */
+  admit(): void;
+  /** Lets it read a further part of the frame. It adds that to `openBytes`, and leaves the queue. */
+  advance(): void;
+}
+
+/** The room for the requests of one {@link RequestKind}. */
+export class Lane {
+  /** The part of the limit for frames. */
+  readonly share: number;
+  /** The size of the admitted frames, from their admission until their requests end. */
+  admittedBytes = 0;
   /** The oldest first. */
-  readonly waiting: Set<RequestAccount>;
-  /** The one frame that may exceed the limit: its connection, and the position of its end in that stream. */
-  overdraft: { readonly account: RequestAccount; readonly end: number } | undefined;
+  readonly waiting = new Set<WaitingFrame>();
+  /** The estimated memory of the decoded requests. */
+  decodedBytes = 0;
+  /** Wakes each connection that has a complete frame, and waits for room to decode it. */
+  readonly undecoded = new Set<() => void>();
+
+  constructor(share: number) {
+    this.share = share;
+  }
+}
+
+export function kindOf(apiKey: number | undefined): RequestKind {
+  if (apiKey === ApiKeys.PRODUCE) return 'produce';
+  return apiKey === ApiKeys.FETCH ? 'fetch' : 'other';
 }
 
 /**
- * `queued.max.request.bytes`: the bytes of requests that the clients of one socket server have sent, and that are not
- * answered yet.
+ * The memory of the requests that the clients of one socket server have sent, and that are not answered yet. Each
+ * connection has a `RequestAccount`. The limit for frames is `queued.max.request.bytes`, or less if the node lacks the
+ * memory.
  *
- * Below the limit all connections read. At the limit they stop and queue. The oldest is admitted when the rest of its
- * frame fits; that rest then counts too, but is not allocated. Half-received frames can fill the budget, and a frame
- * can be larger than the limit, so each lane admits one frame at a time that does not fit.
+ * | share of that limit | for                                                                                   |
+ * |---------------------|---------------------------------------------------------------------------------------|
+ * | 3/8, the open part  | bytes as they arrive. While it has room, nobody waits                                 |
+ * | 3/8, 1/16 and 1/16  | the lanes, which admit whole frames in the order of their arrival when that is full   |
+ * | 1/8                 | large reads from sockets, which may bring frames that nobody has announced            |
  *
- * Produce requests wait for followers, and a follower is known as a node only after its first Fetch. So fetches and
- * the first requests of connections have a lane of their own, which no Produce enters.
+ * Half-received frames can fill the open part, but an admitted frame always has the room to end. An empty lane admits
+ * a frame of any size.
+ *
+ * A decoded request can be fifty times as large as its frame, so complete frames wait again while the decoded requests
+ * of their lane hold too much. Requests that may wait for minutes cannot hold up others; they have a limit of their
+ * own, above which they are answered at once.
  */
 export class RequestBudget {
-  readonly commonLane: Lane = { waiting: new Set(), overdraft: undefined };
-  readonly expressLane: Lane = { waiting: new Set(), overdraft: undefined };
-  /** The sum of the charges of all accounts. */
-  usedBytes = 0;
-  private readonly limitBytes: number;
+  readonly lanes: Readonly<Record<RequestKind, Lane>> = {
+    produce: new Lane(3 / 8),
+    fetch: new Lane(1 / 16),
+    other: new Lane(1 / 16),
+  };
+  /** All bytes that have arrived or may arrive without a further decision, until their requests end. */
+  frameBytes = 0;
+  /** The bytes in the open part. */
+  openBytes = 0;
+  /** The sum of the sizes that connections may read at once, beyond the smallest size. */
+  readAheadBytes = 0;
+  /** The estimated memory of the requests that wait for records, or for other clients. */
+  longPollBytes = 0;
+  private readonly allLanes = Object.values(this.lanes);
+  private readonly memory: Pick<ElasticPart, 'limitBytes'>;
+  private readonly configuredBytes: number;
+  private memoryBytes = 0;
+  private limitBytes = 0;
   private isAdmitting = false;
 
-  constructor(limitBytes: number) {
-    this.limitBytes = limitBytes;
+  /** `configuredBytes` is `queued.max.request.bytes`, which is no limit unless it is positive. */
+  constructor(memory: Pick<ElasticPart, 'limitBytes'>, configuredBytes: number) {
+    this.memory = memory;
+    this.configuredBytes = configuredBytes > 0 ? configuredBytes : Number.POSITIVE_INFINITY;
+    this.followMemory();
   }
 
-  /** Opens the account of a connection. `onAdmitted` is called when the connection may read again. */
-  open(decoder: FrameDecoder, onAdmitted: () => void): RequestAccount {
-    return new RequestAccount(this, decoder, onAdmitted);
+  /** Takes over the present limit of the node's memory for requests. */
+  followMemory(): void {
+    this.memoryBytes = this.memory.limitBytes;
+    this.limitBytes = Math.min(this.configuredBytes, this.memoryBytes / 2);
+    this.admitWaiting();
+    for (const lane of this.allLanes) this.addDecoded(lane, 0);
   }
 
-  get hasWaiting(): boolean {
-    return this.commonLane.waiting.size + this.expressLane.waiting.size > 0;
+  get usedBytes(): number {
+    return this.allLanes.reduce((sum, lane) => sum + lane.decodedBytes, this.frameBytes + this.longPollBytes);
   }
 
   /** Whether connections may read without being admitted. */
   get isOpen(): boolean {
-    return this.usedBytes < this.limitBytes && !this.hasWaiting;
+    return this.openBytes < (this.limitBytes * 3) / 8;
   }
 
-  /** Admits the waiting connections for which there is room. */
+  /** The bytes by which connections may still enlarge their reads. A frame's buffer has up to twice the bytes read. */
+  get readAheadRoomBytes(): number {
+    return this.limitBytes / 16 - this.readAheadBytes;
+  }
+
+  get hasRoomForLongPolls(): boolean {
+    return this.longPollBytes < this.memoryBytes / 4;
+  }
+
+  get hasWaiting(): boolean {
+    return this.allLanes.some(lane => lane.waiting.size + lane.undecoded.size > 0);
+  }
+
+  laneOfFrame(apiKey: number | undefined, frameBytes: number): Lane {
+    return this.lanes[frameBytes > SIDE_FRAME_BYTES_MAX ? 'produce' : kindOf(apiKey)];
+  }
+
+  hasRoomToDecode(lane: Lane): boolean {
+    return lane.decodedBytes < this.memoryBytes / 12;
+  }
+
+  /** `bytes` is negative when a request has ended. */
+  addDecoded(lane: Lane, bytes: number): void {
+    lane.decodedBytes += bytes;
+    if (lane.undecoded.size === 0 || !this.hasRoomToDecode(lane)) return;
+    for (const wake of lane.undecoded) wake();
+    lane.undecoded.clear();
+  }
+
+  /** Lets the waiting connections read for which there is room. */
   admitWaiting(): void {
-    if (this.isAdmitting) return;
+    const { produce, fetch, other } = this.lanes;
+    if (this.isAdmitting || produce.waiting.size + fetch.waiting.size + other.waiting.size === 0) return;
     this.isAdmitting = true;
     try {
-      this.admitFrom(this.expressLane);
-      this.admitFrom(this.commonLane);
+      for (const lane of this.allLanes) this.admitTo(lane);
+      for (const { waiting } of this.allLanes) {
+        for (const frame of waiting) {
+          if (!this.isOpen) return;
+          frame.advance();
+        }
+      }
     } finally {
       this.isAdmitting = false;
     }
   }
 
-  private admitFrom(lane: Lane): void {
-    if (lane.overdraft?.account.hasFreed(lane.overdraft.end)) lane.overdraft = undefined;
-    for (const account of lane.waiting) {
-      if (this.usedBytes + account.missingBytes > this.limitBytes) {
-        if (lane.overdraft !== undefined) return;
-        lane.overdraft = { account, end: account.frameEnd };
-      }
-      account.admit();
+  private admitTo(lane: Lane): void {
+    for (const frame of lane.waiting) {
+      const { admittedBytes, share } = lane;
+      if (admittedBytes > 0 && admittedBytes + frame.frameBytes > this.limitBytes * share) return;
+      frame.admit();
     }
-  }
-}
-
-/** The part of the budget that one connection holds. Positions count the bytes of its stream. */
-export class RequestAccount {
-  private readonly budget: RequestBudget;
-  private readonly decoder: FrameDecoder;
-  private readonly onAdmitted: () => void;
-  private receivedTo = 0;
-  /** The end of the last request that has started. */
-  private startedTo = 0;
-  /** The end of the last frame that was admitted. */
-  private admittedTo = 0;
-  /** The bytes of the started requests that still count. */
-  private runningBytes = 0;
-  private chargedBytes = 0;
-  private lane: Lane | undefined;
-  private isClosed = false;
-  private silentSweeps = 0;
-  private holdingSweeps = 0;
-
-  constructor(budget: RequestBudget, decoder: FrameDecoder, onAdmitted: () => void) {
-    this.budget = budget;
-    this.decoder = decoder;
-    this.onAdmitted = onAdmitted;
-  }
-
-  /** Whether the connection waits for room. */
-  get isWaiting(): boolean {
-    return this.lane !== undefined;
-  }
-
-  /** The bytes that the half-received frame still lacks. */
-  get missingBytes(): number {
-    return this.decoder.missingBytes;
-  }
-
-  get frameEnd(): number {
-    return this.receivedTo + this.missingBytes;
-  }
-
-  /** Whether the stream up to `position` no longer counts. */
-  hasFreed(position: number): boolean {
-    return this.isClosed ? this.runningBytes === 0 : this.startedTo - this.runningBytes >= position;
-  }
-
-  onReceived(bytes: number): void {
-    this.receivedTo += bytes;
-    this.silentSweeps = 0;
-  }
-
-  /** Returns the bytes of the request that count until they are passed to {@link onEnded}. */
-  onStarted(apiKey: number, frameBytes: number): number {
-    const countedBytes = LONG_POLLS.has(apiKey) ? 0 : frameBytes;
-    this.startedTo += LENGTH_BYTES + frameBytes;
-    this.runningBytes += countedBytes;
-    this.holdingSweeps = 0;
-    return countedBytes;
-  }
-
-  onEnded(countedBytes: number): void {
-    this.runningBytes -= countedBytes;
-    // An open connection calls `mayRead` next.
-    if (this.isClosed) this.settle();
-  }
-
-  /**
-   * Whether the connection reads now. `wantsTo` is false if it has another reason not to. The connection calls this
-   * after all changes of its requests.
-   */
-  mayRead(wantsTo: boolean, isIdentified: boolean): boolean {
-    const { budget } = this;
-    this.charge();
-    const mustAsk = wantsTo && !this.needsNoRoom() && !budget.isOpen;
-    // Between two frames, a connection waits for its own answers instead.
-    if (mustAsk && this.missingBytes > 0) {
-      const apiKey = this.decoder.partialApiKey;
-      const isExpress = apiKey === ApiKeys.FETCH || (!isIdentified && apiKey !== ApiKeys.PRODUCE);
-      this.waitIn(this.lane ?? (isExpress ? budget.expressLane : budget.commonLane));
-    } else this.waitIn(undefined);
-    budget.admitWaiting();
-    return wantsTo && (!mustAsk || this.needsNoRoom());
-  }
-
-  private needsNoRoom(): boolean {
-    const heldBytes = this.receivedTo - this.startedTo + this.runningBytes;
-    return heldBytes < SMALL_BYTES || this.receivedTo < this.admittedTo;
-  }
-
-  /** Lets the connection read to the end of its frame. */
-  admit(): void {
-    this.waitIn(undefined);
-    this.admittedTo = this.frameEnd;
-    this.charge();
-    this.onAdmitted();
-  }
-
-  /** Called at each sweep. Returns whether the connection keeps others waiting with a request that does not start. */
-  isStalling(isReading: boolean): boolean {
-    const isInTheWay = this.budget.hasWaiting && !this.isWaiting && this.unstartedBytes >= SMALL_BYTES;
-    this.holdingSweeps = isInTheWay ? this.holdingSweeps + 1 : 0;
-    this.silentSweeps = isInTheWay && isReading ? this.silentSweeps + 1 : 0;
-    return this.silentSweeps > SILENT_SWEEPS_MAX || this.holdingSweeps > HOLDING_SWEEPS_MAX;
-  }
-
-  /** Frees all but the running requests. */
-  close(): void {
-    this.isClosed = true;
-    this.waitIn(undefined);
-    this.settle();
-  }
-
-  private waitIn(lane: Lane | undefined): void {
-    if (lane === this.lane) return;
-    this.lane?.waiting.delete(this);
-    this.lane = lane;
-    lane?.waiting.add(this);
-  }
-
-  private settle(): void {
-    this.charge();
-    this.budget.admitWaiting();
-  }
-
-  private get unstartedBytes(): number {
-    return this.isClosed ? 0 : Math.max(this.receivedTo, this.admittedTo) - this.startedTo;
-  }
-
-  private charge(): void {
-    const bytes = this.unstartedBytes + this.runningBytes;
-    this.budget.usedBytes += bytes - this.chargedBytes;
-    this.chargedBytes = bytes;
   }
 }

@@ -1,3 +1,4 @@
+import { ownCopy } from '../../../common/base/bytes/own-copy.ts';
 import { readInt16BE, readInt32BE } from '../../../common/base/bytes/big-endian.ts';
 import { ByteReader, MalformedError, UNLIMITED_WEIGHT } from '../../../common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
@@ -25,6 +26,8 @@ export interface DecodedRequest {
   /** The encoded `RequestStamp` of a node's request; null for other requests. */
   readonly stamp: Buffer | null;
   readonly body: unknown;
+  /** The entries in all lists of `body`. An entry in a list of numbers counts as a fraction. */
+  readonly entries: number;
   /** The request has too many entries, and `body` has only its first ones. */
   readonly isCut?: true;
 }
@@ -76,12 +79,16 @@ export function decodeRequest(handler: Handler<never>, frame: Buffer, entriesMax
     const bodyStart = reader.position;
     try {
       if (entriesMax !== undefined) reader.weightLeft = Math.min(entriesMax * ENTRY_WEIGHT, UNLIMITED_WEIGHT);
-      return { apiVersion, correlationId, clientId, stamp, body: codec.decode(reader) };
+      const { weightLeft } = reader;
+      const body = codec.decode(reader);
+      const entries = (weightLeft - reader.weightLeft) / ENTRY_WEIGHT;
+      return { apiVersion, correlationId, clientId, stamp, body, entries };
     } catch (error) {
       if (!(error instanceof TooManyEntriesError) || entriesMax === undefined) throw error;
       reader.position = bodyStart;
       reader.weightLeft = CUT_ENTRIES * ENTRY_WEIGHT;
-      return { apiVersion, correlationId, clientId, stamp, body: codec.decodeStart(reader), isCut: true };
+      const body = codec.decodeStart(reader);
+      return { apiVersion, correlationId, clientId, stamp, body, entries: CUT_ENTRIES, isCut: true };
     }
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error;
@@ -92,7 +99,7 @@ export function decodeRequest(handler: Handler<never>, frame: Buffer, entriesMax
 /** Encodes header and body without a length prefix, as {@link decodeRequest} reads them. */
 export function encodeRequest(
   handler: Handler<never>,
-  { apiVersion, correlationId, clientId }: Omit<DecodedRequest, 'stamp' | 'body'>,
+  { apiVersion, correlationId, clientId }: Omit<DecodedRequest, 'stamp' | 'body' | 'entries'>,
   body: unknown,
 ): Buffer {
   const { request, apiKey } = handler;
@@ -155,10 +162,9 @@ function writeResponse(
 
 /** Returns a chunk of {@link encodeResponse}, or a copy of it if it is small, so that it keeps little memory alive. */
 export function withOwnMemory(chunk: Buffer | FileRange): Buffer | FileRange {
-  if (chunk.length >= SMALL_CHUNK_BYTES || !Buffer.isBuffer(chunk)) return chunk;
-  const copy = Buffer.allocUnsafeSlow(chunk.length);
-  chunk.copy(copy);
-  return copy;
+  if (!Buffer.isBuffer(chunk)) return chunk;
+  const isOfPool = chunk.length < Buffer.poolSize / 2 && chunk.buffer.byteLength === Buffer.poolSize;
+  return chunk.length < SMALL_CHUNK_BYTES || isOfPool ? ownCopy(chunk) : chunk;
 }
 
 /**

@@ -40,6 +40,8 @@ export interface RequestContext extends Requester {
   readonly connection?: SharedConnection | undefined;
   /** Whether the records of the answer may be ranges of files. */
   readonly sendsFiles?: boolean | undefined;
+  /** False if the node lacks the memory to let this request wait for records. */
+  readonly mayWait?: boolean;
   /** The time at which the frame was complete, monotonic, ms. */
   readonly receivedMs: number;
   /** The frame had arrived by this time, and may then have waited for earlier requests. Monotonic, ms. */
@@ -75,6 +77,19 @@ export interface RequestContext extends Requester {
    * answer with a throttle time does so by itself.
    */
   throttle(forMs: number): void;
+}
+
+/** The longest pause of a client whose fetch could not wait. */
+const POLL_PAUSE_MS_MAX = 500;
+
+/**
+ * How long a fetch may wait for records, ms. Without the memory for that, it is answered at once, and its connection
+ * pauses instead, so that the client does not ask again without a break.
+ */
+export function allowedWaitMs(context: RequestContext, maxWaitMs: number): number {
+  if (context.mayWait !== false) return maxWaitMs;
+  context.throttle(Math.min(maxWaitMs, POLL_PAUSE_MS_MAX));
+  return 0;
 }
 
 /** Whether a request for the controller has passed a broker: the one of this process, or another. */

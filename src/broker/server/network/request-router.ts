@@ -149,6 +149,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
     const { apiVersion, correlationId, clientId, stamp } = decoded;
     const context = new RoutedContext(apiKey, apiVersion, correlationId, clientId, peer, receivedMs, frame);
     context.metrics = this.metrics;
+    context.entries = decoded.entries;
     // The requests of nodes grow with the cluster, which would stop working if they were refused.
     const isRefused = decoded.isCut && !handler.isExempt(context, decoded.body, this.services);
     const { body } = decoded.isCut && !isRefused ? decodeRequest(handler, frame) : decoded;
@@ -416,6 +417,9 @@ export class RoutedContext implements RequestContext, RequestTimes {
   readonly connectionId: string;
   readonly receivedMs: number;
   frame: Buffer;
+  /** See `DecodedRequest.entries`. */
+  entries = 0;
+  mayWait = true;
   /** Whether the time that the request takes counts against a quota. */
   isMeasured = false;
   /** The measured time so far, in ms. */

@@ -8,7 +8,7 @@ import { ConnectionAcceptor } from './connection-acceptor.ts';
 import { type ConnectionLimitOptions, ConnectionLimits, type ExceededLimit } from './connection-limits.ts';
 import { SURPLUS_MAX } from './descriptor-limit.ts';
 import { type ListenerCounts, newListenerCounts } from './listener-counts.ts';
-import type { RequestBudget } from './request-budget.ts';
+import { RequestBudget } from './request-budget.ts';
 import type { ListenerKind } from './request-context.ts';
 import { ConnectionRates, NO_RATE_LIMITS } from '../quotas/connection-rates.ts';
 import { listeningHost } from './listening-host.ts';
@@ -90,7 +90,7 @@ export class SocketServer {
   private readonly handshakes: TlsHandshakes;
   /** Settles when the latest limits apply. `undefined` if they have applied at once. */
   private limitsLookUp: Promise<void> | undefined;
-  private budget: RequestBudget | undefined;
+  private readonly budget: RequestBudget;
   private sweepTimer: Timer | undefined;
   private accepted = 0;
   private serving = false;
@@ -105,6 +105,10 @@ export class SocketServer {
     this.limitedLogger = new LimitedLogger(this.logger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
     this.options = options;
     this.limits = new ConnectionLimits(options);
+    const { requests } = runtime.memory;
+    const ofOtherServers = requests.usedBytes;
+    this.budget = new RequestBudget(requests, options.maxQueuedBytes ?? 0);
+    requests.usedBytes = () => ofOtherServers() + this.budget.usedBytes;
     this.handshakes = new TlsHandshakes(runtime.timers, this.limitedLogger);
     this.grace = new Sleepers(runtime.timers);
     this.rates = rates ?? unlimitedRates(runtime, this.limitedLogger);
@@ -132,9 +136,9 @@ export class SocketServer {
     return this.connections.keys();
   }
 
-  /** The bytes that count against `queued.max.request.bytes`; `undefined` without that limit. */
-  get queuedBytes(): number | undefined {
-    return this.budget?.usedBytes;
+  /** The bytes that count against `queued.max.request.bytes`. */
+  get queuedBytes(): number {
+    return this.budget.frameBytes;
   }
 
   /** Open connections. */
@@ -148,11 +152,6 @@ export class SocketServer {
    */
   async listen(endpoint: Endpoint, router: RequestRouter): Promise<number> {
     const { listenerName, host, sasl, tls, logins } = endpoint;
-    const { maxQueuedBytes = 0 } = this.options;
-    if (maxQueuedBytes > 0) {
-      const { RequestBudget } = await import('./request-budget.ts');
-      this.budget ??= new RequestBudget(maxQueuedBytes);
-    }
     if (this.limitsLookUp !== undefined) await this.limitsLookUp;
     const counts = newListenerCounts();
     this.countsByListener.set(listenerName, counts);
@@ -395,6 +394,7 @@ export class SocketServer {
     // A consumer that catches up frees a whole response at once, and new memory would cost a fault for each page.
     memoryPool.freeBytesMax = this.runtime.memory.responses.limitBytes / 4;
     memoryPool.trimSometimes(now);
+    this.budget.followMemory();
     for (const connection of this.connections.keys()) connection.checkDeadlines(now);
     this.sweepTimer = this.runtime.timers.after(SWEEP_MS, () => this.sweep());
   }

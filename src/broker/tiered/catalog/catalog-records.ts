@@ -1,3 +1,4 @@
+import { ownCopy } from '../../../common/base/bytes/own-copy.ts';
 import { ByteReader, MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
 import type { Timestamp } from '../../../common/base/int64.ts';
@@ -172,7 +173,7 @@ function decodeMessage(type: number, reader: ByteReader): CatalogRecord {
         partition: partitionOf(data.remoteLogSegmentId.topicIdPartition),
         id: data.remoteLogSegmentId.id,
         state: stateOf(data.remoteLogSegmentState, SegmentState.DELETE_FINISHED) as SegmentState,
-        customMetadata: data.customMetadata && Buffer.from(data.customMetadata),
+        customMetadata: data.customMetadata && ownCopy(data.customMetadata),
         brokerId: data.brokerId,
         changedMs: data.eventTimestampMs,
       };
@@ -208,7 +209,7 @@ function segmentOf(data: Infer<typeof RemoteLogSegmentMetadataRecord>): CatalogR
       .map(({ leaderEpoch, offset }) => ({ epoch: leaderEpoch, startOffset: offset }))
       .sort((a, b) => a.epoch - b.epoch),
     isTxnIndexEmpty: data.txnIndexEmpty,
-    customMetadata: data.customMetadata && Buffer.from(data.customMetadata),
+    customMetadata: data.customMetadata && ownCopy(data.customMetadata),
     brokerId: data.brokerId,
     changedMs: data.eventTimestampMs,
     state: stateOf(data.remoteLogSegmentState, SegmentState.DELETE_FINISHED) as SegmentState,

@@ -1,3 +1,4 @@
+import { ownCopy } from '../../../common/base/bytes/own-copy.ts';
 import { dirname } from 'node:path';
 import { ByteReader, MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
@@ -216,5 +217,5 @@ function readEpochs(reader: ByteReader): EpochEntry[] {
 
 function readCustomMetadata(reader: ByteReader): Buffer | null {
   const size = reader.varint();
-  return size === NONE ? null : Buffer.from(reader.view(size));
+  return size === NONE ? null : ownCopy(reader.view(size));
 }

@@ -1,3 +1,4 @@
+import { ownCopy } from '../../../common/base/bytes/own-copy.ts';
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { countWhile } from '../../../common/base/collections/count-while.ts';
 import type { OpenSegment } from '../layout/segment-store.ts';
@@ -59,7 +60,7 @@ export class IndexOutline {
     // A small result of `Buffer.concat` would keep a whole block of Node's pool alive.
     const joined = Buffer.alloc(rows.length * (entryBytes + CHECKSUM_BYTES));
     for (const [page, row] of rows.entries()) row.copy(joined, page * row.length);
-    return new IndexOutline(entryBytes, indexBytes, joined, rows.length === 1 ? last : undefined);
+    return new IndexOutline(entryBytes, indexBytes, joined, rows.length === 1 ? ownCopy(last!) : undefined);
   }
 
   /** The memory that the outline takes. */

@@ -1,3 +1,4 @@
+import { ownCopy } from '../../../common/base/bytes/own-copy.ts';
 import type { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import { add64 } from '../../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
@@ -174,7 +175,9 @@ export class RemoteReader implements IndexPages {
 
   /** The producer snapshot or the leader epochs of a segment; `undefined` if it was stored without them. */
   index(segment: RemoteSegment, kind: Exclude<IndexKind, SearchedKind>): Promise<Buffer | undefined> {
-    return this.indexes.get(`${segment.id} ${kind}`, () => this.withOpen(segment, open => open.index(kind)));
+    return this.indexes.get(`${segment.id} ${kind}`, async () =>
+      alone(await this.withOpen(segment, open => open.index(kind))),
+    );
   }
 
   async *pagesFrom(segment: RemoteSegment, kind: SearchedKind, isBefore: EntryTest): AsyncIterable<Buffer> {
@@ -186,7 +189,7 @@ export class RemoteReader implements IndexPages {
       this.indexes.get(`${segment.id} ${kind} ${name}`, async () => {
         const part = await this.withOpen(segment, read);
         if (part === undefined) throw await this.corrupt(segment, `its index of ${kind} does not fit it`);
-        return part;
+        return alone(part);
       });
     const outline = await cached('outline', open =>
       this.indexPasses.run(() => IndexOutline.read(open, segment, kind, pause)),
@@ -237,4 +240,9 @@ export class RemoteReader implements IndexPages {
     if (this.isClosed) return Promise.reject(new StoreError('unavailable', 'the broker is stopping'));
     return this.segments.get(segment.id, () => this.options.store.open(segment));
   }
+}
+
+/** Copies a download that shares its memory, because the cache counts only its length. */
+function alone<Part>(part: Part): Part {
+  return Buffer.isBuffer(part) && part.buffer.byteLength > 2 * part.length ? (ownCopy(part) as Part) : part;
 }

@@ -4,6 +4,8 @@ import { invariant } from '../assert.ts';
 const MIN_BYTES = 2048;
 /** Larger buffers are rare, and would fill the pool. */
 const MAX_BYTES = 4 * 1024 * 1024;
+/** Small frames share blocks, and each keeps its block alive. The 64 KiB of Node's own pool are too much for that. */
+const BLOCK_BYTES = 8 * 1024;
 /** How long unused memory stays in the pool, in ms. */
 const SPARE_MS = 1_000;
 /** The fill byte of {@link MemoryPool.overwritesFreed}. */
@@ -37,6 +39,8 @@ class MemoryPool {
   freeBytesMax = 16 * 1024 * 1024;
   private readonly shelves = new Map<number, Shelf>();
   private keptBytes = 0;
+  private block = Buffer.alloc(0);
+  private blockFilled = 0;
   private trimmedMs = Number.NEGATIVE_INFINITY;
 
   /** The memory that is kept for later, bytes. */
@@ -59,6 +63,17 @@ class MemoryPool {
     }
     (whole.buffer as Counted).uses = 0;
     return new MemoryReference(size === bytes ? whole : whole.subarray(0, size));
+  }
+
+  /** As {@link take}, for a few bytes. They are part of a block that only the garbage collector frees. */
+  takeShared(size: number): MemoryReference {
+    if (this.blockFilled + size > this.block.length) {
+      this.block = Buffer.allocUnsafeSlow(Math.max(size, BLOCK_BYTES));
+      this.blockFilled = 0;
+    }
+    const start = this.blockFilled;
+    this.blockFilled += (size + 7) & ~7;
+    return new MemoryReference(this.block.subarray(start, start + size));
   }
 
   /** For {@link MemoryReference}: takes back a buffer after its last reference was released. */

@@ -1,3 +1,4 @@
+import { READ_BYTES_MAX, READ_BYTES_MIN } from '../../../../src/common/runtime/read-sizes.ts';
 import type { Socket, SocketHandlers } from '../../../../src/common/runtime/runtime.ts';
 
 /** One end of a connection in the hands of a test. */
@@ -14,6 +15,8 @@ export class FakeSocket implements Socket {
   paused = false;
   ended = false;
   destroyed = false;
+  /** The size that the reader has asked for. A test may deliver more, as TLS does. */
+  nextReadBytes = READ_BYTES_MIN;
   private handlers: SocketHandlers | undefined;
   private unwritten: (() => void)[] = [];
 
@@ -54,6 +57,7 @@ export class FakeSocket implements Socket {
 
   receive(...chunks: readonly Uint8Array[]): void {
     for (const chunk of chunks) this.handlers!.onData(Buffer.from(chunk));
+    this.nextReadBytes = Math.min(READ_BYTES_MAX, this.handlers!.nextReadBytes?.() ?? READ_BYTES_MAX);
   }
 
   drain(): void {

@@ -143,3 +143,9 @@ describe('FrameDecoder', () => {
     expect(grown).toBeLessThan(4 * 200 * 1000 + 1024 * 1024);
   });
 });
+
+test('a small frame keeps at most 8 KiB alive', () => {
+  const decoder = new FrameDecoder(100);
+  decoder.push(Buffer.from([0, 0, 0, 1, 7]));
+  expect(decoder.next()!.buffer.byteLength).toBeLessThanOrEqual(8 * 1024);
+});

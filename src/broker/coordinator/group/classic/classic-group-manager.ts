@@ -1,3 +1,4 @@
+import { ownCopy } from '../../../../common/base/bytes/own-copy.ts';
 import type { LogFields } from '../../../../common/base/logger.ts';
 import { randomUuidString } from '../../../../common/base/uuid.ts';
 import { errorCodeOf, Errors, KafkaError } from '../../../../common/protocol/errors.ts';
@@ -330,7 +331,7 @@ export class ClassicGroupManager {
     const given = new Map(request.assignments.map(({ memberId, assignment }) => [memberId, assignment]));
     const assignments = new Map<string, Buffer>();
     for (const { memberId } of group.members) {
-      assignments.set(memberId, Buffer.from(given.get(memberId) ?? EMPTY_BYTES));
+      assignments.set(memberId, ownCopy(given.get(memberId) ?? EMPTY_BYTES));
     }
     const { generationId } = group;
     return {

@@ -1,3 +1,4 @@
+import { ownCopy } from '../../../../common/base/bytes/own-copy.ts';
 import type {
   JoinGroupRequest,
   JoinGroupResponse,
@@ -67,7 +68,7 @@ export class ClassicGroupMember {
     this.sessionTimeoutMs = fields.sessionTimeoutMs;
     this.protocolType = fields.protocolType;
     this.protocols = copyProtocols(fields.protocols);
-    this.assignment = fields.assignment === undefined ? EMPTY_BYTES : Buffer.from(fields.assignment);
+    this.assignment = fields.assignment === undefined ? EMPTY_BYTES : ownCopy(fields.assignment);
   }
 
   get isStatic(): boolean {
@@ -101,7 +102,7 @@ export class ClassicGroupMember {
 
 /** A request's buffers are views of the received frame. Without a copy, the member would keep the whole frame alive. */
 export function copyProtocols(protocols: readonly MemberProtocol[]): MemberProtocol[] {
-  return protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) }));
+  return protocols.map(({ name, metadata }) => ({ name, metadata: ownCopy(metadata) }));
 }
 
 export function sameProtocols(a: readonly MemberProtocol[], b: readonly MemberProtocol[]): boolean {

@@ -1,5 +1,8 @@
 import { MessageChannel } from 'node:worker_threads';
 
+/** Smaller buffers cost more to free than to collect. */
+const FREED_BYTES_MIN = 8 * 1024;
+
 /** A closed port still takes over the memory that is transferred to it, and frees it at once. */
 const closedPort = new MessageChannel().port1;
 closedPort.close();
@@ -10,7 +13,7 @@ closedPort.close();
  */
 export function freeBuffer(chunk: Buffer): void {
   const { buffer } = chunk;
-  if (chunk.length <= Buffer.poolSize || chunk.length !== buffer.byteLength) return;
+  if (chunk.length < FREED_BYTES_MIN || chunk.length !== buffer.byteLength) return;
   try {
     closedPort.postMessage(undefined, [buffer as ArrayBuffer]);
   } catch {

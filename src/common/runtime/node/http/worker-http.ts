@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { ownCopy } from '../../../base/bytes/own-copy.ts';
 import type { HttpAnswer, HttpRequest, RequestToSign } from '../../runtime.ts';
 import { MOVED, runHere, type TaskLocation } from '../workers/worker-task.ts';
 import { freeBuffer } from './free-buffer.ts';
@@ -73,9 +74,9 @@ export async function transfer({ id, order }: TransferInput): Promise<Outcome | 
     } satisfies RequestToSign)) as HttpRequest['headers'];
     const target = targetBytes === undefined ? undefined : Buffer.allocUnsafeSlow(targetBytes);
     const answer = await client.ask({ ...request, headers, target, signal: cancelled.signal });
-    const { buffer, length } = answer.body;
     // A small body lies in memory that it shares with other buffers.
-    return { answer, [MOVED]: length > Buffer.poolSize ? [buffer as ArrayBuffer] : [] };
+    const body = answer.body.length < Buffer.poolSize / 2 ? ownCopy(answer.body) : answer.body;
+    return { answer: { ...answer, body }, [MOVED]: [body.buffer as ArrayBuffer] };
   } catch (error) {
     const { message, code } = error as NodeJS.ErrnoException;
     return { failure: { message, code: typeof code === 'string' ? code : undefined } };

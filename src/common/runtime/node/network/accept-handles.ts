@@ -1,4 +1,5 @@
 import * as net from 'node:net';
+import { READ_BYTES_MIN } from '../../read-sizes.ts';
 import { FileSendingSocket } from './file-sending-socket.ts';
 import { keepAliveMs } from './keep-alive.ts';
 import type { NodeSocket } from './node-socket.ts';
@@ -32,11 +33,15 @@ export function acceptHandles(
 }
 
 function socketOf(handle: unknown, buffer: Buffer): NodeSocket {
+  let readBytes = READ_BYTES_MIN;
   const callback = (size: number): boolean => {
     accepted.receive(buffer.subarray(0, size));
+    readBytes = accepted.nextReadBytes;
     return true;
   };
-  const options = { handle, onread: { buffer, callback } };
+  // Node asks for a buffer at the start, and after each read.
+  const nextBuffer = (): Buffer => (readBytes < buffer.length ? buffer.subarray(0, readBytes) : buffer);
+  const options = { handle, onread: { buffer: nextBuffer, callback } };
   const accepted = new FileSendingSocket(
     new net.Socket(options as net.SocketConstructorOpts).setNoDelay(true).setKeepAlive(true, keepAliveMs()),
   );

@@ -10,6 +10,7 @@ import type {
   TlsTrial,
   TlsTrialOptions,
 } from '../../runtime.ts';
+import { READ_BYTES_MAX } from '../../read-sizes.ts';
 import { acceptHandles } from './accept-handles.ts';
 import { NodeSocket } from './node-socket.ts';
 import type { NodeTls } from './node-tls.ts';
@@ -20,8 +21,6 @@ import { listenOnAll } from './listen-on-all.ts';
 import { nameLookups } from './name-lookups.ts';
 import { openSocket, timeoutOf } from './open-socket.ts';
 
-/** One read takes up to this much. */
-const RECEIVE_BUFFER_BYTES = 256 * 1024;
 /** A server's event for each connection, also for one that {@link acceptHandles} takes. */
 const ACCEPTED = 'accepted';
 
@@ -29,7 +28,7 @@ const ACCEPTED = 'accepted';
 export class NodeNetwork implements Network {
   private readonly onAcceptError: (error: Error) => void;
   /** The read buffer shared by all sockets. This is safe because a read and its callback run in one step. */
-  private readonly receiveBuffer = Buffer.allocUnsafeSlow(RECEIVE_BUFFER_BYTES);
+  private readonly receiveBuffer = Buffer.allocUnsafeSlow(READ_BYTES_MAX);
   private tls: Promise<NodeTls> | undefined;
 
   /**

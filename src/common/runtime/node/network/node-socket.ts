@@ -44,6 +44,11 @@ export class NodeSocket implements Socket {
     this.handlers?.onData(chunk);
   }
 
+  /** See `SocketHandlers.nextReadBytes`. */
+  get nextReadBytes(): number {
+    return this.handlers?.nextReadBytes?.() ?? Number.POSITIVE_INFINITY;
+  }
+
   get bufferedBytes(): number {
     return this.socket.writableLength;
   }

@@ -127,6 +127,41 @@ describe('the budget of responses', () => {
     expect(patient.bytes).toBeGreaterThan(200_000);
   });
 
+  it('counts a first batch with its real size, and reads no more of them at once than fit', async () => {
+    const { cluster, fill, fetch, budget } = await start(1);
+    budget.part.capBytes = 500_000;
+    await fill(1, 400_000);
+    let peakBytes = 0;
+    const take = budget.take.bind(budget);
+    budget.take = bytes => {
+      take(bytes);
+      peakBytes = Math.max(peakBytes, budget.usedBytes());
+    };
+    const readers = Array.from({ length: 10 }, () =>
+      fetch({ maxWaitMs: 5_000 }, { partitionMaxBytes: 1_000 }),
+    );
+    await cluster.run(1_000);
+    expect(readers.filter(({ bytes = 0 }) => bytes > 400_000)).toHaveLength(10);
+    expect(peakBytes).toBeGreaterThan(400_000);
+    expect(peakBytes).toBeLessThan(500_000 + 400_000);
+    expect([budget.usedBytes(), budget.batchBytes]).toEqual([0, 0]);
+  });
+
+  it('gives a session its late batch, although that batch alone fills the budget', async () => {
+    const { cluster, broker, fill, fetch, budget } = await start(1);
+    budget.part.capBytes = 100_000;
+    const wanted = { partitionMaxBytes: 1_000 };
+    const first = fetch({ sessionEpoch: 0, maxWaitMs: 0 }, wanted);
+    await fill(1, 400_000);
+    broker.disk.hangs = () => true;
+    const next = fetch({ sessionId: first.sessionId, sessionEpoch: 1, maxWaitMs: 5_000 }, wanted);
+    await cluster.run(300);
+    broker.disk.release();
+    await cluster.run(100);
+    expect(next.bytes).toBeGreaterThan(400_000);
+    expect(budget.usedBytes()).toBe(0);
+  });
+
   it('counts a read from disk until it ends, also if its client has left', async () => {
     const { cluster, broker, fill, fetch, budget } = await start(1);
     await fill(1, 100_000);

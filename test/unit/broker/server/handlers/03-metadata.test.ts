@@ -7,6 +7,7 @@ import { METADATA, type MetadataRequest } from '../../../../../src/common/protoc
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { metadata } from '../../../../../src/broker/server/handlers/03-metadata.ts';
+import { MemoryBudget } from '../../../../../src/common/runtime/memory-budget.ts';
 import { TurnBudget } from '../../../../../src/common/runtime/turn-budget.ts';
 import { broker, ORDERS_ID, partition, topic } from './cluster-image.ts';
 import { ask, imageOf, LOCAL_ADDRESS } from './handler-harness.ts';
@@ -24,7 +25,7 @@ let advertisesDialledAddress: boolean;
 async function request(version: number, body: Input<typeof MetadataRequest>, listener?: string) {
   const services = {
     clusterId: 'cluster',
-    runtime: { random: { below: () => 0 }, turns },
+    runtime: { random: { below: () => 0 }, turns, memory: new MemoryBudget() },
     nodeId: 2,
     config: { boolean: () => autoCreate, advertisesDialledAddress },
     metadata: () => image,

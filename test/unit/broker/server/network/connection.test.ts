@@ -19,6 +19,7 @@ import { Connection } from '../../../../../src/broker/server/network/connection.
 import { defineHandler } from '../../../../../src/broker/server/handlers/handler.ts';
 import type { RequestContext } from '../../../../../src/broker/server/network/request-context.ts';
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
+import { RequestBudget } from '../../../../../src/broker/server/network/request-budget.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { correlationIds, framed, requestFrame, responseBody } from '../../../../support/wire/frames.ts';
@@ -105,6 +106,7 @@ function open(socket: FakeSocket): Connection {
       router: new RequestRouter(table, {} as BrokerServices, limited),
       logger: limited,
       options: { maxFrameBytes: 5000, maxIdleMs: 60_000 },
+      budget: new RequestBudget(runtime.memory.requests, 0),
       isServing: true,
       onClosed: () => {
         closed = true;
@@ -499,6 +501,7 @@ describe('what closes a connection', () => {
           router: new RequestRouter(new HandlerTable([heartbeat]), {} as BrokerServices, limited),
           logger: limited,
           options: { maxFrameBytes: 1000, maxIdleMs: 1000 },
+          budget: new RequestBudget(runtime.memory.requests, 0),
           isServing: true,
           onClosed() {},
         },

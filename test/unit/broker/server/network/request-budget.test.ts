@@ -3,18 +3,22 @@ import { describe, expect, test } from 'vitest';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { defineHandler } from '../../../../../src/broker/server/handlers/handler.ts';
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
+import {
+  allowedWaitMs,
+  type RequestContext,
+} from '../../../../../src/broker/server/network/request-context.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';
 import { SocketServer } from '../../../../../src/broker/server/network/socket-server.ts';
 import { LimitedLogger, MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { PRODUCE, ProduceRequest } from '../../../../../src/common/protocol/messages/00-produce.ts';
 import { FETCH, FetchRequest } from '../../../../../src/common/protocol/messages/01-fetch.ts';
 import { HEARTBEAT, HeartbeatRequest } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
+import { READ_BYTES_MAX } from '../../../../../src/common/runtime/read-sizes.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { requestFrame } from '../../../../support/wire/frames.ts';
 import { FakeSocket } from '../fake-network.ts';
 
 const KIB = 1024;
-const CHUNK_BYTES = 8 * KIB;
 
 function produce(kib: number): Buffer {
   const topicData = [{ name: 't', partitionData: [{ index: 0, records: Buffer.alloc(kib * KIB) }] }];
@@ -42,24 +46,23 @@ class Peer {
   /** Delivers one chunk. Returns false if there is none, or the server does not read. */
   step(): boolean {
     if (this.unsent.length === 0 || this.socket.paused || this.socket.destroyed) return false;
-    const chunk = this.unsent.subarray(0, CHUNK_BYTES);
-    this.unsent = this.unsent.subarray(CHUNK_BYTES);
+    const chunk = this.unsent.subarray(0, this.socket.nextReadBytes);
+    this.unsent = this.unsent.subarray(chunk.length);
     this.socket.receive(chunk);
     return true;
   }
 }
 
 /** A server whose requests wait until the test answers them. */
-async function startServer(limitKib: number) {
+async function startServer(limitKib: number, memoryKib?: number) {
   const runtime = new ManualRuntime();
+  if (memoryKib !== undefined) runtime.memory.requests.capBytes = memoryKib * KIB;
   const logger = new MemoryLogger();
-  const running: { readonly api: string; readonly bytes: number; answer(): void }[] = [];
-  const wait =
-    (api: string) =>
-    ({ frame }: { frame: Buffer }) =>
-      new Promise<never>(resolve =>
-        running.push({ api, bytes: frame.length, answer: () => resolve(undefined as never) }),
-      );
+  const running: { readonly api: string; readonly waitMs: number; answer(): void }[] = [];
+  const wait = (api: string) => (context: RequestContext) =>
+    new Promise<never>(resolve =>
+      running.push({ api, waitMs: allowedWaitMs(context, 500), answer: () => resolve(undefined as never) }),
+    );
   const table = new HandlerTable([
     defineHandler({
       ...PRODUCE,
@@ -83,8 +86,8 @@ async function startServer(limitKib: number) {
     maxFrameBytes: 100_000 * KIB,
     maxQueuedBytes: limitKib * KIB,
     maxIdleMs: 60_000,
-    maxConnections: 100,
-    maxConnectionsPerIp: 100,
+    maxConnections: 1_000,
+    maxConnectionsPerIp: 1_000,
     perIpOverrides: new Map(),
     backlog: 50,
   });
@@ -171,12 +174,68 @@ describe('while produces that wait for followers fill the budget', () => {
   });
 });
 
+describe('without queued.max.request.bytes', () => {
+  const MEMORY_KIB = 8 * KIB;
+
+  /** A Produce whose decoded form is far larger than its frame. */
+  function wideProduce(): Buffer {
+    const partitionData = Array.from({ length: 2_000 }, (_, index) => ({ index, records: null }));
+    return requestFrame(ProduceRequest, 9, { acks: -1, topicData: [{ name: 't', partitionData }] });
+  }
+
+  test.each([
+    ['large', produce(500), 1],
+    ['wide', wideProduce(), 1],
+    ['many small', produce(0), 100],
+  ])(
+    '%s requests of 200 clients keep to the memory of the node, and are all served',
+    async (_, frame, count) => {
+      const world = await startServer(0, MEMORY_KIB);
+      for (let index = 0; index < 200; index++) world.connect(...Array.from({ length: count }, () => frame));
+      await world.flow();
+      expect(world.running.length).toBeLessThan((200 * count) / 10);
+      world.connect(heartbeat(30));
+      await world.flow();
+      expect(world.started().at(-1)).toBe('heartbeat');
+      let served = 0;
+      while (world.running.length > 0) {
+        expect(world.runtime.memory.requests.usedBytes()).toBeLessThan(MEMORY_KIB * KIB);
+        served += world.running.length;
+        await world.answerAll();
+      }
+      expect([served, world.runtime.memory.requests.usedBytes()]).toEqual([200 * count + 1, 0]);
+    },
+  );
+
+  test('clients that announce large requests and send little of them hold up nobody', async () => {
+    const world = await startServer(0, MEMORY_KIB);
+    const start = produce(50_000).subarray(0, 3 * KIB);
+    for (let index = 0; index < 100; index++) world.connect(start);
+    await world.flow();
+    world.connect(produce(500));
+    await world.flow();
+    expect(world.started()).toEqual(['produce']);
+  });
+
+  test('large fetches may not wait while others that wait hold their share, but small ones may', async () => {
+    const world = await startServer(0, MEMORY_KIB);
+    for (let index = 0; index <= 40; index++) {
+      world.connect(fetch(index < 40 ? 60 : 1));
+      await world.flow();
+    }
+    const waits = world.running.map(({ waitMs }) => waitMs);
+    expect([waits[0], waits[39], waits[40]]).toEqual([500, 0, 500]);
+  });
+});
+
 describe('a request that does not start', () => {
   test('counts with the bytes that have arrived, and may stay while nobody waits', async () => {
     const world = await startServer(100);
     const silent = world.connect(produce(1_000).subarray(0, 30 * KIB));
     await world.pass(25);
-    expect([world.server.queuedBytes, silent.socket.destroyed]).toEqual([30 * KIB, false]);
+    expect(world.server.queuedBytes).toBeGreaterThanOrEqual(30 * KIB);
+    expect(world.server.queuedBytes).toBeLessThanOrEqual(5 * 30 * KIB);
+    expect(silent.socket.destroyed).toBe(false);
   });
 
   test('loses its connection if that is silent while others wait', async () => {
@@ -218,9 +277,9 @@ test('in any order of events the bytes stay bounded, every request is served, an
   });
   const events = fc.array(fc.nat(199), { minLength: 150, maxLength: 150 });
   const property = fc.property(fc.constantFrom(1, 100, 300), streams, events, async (limit, all, order) => {
-    const world = await startServer(limit);
+    const world = await startServer(limit, 600);
     const peers = all.map(stream => world.connect(...stream.map(index => frames[index]!)));
-    const bound = (limit + 2 * 71 + peers.length * 16) * KIB + peers.length * CHUNK_BYTES;
+    const bound = (limit + 71 + 2 * 31 + peers.length * 8) * KIB + READ_BYTES_MAX;
     for (const event of order) {
       const peer = peers[event % peers.length]!;
       if (event < 180) peer.step();
@@ -229,12 +288,12 @@ test('in any order of events the bytes stay bounded, every request is served, an
         world.running.splice(event % Math.max(1, world.running.length), 1)[0]?.answer();
         await world.runtime.settle();
       }
-      if (world.server.queuedBytes! > bound) throw new Error(`${world.server.queuedBytes} bytes are held`);
+      if (world.server.queuedBytes > bound) throw new Error(`${world.server.queuedBytes} bytes are held`);
     }
     do await world.answerAll();
     while (world.running.length > 0);
     expect(peers.filter(({ socket, unsent }) => !socket.destroyed && unsent.length > 0)).toHaveLength(0);
-    expect(world.server.queuedBytes).toBe(0);
+    expect(world.runtime.memory.requests.usedBytes()).toBe(0);
   });
   await fc.assert(property, { numRuns: 10 });
 });

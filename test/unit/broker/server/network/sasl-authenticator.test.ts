@@ -27,6 +27,7 @@ import { saslAuthenticate } from '../../../../../src/broker/server/handlers/36-s
 import { defineHandler } from '../../../../../src/broker/server/handlers/handler.ts';
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
 import { Connection } from '../../../../../src/broker/server/network/connection.ts';
+import { RequestBudget } from '../../../../../src/broker/server/network/request-budget.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';
 import { SaslListener } from '../../../../../src/broker/server/network/sasl-listener.ts';
 import { brokerConfig } from '../../../../support/broker-config.ts';
@@ -95,6 +96,7 @@ function connect(clientAddress = '10.0.0.1'): Connection {
       logger: limited,
       options: { maxFrameBytes: 10_000, maxIdleMs: 600_000 },
       sasl: listener,
+      budget: new RequestBudget(runtime.memory.requests, 0),
       isServing: true,
       onClosed() {},
     },
