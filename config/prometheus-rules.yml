@@ -134,6 +134,22 @@ groups:
           summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
           description: "Producers are refused when less than log.dirs.min.free.bytes is free."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkadisknearlyfull"
+      - alert: KafkaMemoryFull
+        expr: odradek_memory_state_ratio >= 0.98
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The memory budget {{ $labels.budget }} of {{ $labels.instance }} is full"
+          description: "New state of that kind is refused. odradek why memory says how to make room."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkamemoryfull"
+      - alert: KafkaMemoryNearlyFull
+        expr: odradek_memory_state_ratio >= 0.8 < 0.98
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The memory budget {{ $labels.budget }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          description: "New state of that kind is refused when it is full. odradek why memory says how to make room."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkamemorynearlyfull"
       - alert: KafkaRecordsDamaged
         expr: odradek_damaged_offsets > 0 or odradek_healing_open{act="damage", state="blocked"} > 0
         for: 5m

@@ -12,7 +12,7 @@ const RANKS: readonly (readonly string[])[] = [
   ['common/base'],
   ['common/runtime'],
   ['common/config', 'common/compression', 'common/protocol'],
-  ['common/record', 'common/security', 'common/schemas'],
+  ['common/record', 'common/security', 'common/schemas', 'broker/memory'],
   ['broker/log', 'broker/raft'],
   ['broker/delay', 'broker/metadata', 'common/client'],
   [

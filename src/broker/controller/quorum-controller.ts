@@ -93,6 +93,7 @@ import {
   TopicControlManager,
 } from './topics/topic-control-manager.ts';
 import type { HealingRecorder } from '../../common/base/healing.ts';
+import { MetadataRoom } from './metadata-room.ts';
 
 export interface QuorumControllerOptions {
   readonly config: KafkaConfig;
@@ -134,6 +135,7 @@ const REFUSAL_LOG_PERIOD_MS = 10_000;
 export class QuorumController implements MetadataPublisher {
   readonly name = 'quorum-controller';
   readonly healer: ControllerHealer;
+  readonly room: MetadataRoom;
   private readonly runtime: Runtime;
   private readonly log: ControllerLog;
   private readonly committed: CommittedMetadata;
@@ -174,6 +176,7 @@ export class QuorumController implements MetadataPublisher {
     this.heartbeats = new BrokerHeartbeatManager(config.int('broker.session.timeout.ms'));
     const ownLogger = logger.child('controller');
     this.refusals = new LimitedLogger(ownLogger, () => runtime.clock.monotonicMs(), REFUSAL_LOG_PERIOD_MS);
+    this.room = new MetadataRoom(log.nodeId, runtime.memory.metadata, this.index, this.refusals);
     const policies = new PolicyChecks(runtime.clock, this.refusals, options.policies);
     this.configs = new ConfigurationControlManager(config, policies);
     this.producerIds = new ProducerIdControlManager(runtime.random);
@@ -206,6 +209,7 @@ export class QuorumController implements MetadataPublisher {
       isFactorSet: config.isSet('default.replication.factor'),
       deleteEnabled: config.boolean('delete.topic.enable'),
       diskIgnoresCase: options.diskIgnoresCase === true,
+      room: this.room,
     };
     this.topics = new TopicControlManager(
       runtime.random,
@@ -321,31 +325,31 @@ export class QuorumController implements MetadataPublisher {
     isForwarded = false,
   ): Promise<ResourceResult[]> {
     return this.alterConfigs('incrementalAlterConfigs', image =>
-      this.configs.incrementalAlterConfigs(image, request, isForwarded),
+      this.room.admitted(image, this.configs.incrementalAlterConfigs(image, request, isForwarded)),
     );
   }
 
   legacyAlterConfigs(request: AlterConfigsRequest, isForwarded = false): Promise<ResourceResult[]> {
     return this.alterConfigs('legacyAlterConfigs', image =>
-      this.configs.legacyAlterConfigs(image, request, isForwarded),
+      this.room.admitted(image, this.configs.legacyAlterConfigs(image, request, isForwarded)),
     );
   }
 
   alterClientQuotas(request: AlterClientQuotasRequest): Promise<AlterQuotasResult[]> {
     return this.writer.write('alterClientQuotas', undefined, ({ image }) =>
-      this.clientQuotas.alterClientQuotas(image, request),
+      this.room.admitted(image, this.clientQuotas.alterClientQuotas(image, request)),
     );
   }
 
   alterUserScramCredentials(request: AlterUserScramCredentialsRequest): Promise<AlterScramResult[]> {
     return this.writer.write('alterUserScramCredentials', undefined, ({ image }) =>
-      this.scram.alterCredentials(image, request),
+      this.room.admitted(image, this.scram.alterCredentials(image, request)),
     );
   }
 
   createDelegationToken(creation: TokenCreation): Promise<CreatedToken> {
     return this.writer.write('createDelegationToken', undefined, ({ image }) =>
-      this.tokens.createToken(image, creation),
+      this.room.admitted(image, this.tokens.createToken(image, creation)),
     );
   }
 
@@ -369,7 +373,9 @@ export class QuorumController implements MetadataPublisher {
   }
 
   createAcls(acls: readonly Acl[]): Promise<AclResult[]> {
-    return this.writer.write('createAcls', undefined, ({ image }) => this.acls.createAcls(image, acls));
+    return this.writer.write('createAcls', undefined, ({ image }) =>
+      this.room.admitted(image, this.acls.createAcls(image, acls)),
+    );
   }
 
   deleteAcls(filters: readonly AclFilter[]): Promise<AclResult[]> {
@@ -453,7 +459,10 @@ export class QuorumController implements MetadataPublisher {
     request: AlterPartitionReassignmentsRequest,
   ): Promise<Input<typeof AlterPartitionReassignmentsResponse>> {
     return this.writer.write('alterPartitionReassignments', request.timeoutMs, ({ image }) => {
-      const result = this.reassignments.alterPartitionReassignments(image, request);
+      const result = this.room.admitted(
+        image,
+        this.reassignments.alterPartitionReassignments(image, request),
+      );
       return {
         ...result,
         records: [

@@ -127,6 +127,7 @@ export class GroupCoordinator extends Coordinator<GroupCoordinatorShard, GroupRe
     this.runtime = runtime;
     this.shards = new CoordinatorRuntime(runtime, logger.child('group-coordinator'), {
       topic: InternalTopic.CONSUMER_OFFSETS,
+      budget: runtime.memory.groups,
       serde: groupRecordSerde(() => metadata().features.metadataVersion),
       shardFactory: context => new GroupCoordinatorShard(context, config, surroundings),
       writer,

@@ -76,6 +76,7 @@ export class ShareCoordinator
       writer.deleteRecords({ topic, partition }, offset);
     this.shards = new CoordinatorRuntime(runtime, logger.child('share-coordinator'), {
       topic,
+      budget: runtime.memory.shareState,
       serde: shareRecordSerde,
       shardFactory: context => new ShareCoordinatorShard(context, { config, metadata, deleteRecords }),
       writer,

@@ -84,6 +84,7 @@ export class TransactionCoordinator extends Coordinator<TransactionCoordinatorSh
     const shardOptions = { config, markerWriter, transactionVersion, nextProducerId };
     this.shards = new CoordinatorRuntime(runtime, logger.child('transaction-coordinator'), {
       topic: InternalTopic.TRANSACTION_STATE,
+      budget: runtime.memory.transactions,
       serde: transactionRecordSerde(transactionVersion),
       shardFactory: context => new TransactionCoordinatorShard(context, shardOptions),
       writer,

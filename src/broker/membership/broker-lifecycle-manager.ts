@@ -44,6 +44,8 @@ export interface BrokerLifecycleOptions {
   readonly onSessionLost?: () => void;
   /** Returns the free space of the fullest log directory that takes new replicas, in %. Left out: it is not told. */
   readonly freePercent?: () => number;
+  /** The limit of the memory budget `metadata`. */
+  readonly metadataLimitBytes?: () => number;
   /** Returns the ends of the logs that the controller has asked for. Left out: the broker tells of no logs. */
   readonly logEnds?: (wanted: readonly WantedLog[]) => LogEnd[];
   /** `broker.heartbeat.interval.ms`. */
@@ -435,6 +437,7 @@ export class BrokerLifecycleManager implements MetadataPublisher {
       offlineLogDirs: [...this.offlineDirectories],
       cordonedLogDirs: this.cordonedToTell(),
       freePercent: this.options.freePercent?.() ?? -1,
+      metadataLimitBytes: this.options.metadataLimitBytes?.() ?? -1,
       health: this.options.health?.report() ?? null,
       logEnds: this.options.logEnds?.(this.wantedLogs) ?? null,
     };

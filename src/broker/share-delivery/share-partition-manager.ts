@@ -11,12 +11,17 @@ import {
   type ShareSession,
   ShareSessions,
 } from './share-session.ts';
+import { StateGate } from '../memory/state-gate.ts';
+import { SESSION_PARTITION_BYTES } from './share-session.ts';
 
 export interface SharePartitionManagerOptions extends ShareServices {
   readonly logs: ShareLogs;
   /** `group.share.max.share.sessions` */
   readonly maxSessions: () => number;
 }
+
+/** The memory of a share partition with a few dozen ranges of records in flight. */
+const PARTITION_BYTES = 10_000;
 
 /** The part of a ShareFetch request that concerns the session. */
 export interface ShareSessionRequest {
@@ -39,11 +44,19 @@ export class SharePartitionManager {
   private readonly sessions: ShareSessions;
   /** By group, then by topic id and partition. */
   private readonly groups = new Map<string, Map<string, SharePartition>>();
+  private readonly memory: StateGate;
   private isClosed = false;
 
   constructor(options: SharePartitionManagerOptions) {
     this.options = options;
-    this.sessions = new ShareSessions(options.maxSessions);
+    const { runtime, logger } = options;
+    this.memory = new StateGate(
+      runtime,
+      logger,
+      runtime.memory.shareSessions,
+      Errors.SHARE_SESSION_LIMIT_REACHED,
+    );
+    this.sessions = new ShareSessions(options.maxSessions, this.memory);
   }
 
   get sessionCount(): number {
@@ -79,7 +92,11 @@ export class SharePartitionManager {
   openSession(request: ShareSessionRequest): ShareSession {
     const { groupId, memberId, epoch, partitions, forgotten } = request;
     if (epoch !== INITIAL_EPOCH) {
-      const session = this.sessions.next(groupId, memberId, epoch);
+      const session = this.sessions.get(groupId, memberId);
+      const added = epoch === FINAL_EPOCH ? 0 : partitions.filter(id => !session.has(id)).length;
+      if (added > 0)
+        this.memory.admitGrowth('more partitions in a share session', added * SESSION_PARTITION_BYTES);
+      this.sessions.next(groupId, memberId, epoch);
       if (epoch !== FINAL_EPOCH) this.updateSession(session, partitions, forgotten);
       return session;
     }
@@ -89,6 +106,9 @@ export class SharePartitionManager {
         'the first request of a share session acknowledges records',
       );
     }
+    const bytes = partitions.length * SESSION_PARTITION_BYTES;
+    if (this.sessions.hasGroup(groupId)) this.memory.admitGrowth('a share session', bytes);
+    else this.memory.admitNew('the share session of a new group', bytes);
     const session = this.sessions.begin(groupId, memberId, current =>
       request.onDisconnect(() => void this.endSession(current())),
     );
@@ -103,7 +123,10 @@ export class SharePartitionManager {
     forgotten: readonly SharePartitionId[],
   ): void {
     const loaded = this.groups.get(session.groupId);
-    for (const id of session.update(named, forgotten)) loaded?.get(keyOf(id))?.onMemberAdded();
+    const { heapBytes } = session;
+    const added = session.update(named, forgotten);
+    this.memory.usedBytes += session.heapBytes - heapBytes;
+    for (const id of added) loaded?.get(keyOf(id))?.onMemberAdded();
   }
 
   /** The session of a ShareAcknowledge request. Throws as {@link openSession}. */
@@ -174,15 +197,25 @@ export class SharePartitionManager {
     if (known !== undefined) return known;
     try {
       if (this.isClosed) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the broker is stopping');
+      // Clients retry this error of a partition.
+      if (!this.memory.hasRoomToGrow())
+        throw new KafkaError(
+          Errors.COORDINATOR_NOT_AVAILABLE,
+          'the broker has no memory for the share partition',
+        );
       const log = this.options.logs.open(id);
       const partition: SharePartition = new SharePartition(groupId, id, log, this.options, () => {
         const partitions = this.groups.get(groupId);
-        if (partitions?.get(key) === partition) partitions.delete(key);
+        if (partitions?.get(key) === partition) {
+          partitions.delete(key);
+          this.memory.usedBytes -= PARTITION_BYTES;
+        }
         if (partitions?.size === 0) this.groups.delete(groupId);
       });
       let partitions = this.groups.get(groupId);
       if (partitions === undefined) this.groups.set(groupId, (partitions = new Map()));
       partitions.set(key, partition);
+      this.memory.usedBytes += PARTITION_BYTES;
       return partition;
     } catch (error) {
       if (error instanceof KafkaError) return error;

@@ -1,5 +1,6 @@
 import type { Uuid } from '../../common/base/uuid.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import { type MemoryAccount, textBytesOf } from '../../common/base/heap-bytes.ts';
 
 /** The epoch of a request that begins a session. */
 export const INITIAL_EPOCH = 0;
@@ -10,6 +11,10 @@ export interface SharePartitionId {
   readonly topicId: Uuid;
   readonly partition: number;
 }
+
+/** The memory of a session without its ids, and of one of its partitions. */
+const SESSION_BYTES = 1_000;
+export const SESSION_PARTITION_BYTES = 350;
 
 /** The partitions that one member of a share group fetches from this broker, so that its requests name only changes. */
 export class ShareSession {
@@ -29,6 +34,15 @@ export class ShareSession {
     this.groupId = groupId;
     this.memberId = memberId;
     this.stopWatching = stopWatching;
+  }
+
+  get heapBytes(): number {
+    const idBytes = textBytesOf(this.groupId) + textBytesOf(this.memberId);
+    return SESSION_BYTES + idBytes + this.partitions.size * SESSION_PARTITION_BYTES;
+  }
+
+  has(id: SharePartitionId): boolean {
+    return this.partitions.has(keyOf(id));
   }
 
   /** The partitions, rotated by the session epoch, so that no partition is always the last. */
@@ -86,9 +100,11 @@ export class ShareSessions {
   /** By group and member. */
   private readonly groups = new Map<string, Map<string, ShareSession>>();
   private count = 0;
+  private readonly account: MemoryAccount;
 
-  constructor(max: () => number) {
+  constructor(max: () => number, account: MemoryAccount) {
     this.max = max;
+    this.account = account;
   }
 
   get size(): number {
@@ -153,6 +169,7 @@ export class ShareSessions {
     if (members === undefined) this.groups.set(groupId, (members = new Map()));
     members.set(memberId, session);
     this.count++;
+    this.account.usedBytes += session.heapBytes;
     return session;
   }
 
@@ -164,6 +181,7 @@ export class ShareSessions {
     members.delete(session.memberId);
     if (members.size === 0) this.groups.delete(session.groupId);
     this.count--;
+    this.account.usedBytes -= session.heapBytes;
     session.stopWatching();
     session.finishFetches();
     return true;

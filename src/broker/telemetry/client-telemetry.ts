@@ -85,12 +85,13 @@ export class ClientTelemetry {
   private readonly subscriptions = new ClientSubscriptions();
   /** By client instance id, the least recently seen client first. */
   private readonly clients = new Map<Uuid, ClientInstance>();
-  private readonly pushed = new PushedMetrics();
+  private readonly pushed: PushedMetrics;
   private readonly counts: Counts = { pushes: 0, throttled: 0, unreadable: 0 };
 
   constructor(runtime: Runtime, options: ClientTelemetryOptions) {
     this.runtime = runtime;
     this.options = options;
+    this.pushed = new PushedMetrics(runtime.memory.telemetry);
   }
 
   /** Throws THROTTLING_QUOTA_EXCEEDED. */

@@ -1,5 +1,7 @@
 import { type MetricPage, metricLabelsOf } from '../../common/base/metrics/metric-page.ts';
 import type { PushedPoint } from './otlp-reader.ts';
+import { heapBytesOf } from '../../common/base/heap-bytes.ts';
+import type { MemoryPart } from '../../common/runtime/memory-part.ts';
 
 /** The most points that are kept, per client and in total. */
 export const CLIENT_POINTS_MAX = 2_000;
@@ -29,6 +31,13 @@ export class PushedMetrics {
   /** By instance id, and then by name and labels; the client that pushed least recently first. */
   private readonly clients = new Map<string, Map<string, Series>>();
   private count = 0;
+  private bytes = 0;
+  private readonly memory: MemoryPart;
+
+  constructor(memory: MemoryPart) {
+    this.memory = memory;
+    memory.usedBytes = () => this.bytes;
+  }
 
   take({ instanceId, clientId }: PushingClient, points: readonly PushedPoint[]): void {
     const before = this.clients.get(instanceId);
@@ -48,14 +57,16 @@ export class PushedMetrics {
     }
     this.clients.set(instanceId, series);
     this.count += series.size;
+    this.bytes += heapBytesOf(series);
     for (const oldest of this.clients.keys()) {
-      if (this.count <= POINTS_MAX) return;
+      if (this.count <= POINTS_MAX && this.bytes <= this.memory.limitBytes) return;
       this.remove(oldest);
     }
   }
 
   remove(instanceId: string): void {
     this.count -= this.clients.get(instanceId)?.size ?? 0;
+    this.bytes -= heapBytesOf(this.clients.get(instanceId));
     this.clients.delete(instanceId);
   }
 

@@ -105,6 +105,8 @@ export const HeartbeatWithReport = message(
     freePercent: f('int8', '0+', { default: -1, tag: 10_021, tagged: '0+' }),
     /** The answers to `wantedLogs`. Null only from a broker that does not know that field. */
     logEnds: f(array(LOG_END), '0+', { ...OWN_FIELD, tag: 10_022 }),
+    /** The limit of the broker's memory for metadata and replicas; -1 if it is not told. */
+    metadataLimitBytes: f('int64', '0+', { default: -1, tag: 10_023, tagged: '0+' }),
   },
 );
 

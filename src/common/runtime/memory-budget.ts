@@ -1,4 +1,4 @@
-import { ElasticPart } from './memory-part.ts';
+import { ElasticPart, LastingPart } from './memory-part.ts';
 import { ResponseBudget } from './response-budget.ts';
 
 const MIB = 1024 * 1024;
@@ -9,9 +9,10 @@ const DEFAULT_TOTAL_BYTES = 2048 * MIB;
 /** The code, the stacks and the young objects of an idle node. */
 const PROGRAM_BYTES = 128 * MIB;
 /** All lasting state together. It lives on the heap, where the collector needs the rest to work. */
-const LASTING_PERCENT = 65;
-/** A lasting part always has this much, so that one kind of state cannot shut out the others. */
-const LASTING_FLOOR_PERCENT = 2;
+const LASTING_PERCENT = 66;
+/** Each of the two reserves of a {@link LastingPart}. */
+const SPARE_PERCENT = 4;
+const LASTING_FLOOR_PERCENT = 0.5;
 
 /** The environment variable with the number of nodes that share the memory of one machine or container. */
 export const NODES_VARIABLE = 'ODRADEK_NODES_ON_HOST';
@@ -27,7 +28,7 @@ export function memoryTotalOf(memoryBytes: number, heapLimitBytes: number): numb
  * | kind    | its limit                                             | at the limit                 |
  * |---------|-------------------------------------------------------|------------------------------|
  * | passing | what all other parts leave of the total               | clients wait                 |
- * | lasting | what the other lasting parts leave of their 65 %      | new state is refused         |
+ * | lasting | what the other lasting parts leave of their 66 %      | new state is refused         |
  * | cache   | a small constant share                                | the oldest entries give way  |
  *
  * Lasting state takes no notice of passing memory, so a burst of traffic refuses nothing: the limits of the passing
@@ -37,7 +38,9 @@ export class MemoryBudget {
   readonly totalBytes: number;
   readonly parts: ElasticPart[] = [];
   /** The parts whose state stays until it expires or is deleted. */
-  readonly lastingParts: ElasticPart[] = [];
+  readonly lastingParts: LastingPart[] = [];
+  /** Each starts to remove idle state that may go, ahead of its schedule. Called while a part is nearly full. */
+  readonly reliefs = new Set<() => void>();
 
   /** Requests of clients, from their first byte until their answer. */
   readonly requests: ElasticPart;
@@ -45,9 +48,22 @@ export class MemoryBudget {
   readonly responses: ResponseBudget;
 
   /** The state of idempotent and transactional producers in all logs. */
-  readonly producers: ElasticPart;
-  readonly fetchSessions: ElasticPart;
+  readonly producers: LastingPart;
+  /** Groups of all protocols, with their members and offsets. */
+  readonly groups: LastingPart;
+  readonly transactions: LastingPart;
+  /** The delivery state of share groups in their coordinator. */
+  readonly shareState: LastingPart;
+  /** The sessions of share consumers, and the partitions that they read from this broker. */
+  readonly shareSessions: LastingPart;
+  /** Topics, configurations, ACLs, quotas, users and tokens, and the replicas of this broker. */
+  readonly metadata: LastingPart;
+  /** The contents of `_schemas`, in a registry or in a broker that checks records. */
+  readonly schemas: LastingPart;
 
+  readonly fetchSessions: ElasticPart;
+  /** The metrics that clients push. */
+  readonly telemetry: ElasticPart;
   /** The indexes of local segments. */
   readonly indexes: ElasticPart;
   readonly tailCache: ElasticPart;
@@ -62,7 +78,14 @@ export class MemoryBudget {
     this.requests = this.passing('requests', 10, this.share(40));
     this.responses = new ResponseBudget(this.passing('responses', 10, this.share(40, 256 * MIB)));
     this.producers = this.lasting('producers');
-    this.fetchSessions = this.lasting('fetch_sessions', 10);
+    this.groups = this.lasting('groups');
+    this.transactions = this.lasting('transactions');
+    this.shareState = this.lasting('share_state');
+    this.shareSessions = this.lasting('share_sessions');
+    this.metadata = this.lasting('metadata');
+    this.schemas = this.lasting('schemas');
+    this.fetchSessions = this.cache('fetch_sessions', 7);
+    this.telemetry = this.cache('telemetry', 3, 32 * MIB);
     this.indexes = this.cache('indexes', 5, 32 * MIB);
     this.tailCache = this.cache('tail_cache', 1, 2 * MIB);
     this.tierReads = this.cache('tier_reads', 7, 64 * MIB);
@@ -80,14 +103,16 @@ export class MemoryBudget {
     return this.add(new ElasticPart(name, pool, this.share(floorPercent, capBytes), capBytes));
   }
 
-  private lasting(name: string, capPercent = LASTING_PERCENT): ElasticPart {
+  private lasting(name: string): LastingPart {
     const pool = { bytes: this.share(LASTING_PERCENT), parts: this.lastingParts };
-    const part = new ElasticPart(name, pool, this.share(LASTING_FLOOR_PERCENT), this.share(capPercent));
+    const floorBytes = this.share(LASTING_FLOOR_PERCENT);
+    const part = new LastingPart(name, pool, floorBytes, pool.bytes, this.share(SPARE_PERCENT));
     this.lastingParts.push(part);
-    return this.add(part);
+    this.add(part);
+    return part;
   }
 
-  private cache(name: string, percent: number, usefulBytes: number): ElasticPart {
+  private cache(name: string, percent: number, usefulBytes?: number): ElasticPart {
     const pool = { bytes: this.share(percent, usefulBytes), parts: [] };
     return this.add(new ElasticPart(name, pool, 0, pool.bytes));
   }

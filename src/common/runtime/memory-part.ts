@@ -8,7 +8,7 @@ export interface MemoryPart {
 }
 
 /** Memory that several parts share. */
-interface Pool {
+export interface Pool {
   readonly bytes: number;
   readonly parts: ElasticPart[];
 }
@@ -20,6 +20,8 @@ export class ElasticPart implements MemoryPart {
   readonly floorBytes: number;
   capBytes: number;
   usedBytes: () => number = () => 0;
+  /** The use grows by this factor if another broker fails. That memory is kept free. */
+  takeoverFactor = 1;
   private readonly pool: Pool;
 
   constructor(name: string, pool: Pool, floorBytes: number, capBytes: number) {
@@ -31,9 +33,49 @@ export class ElasticPart implements MemoryPart {
 
   /** Asks each other part for its use. A use below {@link floorBytes} and {@link capBytes} needs no such look. */
   get limitBytes(): number {
+    return Math.min(this.capBytes, Math.max(this.floorBytes, this.leftByOthers()));
+  }
+
+  protected leftByOthers(): number {
     let freeBytes = this.pool.bytes;
     for (const other of this.pool.parts)
-      if (other !== this) freeBytes -= Math.max(other.floorBytes, other.usedBytes());
-    return Math.min(this.capBytes, Math.max(this.floorBytes, freeBytes));
+      if (other !== this) freeBytes -= Math.max(other.floorBytes, other.usedBytes() * other.takeoverFactor);
+    return freeBytes;
+  }
+}
+
+/** From this share of its limit on, a lasting part is reported, and idle state is removed ahead of its schedule. */
+export const NEARLY_FULL = 0.8;
+
+/** A part counts as small up to this many times the spare bytes. */
+const SMALL_PART_SPARES = 3;
+
+/**
+ * State that stays until it expires or is deleted. The pool has two reserves of `spareBytes` beyond its size. The first
+ * is for small parts, so that a flood of one kind does not shut out the other kinds. The second is for the growth of
+ * existing state, so that running applications go on while new ones are refused.
+ */
+export class LastingPart extends ElasticPart {
+  /** The number of refusals since the start. */
+  refusals = 0;
+  private readonly spareBytes: number;
+
+  constructor(name: string, pool: Pool, floorBytes: number, capBytes: number, spareBytes: number) {
+    super(name, pool, floorBytes, capBytes);
+    this.spareBytes = spareBytes;
+  }
+
+  /** New state is refused from here on. */
+  override get limitBytes(): number {
+    const freeBytes = this.leftByOthers();
+    const asSmallBytes = Math.min(SMALL_PART_SPARES * this.spareBytes, freeBytes + this.spareBytes);
+    const bytes = Math.max(this.floorBytes, freeBytes, asSmallBytes);
+    return Math.min(this.capBytes, Math.floor(bytes / this.takeoverFactor));
+  }
+
+  /** Existing state may grow up to here. */
+  get ceilingBytes(): number {
+    const bytes = Math.max(2 * this.floorBytes, this.leftByOthers() + 2 * this.spareBytes);
+    return Math.min(2 * this.capBytes, Math.floor(bytes / this.takeoverFactor));
   }
 }

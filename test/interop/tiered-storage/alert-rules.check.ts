@@ -137,6 +137,13 @@ const CASES: readonly (readonly [string, Series, number, Readonly<Record<string,
     6,
     { KafkaDiskNearlyFull: 'warning' },
   ],
+  [
+    'a memory budget fills',
+    { odradek_memory_state_ratio: '0.85x9' },
+    6,
+    { KafkaMemoryNearlyFull: 'warning' },
+  ],
+  ['a memory budget is full', { odradek_memory_state_ratio: '1x9' }, 6, { KafkaMemoryFull: 'critical' }],
   ['a group is behind', { kafka_consumergroup_lag_seconds_max: '900x20' }, 11, { KafkaGroupLag: 'warning' }],
   [
     'a transaction stays open',

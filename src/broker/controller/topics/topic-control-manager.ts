@@ -42,6 +42,7 @@ import {
   placeableCount,
   ReplicaPlacer,
 } from '../partitions/replica-placer.ts';
+import type { MetadataRoom } from '../metadata-room.ts';
 
 /** How many partitions one request may create, and about how many records one operation may write. */
 export const MAX_PARTITIONS_PER_REQUEST = 10_000;
@@ -62,6 +63,7 @@ export interface TopicControlOptions {
   readonly deleteEnabled: boolean;
   /** Whether names that differ only in case would share their directories. */
   readonly diskIgnoresCase: boolean;
+  readonly room: Pick<MetadataRoom, 'begin'>;
 }
 
 /** A validated topic that still has to pass the policy and the quota. */
@@ -125,6 +127,7 @@ export class TopicControlManager {
     const refusals = this.policies.checkCreateTopics(sound.map(policyMetadata));
     const refused = new Map(sound.map((plan, i) => [plan, refusals[i]]));
     const records: MetadataRecord[] = [];
+    const admit = this.options.room.begin(image);
     const results = [...byName.keys()].map((name, i) => {
       const outcome = attempt(() => {
         const plan = plans[i]!;
@@ -133,6 +136,8 @@ export class TopicControlManager {
         if (refusal !== undefined) throw refusal;
         quota(plan.assignments.length);
         const created = this.createTopic(image, plan);
+        // Groups and transactions cannot work without their topics.
+        if (!isInternalTopic(name)) admit(created.records);
         records.push(...created.records);
         return created.result;
       });
@@ -198,13 +203,14 @@ export class TopicControlManager {
     if (asked > MAX_PARTITIONS_PER_REQUEST) throw tooMany();
     const byName = groupBy(request.topics, topic => topic.name);
     const records: MetadataRecord[] = [];
+    const admit = this.options.room.begin(image);
     const results = Array.from(byName, ([name, entries]) => {
       const outcome = attempt(() => {
         if (entries.length > 1) throw twice(`topic '${name}'`);
         const mirrorState = image.configs.topic(name).get(MIRROR_STATE_KEY);
         if (mirrorState !== undefined)
           throw new KafkaError(Errors.POLICY_VIOLATION, readOnlyText(mirrorState));
-        records.push(...this.addPartitions(image, entries[0]!, quota));
+        records.push(...this.addPartitions(image, entries[0]!, quota, admit));
       });
       return { name, ...errorFields(outcome) };
     });
@@ -356,6 +362,7 @@ export class TopicControlManager {
     image: MetadataImage,
     request: CreatePartitionsRequest['topics'][number],
     quota: PartitionChangeQuota,
+    admit = this.options.room.begin(image),
   ): MetadataRecord[] {
     const topic = image.topics.topic(request.name);
     if (topic === undefined) throw unknownTopic(request.name);
@@ -381,7 +388,9 @@ export class TopicControlManager {
       request.assignments === null
         ? this.placeNew(image, present, additional, factor, [...this.states.refusals(image).keys()])
         : request.assignments.map((each, i) => manualAssignment(image, present + i, each.brokerIds, factor));
-    return placed.map((assignment, i) => newPartition(image, topic.id, present + i, assignment));
+    const records = placed.map((assignment, i) => newPartition(image, topic.id, present + i, assignment));
+    admit(records);
+    return records;
   }
 }
 

@@ -24,6 +24,7 @@ import { type DueOperation, ShardTimers } from './coordinator-timer.ts';
 import { type Completion, DeferredEvents } from './deferred-events.ts';
 import type { OperationTurns, Task } from './operation-turns.ts';
 import type { CoordinatorPartition, PartitionListener, PartitionWriter } from './partition-writer.ts';
+import type { StateGate } from '../../memory/state-gate.ts';
 
 /**
  * | from    | to      | when                                                                     |
@@ -55,9 +56,10 @@ export interface CoordinatorOptions<S extends CoordinatorShard<R>, R> {
   readonly compression: CompressionType;
 }
 
-/** The options of a shard, with the turns that it shares with the other shards. */
+/** The options of a shard, with the turns and the memory that it shares with the other shards. */
 type ContextOptions<S extends CoordinatorShard<R>, R> = CoordinatorOptions<S, R> & {
   readonly turns: OperationTurns;
+  readonly memory: StateGate;
 };
 
 type Complete<T> = (code: number | undefined, response?: T, reason?: string) => void;
@@ -107,7 +109,9 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
     this.timers = new ShardTimers(runtime, (key, due) => this.runTimer(key, due));
     const { registry, timers: timer } = this;
     const leaderEpoch = () => this.epoch;
-    this.shard = options.shardFactory({ runtime, logger, registry, timer, partition, leaderEpoch });
+    const { memory } = options;
+    registry.chargeTo(memory);
+    this.shard = options.shardFactory({ runtime, logger, registry, memory, timer, partition, leaderEpoch });
     this.log = new CoordinatorLog(runtime, logger, { ...options, partition: this.partition }, this);
   }
 
@@ -374,6 +378,7 @@ export class CoordinatorContext<S extends CoordinatorShard<R>, R> implements Par
   private stop(state: 'FAILED' | 'CLOSED'): void {
     const was = this.state;
     this.state = state;
+    if (state === 'CLOSED') this.registry.chargeTo(undefined);
     this.timers.cancelAll();
     this.deadlineTimer?.cancel();
     this.deadlineTimer = undefined;

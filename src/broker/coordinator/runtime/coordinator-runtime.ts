@@ -13,10 +13,14 @@ import type { CoordinatorResult, CoordinatorShard, OperationOutcome } from './co
 import { OperationTurns } from './operation-turns.ts';
 import type { ClientTransaction, PartitionReader } from './partition-writer.ts';
 import { ShardConfirmations } from './shard-confirmations.ts';
+import { StateGate } from '../../memory/state-gate.ts';
+import type { LastingPart } from '../../../common/runtime/memory-part.ts';
 
 export interface CoordinatorRuntimeOptions<S extends CoordinatorShard<R>, R>
   extends CoordinatorOptions<S, R> {
   readonly reader: PartitionReader;
+  /** The budget of the state of all shards. */
+  readonly budget: LastingPart;
 }
 
 /** The pause before a shard is loaded again after a failed write, ms. */
@@ -42,11 +46,13 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
   private readonly contexts = new Map<number, CoordinatorContext<S, R>>();
   private readonly operationTurns: OperationTurns;
   private readonly confirmations: ShardConfirmations;
+  private readonly memory: StateGate;
 
   constructor(runtime: Runtime, logger: Logger, options: CoordinatorRuntimeOptions<S, R>) {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
+    this.memory = new StateGate(runtime, logger, options.budget, Errors.COORDINATOR_NOT_AVAILABLE);
     this.operationTurns = new OperationTurns(runtime);
     this.confirmations = new ShardConfirmations(runtime.clock, options.reader, () =>
       [...this.contexts.values()].filter(({ state }) => state === 'ACTIVE'),
@@ -73,7 +79,7 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
     const context: CoordinatorContext<S, R> = new CoordinatorContext(
       this.runtime,
       this.logger,
-      { ...this.options, turns: this.operationTurns },
+      { ...this.options, turns: this.operationTurns, memory: this.memory },
       partition,
       epoch,
       onFailed,

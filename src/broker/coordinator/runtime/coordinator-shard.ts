@@ -2,6 +2,7 @@ import type { Logger } from '../../../common/base/logger.ts';
 import type { LeaderEpoch, Offset, ProducerId } from '../../../common/base/int64.ts';
 import type { SnapshotRegistry } from '../../../common/base/collections/snapshot-registry.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
+import type { StateGate } from '../../memory/state-gate.ts';
 
 /** The key and value bytes of a record in a coordinator's partition; a null value is a tombstone. */
 export interface SerializedRecord {
@@ -88,6 +89,8 @@ export interface CoordinatorShardContext<R> {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly registry: SnapshotRegistry;
+  /** Admits new state. The memory of the containers in `registry` counts for it. */
+  readonly memory: StateGate;
   readonly timer: CoordinatorTimer<R>;
   readonly partition: number;
   /** The leader epoch of the partition. It can rise while the shard stays active. */

@@ -18,6 +18,7 @@ import type { ShareRecord } from './share-records.ts';
 import { sharePartitionKey } from './share-state-apis.ts';
 import { ShareStateUpkeep } from './share-state-upkeep.ts';
 import { combineStateBatches, firstUnfinished, NO_START_OFFSET, type StateBatch } from './state-batches.ts';
+import { textBytesOf } from '../../../common/base/heap-bytes.ts';
 
 /** A partition's entry in an answer, without its number: an error, or fields of its state. */
 export interface StateAnswer {
@@ -67,7 +68,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
   constructor(context: CoordinatorShardContext<ShareRecord>, options: ShareShardOptions) {
     this.context = context;
     this.options = options;
-    this.states = new TimelineMap(context.registry);
+    this.states = new TimelineMap(context.registry, bytesOf);
     const deleteRecords = (offset: Offset): void => options.deleteRecords(context.partition, offset);
     this.upkeep = new ShareStateUpkeep(context, this.states, { ...options, deleteRecords });
   }
@@ -84,6 +85,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
     if (state !== undefined && stateEpoch < state.highestStateEpoch) return refuse(Errors.FENCED_STATE_EPOCH);
     const partition = this.options.metadata().topics.partitionById(key.topicId, key.partition);
     if (partition === undefined) return refuse(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+    if (state === undefined) this.context.memory.admitNew('the state of a new share partition');
     const nowMs = this.context.runtime.clock.wallMs();
     const value = {
       snapshotEpoch: state === undefined ? 0 : state.value.snapshotEpoch + 1,
@@ -254,6 +256,14 @@ const UNSOUND_BATCHES = refuse(
   Errors.INVALID_REQUEST,
   'a state batch ends before it begins, or they are too many',
 );
+
+/** The memory of a state without its texts, and of one of its batches. */
+const STATE_BYTES = 550;
+const BATCH_BYTES = 70;
+
+function bytesOf(name: string, { value }: SharePartitionState): number {
+  return STATE_BYTES + 2 * textBytesOf(name) + value.stateBatches.length * BATCH_BYTES;
+}
 
 function nameOf({ groupId, topicId, partition }: ShareSnapshotKey): string {
   return sharePartitionKey(groupId, topicId, partition);

@@ -8,6 +8,19 @@ import { type OpenTransaction, TransactionManager } from './transaction-manager.
 import type { TransactionMarkerWriter } from './transaction-marker-writer.ts';
 import type { TransactionMetadata } from './transaction-metadata.ts';
 import type { TransactionRecord } from './transaction-records.ts';
+import { textBytesOf } from '../../../common/base/heap-bytes.ts';
+
+/** The memory of a transactional id without its texts and partitions. */
+const ID_BYTES = 260;
+const TOPIC_BYTES = 250;
+const PARTITION_BYTES = 30;
+
+function bytesOf(transactionalId: string, { partitions }: TransactionMetadata): number {
+  let bytes = ID_BYTES + textBytesOf(transactionalId);
+  for (const [topic, { size }] of partitions)
+    bytes += TOPIC_BYTES + textBytesOf(topic) + size * PARTITION_BYTES;
+  return bytes;
+}
 
 /** The options that all shards of the coordinator share. */
 export interface TransactionShardOptions {
@@ -26,7 +39,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   private readonly expiry: TransactionExpiry;
 
   constructor(context: CoordinatorShardContext<TransactionRecord>, options: TransactionShardOptions) {
-    const transactions = new TimelineMap<string, TransactionMetadata>(context.registry);
+    const transactions = new TimelineMap<string, TransactionMetadata>(context.registry, bytesOf);
     this.completer = new TransactionCompleter(context, transactions, options.markerWriter);
     this.manager = new TransactionManager(context, transactions, this.completer, options.transactionVersion);
     this.expiry = new TransactionExpiry(context, this.manager, options.config, options.nextProducerId);

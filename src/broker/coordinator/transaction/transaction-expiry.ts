@@ -29,6 +29,7 @@ export class TransactionExpiry {
   private isActive = false;
   /** The ids that the current check has not visited yet; `undefined` between two checks. */
   private ids: Iterator<string> | undefined;
+  private readonly hurry = (): void => this.context.timer.schedule(EXPIRE_KEY, 0, () => this.removeExpired());
 
   /** `nextProducerId` asks the controller if necessary. */
   constructor(
@@ -46,6 +47,7 @@ export class TransactionExpiry {
 
   onLoaded(): void {
     this.isActive = true;
+    this.context.runtime.memory.reliefs.add(this.hurry);
     const { abortTimedOutIntervalMs, removeExpiredIntervalMs } = this.config;
     this.context.timer.schedule(ABORT_KEY, abortTimedOutIntervalMs, () => this.abortTimedOut());
     this.context.timer.schedule(EXPIRE_KEY, removeExpiredIntervalMs, () => this.removeExpired());
@@ -53,6 +55,7 @@ export class TransactionExpiry {
 
   onUnloaded(): void {
     this.isActive = false;
+    this.context.runtime.memory.reliefs.delete(this.hurry);
   }
 
   private abortTimedOut(): Result {

@@ -115,6 +115,7 @@ export class TransactionManager {
   ): Result<ProducerAnswer | NeedsProducerId> {
     const { transactionalId, transactionTimeoutMs } = request;
     const present = this.transactions.get(transactionalId);
+    if (present === undefined) this.context.memory.admitNew('a new transactional id');
     if (present === undefined && newProducerId === undefined) return unchanged(NEEDS_PRODUCER_ID);
     const now = this.now();
     const metadata = present ?? newTransactionMetadata(newProducerId!, transactionTimeoutMs, now);
@@ -156,6 +157,7 @@ export class TransactionManager {
       metadata.state === TransactionState.ONGOING &&
       partitions.every(partition => hasPartition(metadata.partitions, partition));
     if (isThere) return unchanged(Errors.NONE);
+    this.context.memory.admitGrowth('more partitions in transactions');
     const next = withAddedPartitions(metadata, partitions, transactionVersion, this.now());
     return { records: [{ transactionalId, metadata: next }], response: Errors.NONE };
   }

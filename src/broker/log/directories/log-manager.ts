@@ -47,6 +47,8 @@ import { TailCache } from '../segment/tail-cache.ts';
 import { type TopicPartition, topicPartitionKey } from '../format/topic-partition.ts';
 import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
 import type { HealingRecorder } from '../../../common/base/healing.ts';
+import type { IdleSweep } from '../../memory/idle-sweep.ts';
+import { sweepProducers } from './sweep-producers.ts';
 
 export type { LogDirDescription } from './log-dir-description.ts';
 
@@ -150,6 +152,7 @@ export class LogManager {
   /** By log directory. There are none with `log.durability=page-cache`. */
   private readonly journals = new Map<string, DirectoryJournal>();
   private readonly pendingDeletions: PendingDeletions[] = [];
+  private producerExpiry: IdleSweep | undefined;
   private readonly scheduler: Scheduler;
   private readonly cleaner: LogCleaner | undefined;
   private started = false;
@@ -183,7 +186,7 @@ export class LogManager {
       tailCache: new TailCache(tailCacheBytes, options.tailCacheBytesPerLog ?? MIB),
       writer: new LogWriter(runtime, options.writeMode ?? 'adaptive'),
       producerIdExpirationMs: options.producerIdExpirationMs ?? (() => 86_400_000),
-      producerBudget: new ProducerBudget(runtime.memory.producers, runtime.clock, this.logger),
+      producerBudget: new ProducerBudget(runtime, this.logger),
       verifiesTransactions: options.verifiesTransactions ?? (() => false),
       writeCleanerCheckpoint: logDir => this.checkpointOf('writeCleanerOffsets', logDir),
       writeRecoveryPoints: logDir => this.checkpointOf('writeRecoveryPoints', logDir),
@@ -702,15 +705,11 @@ export class LogManager {
     scheduler.every(options.flushStartOffsetCheckpointMs ?? 60_000, checkpoint('writeLogStartOffsets'));
     scheduler.every(options.highWatermarkCheckpointMs ?? 5_000, checkpoint('writeHighWatermarks'));
     const { producerIdExpirationCheckMs = 600_000 } = options;
-    scheduler.repeat(producerIdExpirationCheckMs, async () => {
-      const nowMs = this.runtime.clock.wallMs();
-      const logs = this.registry.current;
-      function* steps(): Generator<void, void> {
-        for (const log of logs) yield* log.producerState.expirySteps(nowMs);
-      }
-      await this.runtime.turns.background.each(steps(), () => {});
-      return producerIdExpirationCheckMs;
-    });
+    this.producerExpiry = sweepProducers(
+      this.runtime,
+      () => this.registry.current,
+      producerIdExpirationCheckMs,
+    );
   }
 
   /**
@@ -821,6 +820,7 @@ export class LogManager {
     if (this.stopped) return;
     this.stopped = true;
     this.scheduler.shutdown();
+    this.producerExpiry?.close();
     await this.stopWork();
     const { all, online } = this.directories;
     await Promise.all(

@@ -1,22 +1,23 @@
-import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { ProducerId } from '../../../common/base/int64.ts';
+import type { Logger } from '../../../common/base/logger.ts';
+import { Errors } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import type { MemoryPart } from '../../../common/runtime/memory-part.ts';
-import type { Clock } from '../../../common/runtime/runtime.ts';
-import type { MemoryAccount } from './producer-table.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+import { StateGate } from '../../memory/state-gate.ts';
+import type { ProducerStateEntry } from './producer-state-entry.ts';
+import type { ProducerAccount, ProducerTable } from './producer-table.ts';
 
-const LOG_PERIOD_MS = 60_000;
+/**
+ * The memory of the producer state in all logs of a broker. A refusal is NOT_ENOUGH_REPLICAS, which clients retry
+ * without a new producer id. No producer is forgotten before it expires, because its retry would be stored twice.
+ */
+export class ProducerBudget extends StateGate implements ProducerAccount {
+  readonly tables = new Set<ProducerTable>();
+  /** The last result of {@link isKnown}. The batches of a request have one producer. */
+  private last: { readonly producerId: ProducerId; readonly isKnown: boolean } | undefined;
 
-/** The memory of the producer state in all logs of a broker. Past its limit, new producers wait. */
-export class ProducerBudget implements MemoryAccount {
-  usedBytes = 0;
-  private readonly part: MemoryPart;
-  private readonly logger: LimitedLogger;
-
-  constructor(part: MemoryPart, clock: Clock, logger: Logger) {
-    this.part = part;
-    this.logger = new LimitedLogger(logger, () => clock.monotonicMs(), LOG_PERIOD_MS);
-    part.usedBytes = () => this.usedBytes;
+  constructor(runtime: Runtime, logger: Logger) {
+    super(runtime, logger, runtime.memory.producers, Errors.NOT_ENOUGH_REPLICAS);
   }
 
   /** Whether the expired producers of old batches must go before the next periodic check. */
@@ -24,23 +25,18 @@ export class ProducerBudget implements MemoryAccount {
     return this.usedBytes > this.part.limitBytes / 4;
   }
 
-  /**
-   * Checks a client's batch whose producer is new to `partition`. Throws NOT_ENOUGH_REPLICAS, which every client retries
-   * without a new producer id.
-   */
-  admit(partition: string, batch: RecordBatch): void {
-    const { usedBytes } = this;
-    const { limitBytes } = this.part;
-    if (usedBytes < limitBytes) return;
-    this.logger.warn(
-      'full',
-      'the memory for producer state is used up, so new producers wait until others expire: reuse producers in ' +
-        'the applications, lower producer.id.expiration.ms, or give the broker more memory',
-      { partition, usedBytes, limitBytes },
-    );
-    throw new KafkaError(
-      Errors.NOT_ENOUGH_REPLICAS,
-      `the broker has no memory for the state of new producer ${batch.producerId} until other producers expire`,
-    );
+  /** Checks a client's new batch. `entry` is the state of its producer in the partition. Throws `KafkaError`. */
+  admit(batch: RecordBatch, entry: ProducerStateEntry | undefined): void {
+    if (entry?.isGrown === true || this.hasRoom()) return;
+    if (entry !== undefined || batch.isTransactional || this.isKnown(batch.producerId))
+      this.admitGrowth(`more state of producer ${batch.producerId}`);
+    else this.admitNew(`the state of new producer ${batch.producerId}`);
+  }
+
+  /** Whether the producer has written to another partition of this broker. */
+  private isKnown(producerId: ProducerId): boolean {
+    if (this.last?.producerId !== producerId)
+      this.last = { producerId, isKnown: this.tables.values().some(table => table.entries.has(producerId)) };
+    return this.last.isKnown;
   }
 }

@@ -111,6 +111,11 @@ export class ProducerStateEntry {
     return ENTRY_BYTES + (this.earlier.length + this.inherited.length) * BATCH_BYTES;
   }
 
+  /** Whether a further batch only replaces an earlier one. */
+  get isGrown(): boolean {
+    return this.earlier.length >= BATCHES_TO_RETAIN - 1;
+  }
+
   copy(): ProducerStateEntry {
     const copy = new ProducerStateEntry(
       this.producerId,

@@ -1,5 +1,6 @@
 import { min64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import type { ProducerStateEntry } from './producer-state-entry.ts';
+import type { MemoryAccount } from '../../../common/base/heap-bytes.ts';
 
 /** {@link ProducerTable.thin} spares a producer until at least this many new ones have followed its last batch. */
 const NEWEST_PRODUCERS = 100;
@@ -7,14 +8,14 @@ const NEWEST_PRODUCERS = 100;
 const GROWTH = 1.25;
 
 /** The sum of the memory of several tables. */
-export interface MemoryAccount {
-  usedBytes: number;
+export interface ProducerAccount extends MemoryAccount {
+  readonly tables: Set<ProducerTable>;
 }
 
 /** The entries of one log's producers, and the memory that they take. */
 export class ProducerTable {
   private readonly map = new Map<ProducerId, ProducerStateEntry>();
-  private account: MemoryAccount | undefined;
+  private account: ProducerAccount | undefined;
   private bytes = 0;
   private newProducers = 0;
   /** The offsets of the last two new producers whose number was a multiple of {@link NEWEST_PRODUCERS}. */
@@ -64,9 +65,11 @@ export class ProducerTable {
   }
 
   /** Lets the memory of this table count for `account`, and no longer for an earlier one. */
-  chargeTo(account: MemoryAccount | undefined): void {
+  chargeTo(account: ProducerAccount | undefined): void {
     if (this.account !== undefined) this.account.usedBytes -= this.bytes;
     if (account !== undefined) account.usedBytes += this.bytes;
+    this.account?.tables.delete(this);
+    account?.tables.add(this);
     this.account = account;
   }
 

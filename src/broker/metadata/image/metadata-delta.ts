@@ -13,6 +13,7 @@ import { ProducerIdsImage } from './producer-ids-image.ts';
 import { type ScramCredential, ScramImage, scramKey } from './scram-image.ts';
 import { TableDelta } from './table-delta.ts';
 import { TopicsDelta } from './topics-delta.ts';
+import { tableGrowthOf } from './row-bytes.ts';
 
 /**
  * Changes on top of an image: records are replayed into it, {@link apply} makes the next image. A part is undefined
@@ -138,7 +139,7 @@ export class MetadataDelta {
   /** The image with the changes. */
   apply(provenance: MetadataProvenance): MetadataImage {
     const { image } = this;
-    return new MetadataImage(provenance, {
+    const parts = {
       features: this.features ? new FeaturesImage(this.features.apply()) : image.features,
       cluster: this.cluster?.apply() ?? image.cluster,
       topics: this.topics?.apply() ?? image.topics,
@@ -150,7 +151,15 @@ export class MetadataDelta {
       delegationTokens: this.delegationTokens
         ? new DelegationTokenImage(this.delegationTokens.apply())
         : image.delegationTokens,
-    });
+    };
+    const rowBytes =
+      image.rowBytes +
+      tableGrowthOf(this.configs, image.configs.resources, parts.configs.resources) +
+      tableGrowthOf(this.clientQuotas, image.clientQuotas.entities, parts.clientQuotas.entities) +
+      tableGrowthOf(this.acls, image.acls.acls, parts.acls.acls) +
+      tableGrowthOf(this.scram, image.scram.credentials, parts.scram.credentials) +
+      tableGrowthOf(this.delegationTokens, image.delegationTokens.tokens, parts.delegationTokens.tokens);
+    return new MetadataImage(provenance, parts, rowBytes);
   }
 
   getOrCreateTopics(): TopicsDelta {

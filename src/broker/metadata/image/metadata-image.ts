@@ -25,7 +25,7 @@ export const NO_PROVENANCE: MetadataProvenance = {
   lastContainedLogTimeMs: -1,
 };
 
-type MetadataImageParts = Omit<MetadataImage, 'provenance' | 'highestOffset' | 'records'>;
+type MetadataImageParts = Omit<MetadataImage, 'provenance' | 'highestOffset' | 'records' | 'rowBytes'>;
 
 /**
  * The metadata of the cluster as of one offset of the metadata log: the fold of all records up to it. An image never
@@ -54,8 +54,11 @@ export class MetadataImage {
   readonly acls: AclsImage;
   readonly scram: ScramImage;
   readonly delegationTokens: DelegationTokenImage;
+  /** The memory of the configurations, quotas, ACLs, credentials and tokens. */
+  readonly rowBytes: number;
 
-  constructor(provenance: MetadataProvenance, parts: MetadataImageParts) {
+  constructor(provenance: MetadataProvenance, parts: MetadataImageParts, rowBytes = 0) {
+    this.rowBytes = rowBytes;
     this.provenance = provenance;
     this.features = parts.features;
     this.cluster = parts.cluster;

@@ -3,7 +3,6 @@ import type { LogAppendInfo } from '../../log/append/log-append-info.ts';
 import { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { RefusedBatches } from './refused-batches.ts';
 import { codecOfBatch } from '../../log/append/large-batches.ts';
-import { topicPartitionKey } from '../../log/format/topic-partition.ts';
 import type { AppendOptions, UnifiedLog } from '../../log/unified-log.ts';
 import { mayUseReserve } from '../../metadata/topic-name.ts';
 import { refuseIfMirrored } from './mirrored-log.ts';
@@ -30,7 +29,7 @@ export interface WriteOptions extends AppendOptions {
  * | the log directory is short of space      | KAFKA_STORAGE_ERROR                               |
  * | the log refuses the records              | see `UnifiedLog.appendAsLeader`                   |
  * | the batch may overtake a refused one     | see {@link RefusedBatches}                        |
- * | no memory is left for a new producer     | NOT_ENOUGH_REPLICAS                               |
+ * | no memory is left for a producer's state | NOT_ENOUGH_REPLICAS                               |
  * | the records do not fit their schemas     | INVALID_RECORD; NOT_ENOUGH_REPLICAS if not known  |
  */
 export function appendThroughGate(
@@ -64,11 +63,12 @@ export function appendThroughGate(
 }
 
 function admitNew(log: UnifiedLog, batch: RecordBatch, { refusedBatches, admit }: WriteOptions): void {
-  const isFirst = isFirstOfEpoch(log, batch);
+  const { hasProducerId } = batch;
+  const entry = hasProducerId ? log.producerState.activeProducers.get(batch.producerId) : undefined;
+  const isFirst = hasProducerId && entry?.producerEpoch !== batch.producerEpoch;
   if (isFirst) refusedBatches?.checkFirst(log, batch);
   try {
-    if (isFirst && !log.producerState.activeProducers.has(batch.producerId))
-      log.environment.producerBudget?.admit(topicPartitionKey(log.topicPartition), batch);
+    if (hasProducerId) log.environment.producerBudget?.admit(batch, entry);
     admit?.(batch);
   } catch (error) {
     // A client does not send an invalid batch again. Some go on with the next sequence.

@@ -6,6 +6,7 @@ import type { NodeServices } from '../services/node-services.ts';
 import type { ControllerEndpoint } from '../../quorum/quorum-access.ts';
 import { defineControllerHandler, defineHandler } from './handler.ts';
 import { drainedNodes, drainedSinceMs } from '../../metadata/drain-marks.ts';
+import { LastingPart } from '../../../common/runtime/memory-part.ts';
 
 const VOTER_TIMEOUT_MS = 2_000;
 
@@ -24,6 +25,7 @@ export const describeHealth = defineHandler({
       certificates: certificatesOf(broker),
       fullDirectories: broker.logManager.logDirsShortOfSpace,
       hiddenTopics,
+      memory: budgetsOf(broker),
       ...drainsOf(broker),
       keptBackupStates: broker.tier?.backup.keptStates ?? 0,
       failedTierReadAgeMs: ageOf(broker, broker.tier?.readerStats.lastErrorMs),
@@ -39,6 +41,7 @@ export const describeHealthOfController = defineControllerHandler({
   handle: (_context, _request, node) => ({
     certificates: certificatesOf(node),
     uncleanElectionAgeMs: ageOf(node, node.controller.activity.lastUncleanElectionMs),
+    memory: budgetsOf(node),
     rack: node.config.optionalString('broker.rack') ?? null,
   }),
 });
@@ -47,6 +50,16 @@ function certificatesOf({ tls, runtime }: NodeServices) {
   return Array.from(tls.certificates(), ({ listener, expiresMs }) => ({
     listener,
     expiresInMs: Math.round(expiresMs - runtime.clock.wallMs()),
+  }));
+}
+
+function budgetsOf({ runtime }: NodeServices) {
+  return runtime.memory.parts.map(part => ({
+    name: part.name,
+    usedBytes: Math.round(part.usedBytes()),
+    limitBytes: Math.floor(part.limitBytes),
+    isLasting: part instanceof LastingPart,
+    refusals: part instanceof LastingPart ? part.refusals : 0,
   }));
 }
 
@@ -72,10 +85,10 @@ function ageOf({ runtime }: NodeServices, atMs: number | undefined): number {
 async function askVoter({ controllerQueries }: BrokerServices, { id, host, port }: ControllerEndpoint) {
   const voter = { nodeId: id, host, port };
   try {
-    const { errorCode, errorMessage, certificates, uncleanElectionAgeMs, rack } =
+    const { errorCode, errorMessage, certificates, uncleanElectionAgeMs, rack, memory } =
       await controllerQueries.sendTo({ host, port }, DESCRIBE_HEALTH, {}, VOTER_TIMEOUT_MS);
     return errorCode === Errors.NONE
-      ? { ...voter, certificates, uncleanElectionAgeMs, rack }
+      ? { ...voter, certificates, uncleanElectionAgeMs, rack, memory }
       : { ...voter, errorCode, errorMessage };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;

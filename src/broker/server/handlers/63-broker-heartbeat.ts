@@ -14,6 +14,7 @@ export const brokerHeartbeat = defineControllerHandler({
     // The report comes first, so that the elections of this heartbeat know it.
     const advice = controller.healer.takeHealthReport(request.brokerId, request.brokerEpoch, request.health);
     controller.healer.takeFreeSpace(request.brokerId, request.brokerEpoch, request.freePercent);
+    controller.room.takeLimit(controller.image(), request.brokerId, Number(request.metadataLimitBytes));
     const { isCaughtUp, isFenced, shouldShutDown } = await controller.processBrokerHeartbeat(request);
     return {
       isCaughtUp,

@@ -18,7 +18,6 @@ import { deadLetterMetrics, shareGroupMetrics } from './share-group-metrics.ts';
 import { tierMetrics } from './tier-metrics.ts';
 import { topicStateMetrics } from './topic-state-metrics.ts';
 import { transactionMetrics } from './transaction-metrics.ts';
-import { memoryMetrics } from './memory-metrics.ts';
 
 /** Apache Kafka's numbers for the states of a broker. */
 const BrokerState = { STARTING: 1, RUNNING: 3, PENDING_CONTROLLED_SHUTDOWN: 6 } as const;
@@ -46,7 +45,6 @@ export class BrokerMetrics {
     registry.add(shareGroupMetrics(shareCoordinator, this.groupLag, broker.metadata));
     registry.add(page => deadLetterMetrics(broker.sharePartitions)(page));
     registry.add(transactionMetrics(runtime.clock, transactionCoordinator));
-    registry.add(memoryMetrics(runtime.memory));
     registry.add(quotaMetrics(quotas));
     registry.add(configMetrics(broker));
     registry.add(tierMetrics(broker));

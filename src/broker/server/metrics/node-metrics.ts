@@ -9,6 +9,7 @@ import { connectionMetrics } from './connection-metrics.ts';
 import { MetricsListener, type Readiness } from './metrics-listener.ts';
 import { processMetrics } from './process-metrics.ts';
 import type { RequestMetrics } from './request-metrics.ts';
+import { memoryMetrics } from './memory-metrics.ts';
 
 /** The metrics that broker and controller of one process share, and the listener that publishes them. */
 export class NodeMetrics {
@@ -31,6 +32,7 @@ export class NodeMetrics {
     this.address = address;
     this.listener = new MetricsListener(runtime, logger.child('metrics'), this.registry, problems);
     this.registry.add(processMetrics(runtime));
+    this.registry.add(memoryMetrics(runtime.memory));
     this.registry.add(page => requests.write(page));
     this.registry.add(connectionMetrics(runtime.clock, this.socketServers, tls));
     this.registry.add(page => this.authorizer?.writeMetrics(page) ?? []);

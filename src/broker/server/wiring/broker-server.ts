@@ -565,6 +565,7 @@ export class BrokerServer {
       cordonedDirectories: () =>
         this.context.config().cordonedLogDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),
       freePercent: () => this.logManager.freePercent,
+      metadataLimitBytes: () => this.context.runtime.memory.metadata.limitBytes,
       isCordoningKnown: () => (channel.controllerVersions()?.get(BROKER_HEARTBEAT_API)?.maxVersion ?? 0) >= 2,
       heartbeatIntervalMs: config.int('broker.heartbeat.interval.ms'),
       sessionTimeoutMs: config.int('broker.session.timeout.ms'),

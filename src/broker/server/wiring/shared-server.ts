@@ -32,6 +32,7 @@ import type { SecurityModules } from '../../access/modules/security-modules.ts';
 import type { TlsStores } from '../network/tls-stores.ts';
 import type { NodeIdentity } from '../../membership/node-identity.ts';
 import type { HealingRecorder } from '../../../common/base/healing.ts';
+import { MemoryPublisher } from './memory-publisher.ts';
 
 /** The longest time for which a leader of the quorum holds a Fetch if there are no new records. */
 const RAFT_FETCH_MAX_WAIT_MS = 500;
@@ -158,6 +159,7 @@ export class SharedServer {
       });
       this.loader.addPublisher(this.topicHistory);
     }
+    this.loader.addPublisher(new MemoryPublisher(runtime.memory, config.int('node.id')));
     const snapshots = new SnapshotGenerator(runtime, logger, this.raft, {
       maxBytesBetweenSnapshots: config.long('metadata.log.max.record.bytes.between.snapshots'),
       maxIntervalMs: config.long('metadata.log.max.snapshot.interval.ms'),

@@ -1,5 +1,6 @@
 import { invariant } from '../assert.ts';
 import type { Int64 } from '../int64.ts';
+import type { MemoryAccount } from '../heap-bytes.ts';
 
 /** A container that can be reverted to a snapshot. `Delta` is its undo data for one snapshot. */
 export interface Revertable<Delta> {
@@ -28,6 +29,21 @@ export class SnapshotRegistry {
   private list: Snapshot[] = [];
   /** Counts the reads at an epoch that met a value which has changed since that epoch. */
   outdatedReads = 0;
+  private account: MemoryAccount | undefined;
+  private bytes = 0;
+
+  /** Counts a change in the memory of the present state. */
+  grow(bytes: number): void {
+    this.bytes += bytes;
+    if (this.account !== undefined) this.account.usedBytes += bytes;
+  }
+
+  /** Lets the memory of the state count for `account`, and no longer for an earlier one. */
+  chargeTo(account: MemoryAccount | undefined): void {
+    if (this.account !== undefined) this.account.usedBytes -= this.bytes;
+    if (account !== undefined) account.usedBytes += this.bytes;
+    this.account = account;
+  }
 
   /** Ascending by epoch. */
   get snapshots(): readonly Snapshot[] {

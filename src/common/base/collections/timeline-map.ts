@@ -15,9 +15,12 @@ type Delta<K, V> = Map<K, V | undefined>;
 export class TimelineMap<K, V extends NonNullable<unknown> | null> implements Revertable<Delta<K, V>> {
   private readonly registry: SnapshotRegistry;
   private readonly current = new Map<K, V>();
+  private readonly bytesOf: ((key: never, value: never) => number) | undefined;
 
-  constructor(registry: SnapshotRegistry) {
+  /** With `bytesOf`, the memory of each entry counts for the registry. */
+  constructor(registry: SnapshotRegistry, bytesOf?: (key: K, value: V) => number) {
     this.registry = registry;
+    this.bytesOf = bytesOf;
   }
 
   /** Of the present state. */
@@ -44,14 +47,15 @@ export class TimelineMap<K, V extends NonNullable<unknown> | null> implements Re
 
   set(key: K, value: V): void {
     this.record(key);
-    this.current.set(key, value);
+    this.replace(key, value);
   }
 
   /** Returns whether the key was there. */
   delete(key: K): boolean {
     if (!this.current.has(key)) return false;
     this.record(key);
-    return this.current.delete(key);
+    this.replace(key, undefined);
+    return true;
   }
 
   /** In no particular order. Entries of the present state may be deleted while they are walked. */
@@ -81,10 +85,18 @@ export class TimelineMap<K, V extends NonNullable<unknown> | null> implements Re
   }
 
   revert(delta: Delta<K, V>): void {
-    for (const [key, value] of delta) {
-      if (value === undefined) this.current.delete(key);
-      else this.current.set(key, value);
+    for (const [key, value] of delta) this.replace(key, value);
+  }
+
+  private replace(key: K, value: V | undefined): void {
+    const bytesOf = this.bytesOf as ((key: K, value: V) => number) | undefined;
+    if (bytesOf !== undefined) {
+      const old = this.current.get(key);
+      const oldBytes = old === undefined ? 0 : bytesOf(key, old);
+      this.registry.grow((value === undefined ? 0 : bytesOf(key, value)) - oldBytes);
     }
+    if (value === undefined) this.current.delete(key);
+    else this.current.set(key, value);
   }
 
   /** Saves the current value of `key` in the newest snapshot, if this is its first change since that snapshot. */

@@ -29,6 +29,19 @@ const AGE_MS = f('int64', '0+', { default: -1 });
 /** The `broker.rack` of a controller. Null if it has none, or if a node is too old to tell. */
 const RACK = f('string', '0+', { tag: 1, tagged: '0+', nullable: '0+', default: null, ignorable: true });
 
+const BUDGET = struct('HealthBudget', {
+  name: f('string', '0+'),
+  usedBytes: f('int64', '0+'),
+  limitBytes: f('int64', '0+'),
+  /** New state is refused at the limit. Other budgets make clients wait, or are caches. */
+  isLasting: f('bool', '0+'),
+  /** Since the node's start. */
+  refusals: f('int64', '0+'),
+});
+export type HealthBudget = Infer<typeof BUDGET>;
+/** The budgets of a node's memory. Empty if the node is too old to tell. */
+const MEMORY = f(array(BUDGET), '0+', { tag: 4, tagged: '0+' });
+
 const VOTER = struct('VoterReport', {
   nodeId: f('int32', '0+'),
   host: f('string', '0+'),
@@ -41,6 +54,7 @@ const VOTER = struct('VoterReport', {
   /** The `ConnectionFailure` behind the error. Empty if there is none, or if the broker is too old to tell. */
   failure: f('string', '0+', { tag: 0, tagged: '0+', ignorable: true }),
   rack: RACK,
+  memory: MEMORY,
 });
 export type VoterReport = Infer<typeof VOTER>;
 
@@ -76,6 +90,7 @@ export const DescribeHealthResponse = message(
       '0+',
       { tag: 3, tagged: '0+' },
     ),
+    memory: MEMORY,
   },
 );
 export type DescribeHealthResponse = Infer<typeof DescribeHealthResponse>;

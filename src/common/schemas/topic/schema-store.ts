@@ -24,10 +24,13 @@ import {
   subjectKey,
   type TopicRecord,
 } from './topic-records.ts';
+import { heapBytesOf } from '../../base/heap-bytes.ts';
 
 const KNOWN_FIELDS = new Set(
   'subject version id schemaType references metadata ruleSet schema deleted'.split(' '),
 );
+/** The memory of the entries that lead to one version. */
+const INDEX_BYTES = 500;
 const NONE: readonly never[] = [];
 const LOST_WRITE = 'a record of Redpanda is passed over, as Redpanda does when two writes collide';
 const MOVED_WRITE =
@@ -57,6 +60,8 @@ export class SchemaStore {
   /** The highest `firstId` of the id marks. `home` is from the latest mark. */
   firstId = 1;
   home: string | undefined;
+  /** The memory of the versions, configurations and modes. */
+  heapBytes = 0;
   private readonly logger: Logger;
   /** Sorted by version. */
   private readonly bySubject = new Map<string, StoredVersion[]>();
@@ -222,13 +227,11 @@ export class SchemaStore {
       }
       case 'CONFIG': {
         const { subject: _, ...config } = value ?? {};
-        if (value === undefined) this.configs.delete(subject);
-        else this.configs.set(subject, config);
+        this.setSetting(this.configs, subject, value && config);
         return subjectKey(keytype, subject);
       }
       case 'MODE':
-        if (typeof value?.['mode'] === 'string') this.modes.set(subject, value['mode']);
-        else this.modes.delete(subject);
+        this.setSetting(this.modes, subject, typeof value?.['mode'] === 'string' ? value['mode'] : undefined);
         return subjectKey(keytype, subject);
       case 'CONTEXT':
         if (typeof context !== 'string') throw new MalformedError('it has no context');
@@ -253,6 +256,13 @@ export class SchemaStore {
     }
   }
 
+  private setSetting<T>(settings: Map<string, T>, subject: string, value: T | undefined): void {
+    const bytesOf = (each: T | undefined): number => (each === undefined ? 0 : heapBytesOf([subject, each]));
+    this.heapBytes += bytesOf(value) - bytesOf(settings.get(subject));
+    if (value === undefined) settings.delete(subject);
+    else settings.set(subject, value);
+  }
+
   private takeMark({ home, firstId, highestIds }: JsonFields): void {
     if (typeof home === 'string') this.home = home;
     if (isCount(firstId)) this.firstId = Math.max(this.firstId, firstId);
@@ -265,9 +275,11 @@ export class SchemaStore {
     const slot = slotOf(versions, version);
     const old = versions[slot]?.version === version ? versions[slot] : undefined;
     if (old !== undefined && added?.id === old.id && isSameSchema(old, added)) {
-      Object.assign(old, added);
+      this.heapBytes -= versionBytesOf(old);
+      this.heapBytes += versionBytesOf(Object.assign(old, added));
       return;
     }
+    this.heapBytes += versionBytesOf(added) - versionBytesOf(old);
     versions.splice(slot, old === undefined ? 0 : 1, ...(added === undefined ? NONE : [added]));
     if (versions.length === 0) this.bySubject.delete(subject);
     else this.bySubject.set(subject, versions);
@@ -296,6 +308,10 @@ export class SchemaStore {
 /** The offset for which Redpanda has made a record, or `undefined` for the key of another registry. */
 function redpandaOffsetOf({ seq, node }: JsonFields): number | undefined {
   return typeof seq === 'number' && typeof node === 'number' ? seq : undefined;
+}
+
+function versionBytesOf(stored: StoredVersion | undefined): number {
+  return stored === undefined ? 0 : INDEX_BYTES + heapBytesOf(stored);
 }
 
 function hasSameGuid(a: StoredVersion, b: StoredVersion): boolean {

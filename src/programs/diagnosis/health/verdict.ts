@@ -25,6 +25,7 @@ import { notChecked, type Problem, problem, type Severity, worstFirst } from './
 import { spreadProblems } from './spread-problems.ts';
 import { diskProblems, healingProblems, tierProblems } from './storage-problems.ts';
 import { given, isPassing, type Survey } from './survey.ts';
+import { memoryProblems } from './memory-problems.ts';
 
 /** The failures of an address at which nothing runs, as opposed to those of a client with wrong settings. */
 const NOBODY_THERE: ReadonlySet<ConnectionFailure> = new Set(['refused', 'unreachable', 'silent']);
@@ -43,6 +44,7 @@ export function problemsOf(survey: Survey, suggest: Suggest): Problem[] {
     ...partitionProblems(answered, suggest),
     ...spreadProblems(answered, suggest),
     ...diskProblems(answered, suggest),
+    ...memoryProblems(answered, suggest),
     ...healingProblems(answered, suggest),
     ...tierProblems(answered, suggest),
     ...mirrorProblems(answered, suggest),

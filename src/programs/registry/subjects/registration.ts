@@ -61,6 +61,7 @@ export async function planRegistration(
       ...tombstonesOf(store, earlier),
     ],
     usedId: [context, id],
+    addsState: true,
     answer(after) {
       const stored = after.versionOf(subject, version);
       if (stored?.id === id) return checkedId(after, stored);

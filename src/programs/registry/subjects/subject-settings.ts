@@ -44,7 +44,7 @@ export function planConfig(store: SchemaStore, scope: string, changes: JsonField
   checkWritable(store, scope);
   const settings = Object.entries({ ...store.configs.get(scope), ...changes });
   const config = Object.fromEntries(settings.filter(([, value]) => value !== null));
-  return { records: [subjectRecord('CONFIG', scope, config)], answer: () => config };
+  return { records: [subjectRecord('CONFIG', scope, config)], addsState: true, answer: () => config };
 }
 
 export function planConfigDeletion(store: SchemaStore, scope: string): Plan<Config> {
@@ -63,7 +63,8 @@ export function planMode(store: SchemaStore, scope: string, mode: string, isForc
     throw new RegistryError(Codes.NOT_PERMITTED, message);
   }
   checkUnreferenced(store, versions, true);
-  return { records: [...tombstonesOf(store, versions), subjectRecord('MODE', scope, { mode })], answer() {} };
+  const records = [...tombstonesOf(store, versions), subjectRecord('MODE', scope, { mode })];
+  return { records, addsState: !store.modes.has(scope), answer() {} };
 }
 
 export function planModeDeletion(store: SchemaStore, scope: string): Plan<{ mode: string }> {

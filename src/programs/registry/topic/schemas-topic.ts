@@ -45,6 +45,8 @@ export interface Plan<Answer> {
   readonly records: readonly TopicRecord[];
   /** An id that is never given again. */
   readonly usedId?: readonly [context: string, id: number];
+  /** The change is refused if the registry has no memory left. */
+  readonly addsState?: boolean;
   /** Runs when the store has the records. */
   answer(store: SchemaStore): Answer;
 }
@@ -178,6 +180,7 @@ export class SchemasTopic {
       const changes = plan?.records.slice(0, BATCH_RECORDS_MAX) ?? repairsOf(store);
       if (plan?.records.length === 0 && plan.usedId === undefined)
         return (progress.begun ?? plan).answer(store);
+      if (plan?.addsState) this.checkMemory();
       await Promise.all([this.checkOtherRegistry(), plan && checkTopic(this.client, this.name)]);
       const highestIds = new Map(store.highestIds);
       const [context, id] = plan?.usedId ?? [];
@@ -198,6 +201,14 @@ export class SchemasTopic {
       if (plan.records.length <= BATCH_RECORDS_MAX) return progress.begun.answer(this.store);
     }
     throw new KafkaError(Errors.REQUEST_TIMED_OUT, 'other changes have taken all the time');
+  }
+
+  private checkMemory(): void {
+    if (this.store.heapBytes < this.settings.runtime.memory.schemas.limitBytes) return;
+    throw new RegistryError(
+      Codes.NOT_PERMITTED,
+      'The registry has no memory for more schemas. Delete unused subjects permanently, or give it more memory.',
+    );
   }
 
   /** A mirrored topic gets its mark with the first change after the promotion. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { MemoryBudget } from '../../../../src/common/runtime/memory-budget.ts';
 import { MetricPage } from '../../../../src/common/base/metrics/metric-page.ts';
 import type { PushedPoint } from '../../../../src/broker/telemetry/otlp-reader.ts';
 import { PushedMetrics } from '../../../../src/broker/telemetry/pushed-metrics.ts';
@@ -17,7 +18,7 @@ function point(name: string, value: number, isDelta = false, ...attributes: [str
 }
 
 test('changes are added up, and a gauge that a client does not repeat goes', () => {
-  const metrics = new PushedMetrics();
+  const metrics = new PushedMetrics(new MemoryBudget().telemetry);
   const client = { instanceId: 'i', clientId: 'c' };
   metrics.take(client, [point('sent.total', 5, true), point('delay', 3)]);
   metrics.take(client, [point('sent.total', 2, true)]);
@@ -31,7 +32,7 @@ test('changes are added up, and a gauge that a client does not repeat goes', () 
 });
 
 test('hostile names make no line that Prometheus could not read, and none of the broker', () => {
-  const metrics = new PushedMetrics();
+  const metrics = new PushedMetrics(new MemoryBudget().telemetry);
   const names = ['process_cpu_seconds_total', '__proto__', 'a b{c="d"} 1\nforged 2', 'ü', 'x'.repeat(5_000)];
   metrics.take(
     { instanceId: 'i', clientId: '"\n' },
@@ -49,7 +50,7 @@ test('hostile names make no line that Prometheus could not read, and none of the
 });
 
 test('clients that push without end take a bounded page', () => {
-  const metrics = new PushedMetrics();
+  const metrics = new PushedMetrics(new MemoryBudget().telemetry);
   for (let client = 0; client < 30; client++) {
     const points = Array.from({ length: 2_000 }, (_, index) => point(`m${client}-${index}`, 1));
     metrics.take({ instanceId: String(client), clientId: 'c' }, points);

@@ -13,6 +13,7 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
   'BrokerHeartbeatRequest.freePercent': 10_021,
   'BrokerHeartbeatRequest.health': 10_020,
   'BrokerHeartbeatRequest.logEnds': 10_022,
+  'BrokerHeartbeatRequest.metadataLimitBytes': 10_023,
   'BrokerHeartbeatResponse.advice': 10_020,
   'BrokerHeartbeatResponse.wantedLogs': 10_022,
   'BrokerRegistrationRequest.intactLogs': 10_030,

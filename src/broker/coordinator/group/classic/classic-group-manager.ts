@@ -34,6 +34,7 @@ import type { ClassicGroups } from './classic-groups.ts';
 import { ClassicRebalancer, generationAnswer } from './classic-rebalancer.ts';
 import type { PartitionCounts } from './topic-arrivals.ts';
 import { TopicRebalancer } from './topic-rebalancer.ts';
+import { heapBytesOf } from '../../../../common/base/heap-bytes.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 export type LeaveGroupAnswer = Input<typeof LeaveGroupResponse>;
@@ -43,6 +44,9 @@ export type HeartbeatAnswer = Input<typeof HeartbeatResponse>;
 const KNOWN_MEMBER_ID_MIN_VERSION = 4;
 /** From JoinGroup v9 on, a returning static leader can be told to skip the assignment. */
 const SKIP_ASSIGNMENT_MIN_VERSION = 9;
+
+/** An assignment of this size for each member is never refused. */
+const SMALL_ASSIGNMENT_BYTES = 1024;
 
 /** A JoinGroup request with its group. */
 interface Join {
@@ -127,6 +131,7 @@ export class ClassicGroupManager {
       respond({ memberId: request.memberId, errorCode: Errors.UNKNOWN_MEMBER_ID });
       return emptyResult();
     }
+    this.admit(existing, request);
     const group = existing ?? this.groups.create(request.groupId);
     if (!this.acceptsMember(group, request.memberId)) {
       group.remove(request.memberId);
@@ -148,6 +153,20 @@ export class ClassicGroupManager {
         group.completeAllJoins(code);
       },
     };
+  }
+
+  /** A member that joins again with no more metadata is never refused for a lack of memory. */
+  private admit(
+    group: ClassicGroup | undefined,
+    { groupId, memberId, groupInstanceId, protocols }: JoinGroupRequest,
+  ): void {
+    const { memory } = this.context;
+    const known = group?.member(
+      (groupInstanceId !== null && group.staticMemberId(groupInstanceId)) || memberId,
+    );
+    const bytes = heapBytesOf(protocols) - heapBytesOf(known?.protocols);
+    if (this.groups.findAny(groupId) === undefined) memory.admitNew('a new group', bytes);
+    else if (bytes > 0) memory.admitGrowth('a new member', bytes);
   }
 
   private acceptsMember(group: ClassicGroup, memberId: string): boolean {
@@ -318,12 +337,19 @@ export class ClassicGroupManager {
         respond(assignmentAnswer(group, member.assignment));
         return emptyResult();
       case 'CompletingRebalance':
+        this.admitAssignments(group, request);
         group.setAwaitingSync(member, respond);
         this.rebalancer.removePendingSync(group, memberId);
         return group.isLeader(memberId) ? this.assign(group, request) : emptyResult();
       default:
         return refuse(Errors.UNKNOWN_MEMBER_ID);
     }
+  }
+
+  private admitAssignments(group: ClassicGroup, { assignments }: SyncGroupRequest): void {
+    let bytes = 0;
+    for (const { assignment } of assignments) bytes += assignment.length;
+    if (bytes > SMALL_ASSIGNMENT_BYTES * group.size) this.context.memory.admitGrowth('an assignment', bytes);
   }
 
   /** Writes the leader's assignment. When that is committed, all members get their parts. */
@@ -342,13 +368,13 @@ export class ClassicGroupManager {
         // If members have joined or left meanwhile, another rebalance has started and this assignment is void (G2).
         if (!group.isInState('CompletingRebalance') || group.generationId !== generationId) return;
         if (code !== undefined) {
-          for (const member of group.members) member.assignment = EMPTY_BYTES;
+          for (const member of group.members) group.setAssignment(member, EMPTY_BYTES);
           this.answerSyncs(group, code);
           this.rebalancer.maybePrepareRebalanceOrCompleteJoin(group);
           return;
         }
         for (const member of group.members)
-          member.assignment = assignments.get(member.memberId) ?? EMPTY_BYTES;
+          group.setAssignment(member, assignments.get(member.memberId) ?? EMPTY_BYTES);
         this.answerSyncs(group, Errors.NONE);
         group.transitionTo('Stable');
       },

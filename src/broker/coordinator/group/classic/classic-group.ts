@@ -11,6 +11,7 @@ import {
   type SyncGroupAnswer,
 } from './classic-group-member.ts';
 import { subscribedTopicsOf } from './consumer-protocol.ts';
+import { heapBytesOf, textBytesOf } from '../../../../common/base/heap-bytes.ts';
 
 /**
  * The states of a classic group.
@@ -40,6 +41,11 @@ const FROM: { readonly [to in ClassicGroupState]: readonly ClassicGroupState[] }
 
 /** The protocol type of groups whose members are consumers of topics. */
 const CONSUMER_PROTOCOL_TYPE = 'consumer';
+
+/** The memory of an empty group, and of a member or a pending member id with their timers, without their data. */
+const GROUP_BYTES = 1_250;
+const MEMBER_BYTES = 1_200;
+const PENDING_MEMBER_BYTES = 700;
 
 /** The fields of a group that is loaded or downgraded. */
 export interface ClassicGroupFields {
@@ -80,6 +86,9 @@ export class ClassicGroup {
   private awaitingJoinCount = 0;
   /** Whether a member joined during the initial rebalance delay. The delay is then extended. */
   newMemberAdded = false;
+  heapBytes = GROUP_BYTES;
+  /** Called with each change of {@link heapBytes}. */
+  onResize: ((group: ClassicGroup, bytes: number) => void) | undefined;
 
   constructor(groupId: string, nowMs: () => number, fields?: ClassicGroupFields) {
     this.groupId = groupId;
@@ -93,7 +102,7 @@ export class ClassicGroup {
     this.typeOfProtocol = fields.protocolType;
     this.protocol = fields.protocolName;
     this.leader = fields.leaderId;
-    this.topics = this.computeSubscribedTopics();
+    this.setTopics();
   }
 
   get state(): ClassicGroupState {
@@ -180,7 +189,40 @@ export class ClassicGroup {
     return FROM.PreparingRebalance.includes(this.currentState);
   }
 
+  // Memory
+
+  private grow(bytes: number): void {
+    this.heapBytes += bytes;
+    this.onResize?.(this, bytes);
+  }
+
+  /** The key of a member's timer repeats both ids. */
+  private idBytesOf(memberId: string): number {
+    return textBytesOf(this.groupId) + 2 * textBytesOf(memberId);
+  }
+
+  private memberBytesOf(member: ClassicGroupMember): number {
+    const { memberId, groupInstanceId, clientId, protocolType, protocols, assignment } = member;
+    const data = [groupInstanceId, clientId, protocolType, protocols, assignment];
+    return MEMBER_BYTES + this.idBytesOf(memberId) + heapBytesOf(data);
+  }
+
+  private setTopics(): void {
+    const before = heapBytesOf(this.topics);
+    this.topics = this.computeSubscribedTopics();
+    this.grow(heapBytesOf(this.topics) - before);
+  }
+
   // Members
+
+  setAssignment(member: ClassicGroupMember, assignment: Buffer): void {
+    this.grow(assignment.length - member.assignment.length);
+    member.assignment = assignment;
+  }
+
+  private removePendingMember(memberId: string): void {
+    if (this.pendingJoin.delete(memberId)) this.grow(-PENDING_MEMBER_BYTES - this.idBytesOf(memberId));
+  }
 
   add(member: ClassicGroupMember, awaitingJoin?: Respond<JoinGroupAnswer>): void {
     const { memberId, groupInstanceId } = member;
@@ -193,19 +235,21 @@ export class ClassicGroup {
     this.leader ??= memberId;
     this.memberMap.set(memberId, member);
     this.count(member.protocols, 1);
-    this.pendingJoin.delete(memberId);
+    this.grow(this.memberBytesOf(member));
+    this.removePendingMember(memberId);
     this.setAwaitingJoin(member, awaitingJoin);
   }
 
   /** Removes a member or a pending member id. Its waiting requests get `UNKNOWN_MEMBER_ID`. */
   remove(memberId: string): void {
     const member = this.memberMap.get(memberId);
-    this.pendingJoin.delete(memberId);
+    this.removePendingMember(memberId);
     this.pendingSync.delete(memberId);
     if (member === undefined) return;
     this.completeJoin(member, { memberId: '', errorCode: Errors.UNKNOWN_MEMBER_ID });
     this.completeSync(member, { errorCode: Errors.UNKNOWN_MEMBER_ID });
     this.memberMap.delete(memberId);
+    this.grow(-this.memberBytesOf(member));
     this.count(member.protocols, -1);
     if (member.groupInstanceId !== null) this.staticMembers.delete(member.groupInstanceId);
     if (this.leader === memberId) this.leader = this.firstMemberId();
@@ -223,6 +267,7 @@ export class ClassicGroup {
     const member = new ClassicGroupMember({ ...old, memberId: newMemberId });
     this.memberMap.delete(oldMemberId);
     this.memberMap.set(newMemberId, member);
+    this.grow(this.memberBytesOf(member) - this.memberBytesOf(old));
     this.pendingSync.delete(oldMemberId);
     if (this.leader === oldMemberId) this.leader = newMemberId;
     this.staticMembers.set(groupInstanceId, newMemberId);
@@ -235,7 +280,9 @@ export class ClassicGroup {
     awaitingJoin: Respond<JoinGroupAnswer> | undefined,
   ): void {
     this.count(member.protocols, -1);
+    const before = heapBytesOf(member.protocols);
     member.setProtocols(update.protocols);
+    this.grow(heapBytesOf(member.protocols) - before);
     this.count(member.protocols, 1);
     member.rebalanceTimeoutMs = update.rebalanceTimeoutMs;
     member.sessionTimeoutMs = update.sessionTimeoutMs;
@@ -264,6 +311,7 @@ export class ClassicGroup {
   addPendingMember(memberId: string): void {
     invariant(!this.memberMap.has(memberId), 'group-member-new', 'a member is pending');
     this.pendingJoin.add(memberId);
+    this.grow(PENDING_MEMBER_BYTES + this.idBytesOf(memberId));
   }
 
   // Joining
@@ -326,11 +374,11 @@ export class ClassicGroup {
     this.generation++;
     if (this.memberMap.size > 0) {
       this.protocol = this.selectProtocol();
-      this.topics = this.computeSubscribedTopics();
+      this.setTopics();
       this.transitionTo('CompletingRebalance');
     } else {
       this.protocol = undefined;
-      this.topics = this.computeSubscribedTopics();
+      this.setTopics();
       this.transitionTo('Empty');
     }
     this.pendingSync.clear();

@@ -96,7 +96,7 @@ export class ClassicRebalancer {
   prepareRebalance(group: ClassicGroup): Result {
     if (group.isInState('CompletingRebalance')) {
       for (const member of group.members) {
-        member.assignment = EMPTY_BYTES;
+        group.setAssignment(member, EMPTY_BYTES);
         if (group.completeSync(member, { errorCode: Errors.REBALANCE_IN_PROGRESS })) {
           this.rescheduleHeartbeat(group, member);
         }

@@ -8,6 +8,8 @@ export interface Group {
   readonly groupId: string;
   readonly type: GroupType;
   readonly isEmpty: boolean;
+  /** The memory of the group with its members and their timers, without its id and offsets. */
+  readonly heapBytes: number;
   /** The records that remove the group. */
   tombstones(): readonly GroupRecord[];
 }

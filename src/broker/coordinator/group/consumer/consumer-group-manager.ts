@@ -262,6 +262,7 @@ export class ConsumerGroupManager {
     }
     if (known === undefined || !sameMetadata(known, member)) edit.write(memberRecord(groupId, member));
     if (patternDiffers) removeUnusedPatterns(edit, [former.subscribedPattern]);
+    this.membership.admit(edit, member.memberId);
     this.resolvePatterns(edit.group, context);
     // An unresolved pattern does not raise the epoch yet. That happens when it is resolved.
     const patternCounts =
@@ -271,6 +272,7 @@ export class ConsumerGroupManager {
       former.serverAssignor !== member.serverAssignor &&
       preferredAssignor(before, assignors[0]!) !== preferredAssignor(edit.group, assignors[0]!);
     yield* this.updateTarget(edit, namesDiffer || patternCounts || assignorDiffers);
+    this.membership.admit(edit, member.memberId);
     return this.reconcile(edit, edit.group.member(member.memberId)!, namesDiffer || patternDiffers, owned);
   }
 
@@ -374,7 +376,7 @@ export class ConsumerGroupManager {
       subscriptions.patterns.size !== resolvedPatterns.size ||
       last!.version < this.surroundings.newestTopicVersion() ||
       ageMs > this.surroundings.config().patternRefreshIntervalMs;
-    if (!isDue) return;
+    if (!isDue || !this.context.memory.hasRoomToGrow()) return;
     this.resolving.add(groupId);
     const patterns = [...subscriptions.patterns.keys()];
     void resolvePatterns(runtime, logger, patterns, this.surroundings.metadata(), context.mayDescribe).then(

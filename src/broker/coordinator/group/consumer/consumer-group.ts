@@ -95,6 +95,10 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment, Field
     return [...new Set([...member.subscribedTopics, ...matched])].sort();
   }
 
+  override get heapBytes(): number {
+    return super.heapBytes + this.subscriptions.heapBytes;
+  }
+
   get subscriptions(): Subscriptions {
     return this.fields.subscriptions;
   }
@@ -148,6 +152,10 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment, Field
         const { regularExpression } = record.key;
         const { value } = record;
         return this.change({
+          bytes: this.bytesAfter(
+            patterns.has(regularExpression) && [regularExpression],
+            value && [regularExpression],
+          ),
           subscriptions: this.subscriptions
             .withTopics(patterns.get(regularExpression)?.topics ?? [], -1)
             .withTopics(value?.topics ?? [], 1),

@@ -67,6 +67,23 @@ export class Membership<G extends ModernGroup<Member, unknown>, Member extends M
   }
 
   /**
+   * Throws `COORDINATOR_NOT_AVAILABLE` if there is no memory for the changes of a member's heartbeat. A member that is
+   * in the group stays in it, and keeps its assignment.
+   */
+  admit({ before, group }: { readonly before: G; readonly group: G }, memberId: string): void {
+    if (group === before) return;
+    const { memory } = this.context;
+    const present = this.groups.findAny(group.groupId);
+    const bytes = group.heapBytes - (present?.heapBytes ?? 0);
+    if (present === undefined) memory.admitNew('a new group', bytes);
+    else if (bytes > 0 && !memory.hasRoomToGrow(bytes)) {
+      const member = before.member(memberId);
+      if (member !== undefined) this.scheduleSession(group.groupId, member);
+      memory.admitGrowth('a new member or assignment', bytes);
+    }
+  }
+
+  /**
    * Starts the member's session timeout again. The timer is not cancelled when the member leaves: if the removal cannot
    * be written, the timer removes the member later.
    */

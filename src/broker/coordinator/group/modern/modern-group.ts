@@ -5,6 +5,11 @@ import type { Group } from '../common/groups-of-type.ts';
 import type { ValueGroupRecord } from '../records/group-records.ts';
 import { MemberState, type ModernMember, type RevokingMember } from './modern-member.ts';
 import { type ModernGroupType, tombstone } from './modern-records.ts';
+import { heapBytesOf, textBytesOf } from '../../../../common/base/heap-bytes.ts';
+
+/** The memory of an empty group, and of a member's timers and entries, without their data. */
+const GROUP_BYTES = 900;
+const MEMBER_BYTES = 700;
 
 /** `Target` is one member's part of the target assignment: partitions or tasks. */
 export interface ModernGroupFields<Member, Target> {
@@ -15,6 +20,8 @@ export interface ModernGroupFields<Member, Target> {
   /** Group instance id -> member id. */
   readonly staticMembers: PersistentMap<string, string>;
   readonly targets: PersistentMap<string, Target>;
+  /** The memory of the members, of the targets, and of all that {@link ModernGroup.bytesAfter} has counted. */
+  readonly bytes: number;
 }
 
 /** The fields of a new group. Its epochs start at 1, as in Kafka 4.3 and later. */
@@ -26,6 +33,7 @@ export function newGroupFields<Member, Target>(): ModernGroupFields<Member, Targ
     members: PersistentMap.empty(),
     staticMembers: PersistentMap.empty(),
     targets: PersistentMap.empty(),
+    bytes: 0,
   };
 }
 
@@ -64,6 +72,10 @@ export abstract class ModernGroup<
   /** When the target assignment was computed, wall clock, ms; 0 if the next one need not wait. */
   get assignmentTimestampMs(): Int64 {
     return this.fields.assignmentTimestampMs;
+  }
+
+  get heapBytes(): number {
+    return GROUP_BYTES + this.fields.bytes;
   }
 
   get size(): number {
@@ -136,15 +148,32 @@ export abstract class ModernGroup<
     const { targets } = this.fields;
     return this.change({
       targets: target === null ? targets.delete(memberId) : targets.set(memberId, target),
+      bytes: this.bytesAfter(
+        targets.has(memberId) && [memberId, targets.get(memberId)],
+        target && [memberId, target],
+      ),
     });
+  }
+
+  /** The field `bytes` after `old` data has been replaced by `data`. */
+  protected bytesAfter(old: unknown, data: unknown): number {
+    return this.fields.bytes + heapBytesOf(data) - heapBytesOf(old);
+  }
+
+  /** The data counts twice, for the indexes of partitions and tasks. Members share their lists of topics. */
+  private memberBytesOf(member: Member | undefined): number {
+    if (member === undefined) return 0;
+    return MEMBER_BYTES + textBytesOf(this.groupId) + 2 * heapBytesOf({ ...member, subscribedTopics: null });
   }
 
   /** The member maps after a member has changed from `old` to `member`. `undefined`: it joins or leaves. */
   protected membersAfter(old: Member | undefined, member: Member | undefined) {
     const { members, staticMembers } = this.fields;
     const { memberId, instanceId = null } = (member ?? old)!;
+    const bytes = this.fields.bytes + this.memberBytesOf(member) - this.memberBytesOf(old);
     if (member !== undefined) {
       return {
+        bytes,
         members: members.set(memberId, member),
         staticMembers: instanceId === null ? staticMembers : staticMembers.set(instanceId, memberId),
       };
@@ -152,6 +181,7 @@ export abstract class ModernGroup<
     // Another member may have taken over the instance id.
     const ownsInstanceId = instanceId !== null && staticMembers.get(instanceId) === memberId;
     return {
+      bytes,
       members: members.delete(memberId),
       staticMembers: ownsInstanceId ? staticMembers.delete(instanceId) : staticMembers,
     };

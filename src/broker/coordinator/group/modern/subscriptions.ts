@@ -2,6 +2,7 @@ import { sameList } from '../../../../common/base/collections/lists.ts';
 import { type MapDraft, PersistentMap } from '../../../../common/base/collections/persistent-map.ts';
 import type { TopicImage, TopicsImage } from '../../../metadata/image/topics-image.ts';
 import { javaHashCode } from '../../runtime/coordinator-partition.ts';
+import { ENTRY_BYTES, textBytesOf } from '../../../../common/base/heap-bytes.ts';
 
 interface Subscriber {
   readonly subscribedTopics: readonly string[];
@@ -21,6 +22,8 @@ interface Fields {
   /** Topic name -> the number of lists and resolved patterns that contain it. */
   readonly names: PersistentMap<string, number>;
   readonly patterns: PersistentMap<string, number>;
+  /** The memory of the lists and of the resolved patterns, with their entries in `names`. */
+  readonly bytes: number;
   /** The last result of {@link Subscriptions.topicsIn}, shared by all versions with the same names. */
   readonly found: { image?: TopicsImage; topics?: readonly TopicImage[] };
 }
@@ -50,6 +53,7 @@ export class Subscriptions {
       lists: PersistentMap.empty(),
       names: PersistentMap.empty(),
       patterns: PersistentMap.empty(),
+      bytes: 0,
       found: {},
     });
   }
@@ -57,6 +61,10 @@ export class Subscriptions {
   /** The patterns of members, resolved or not, each with the number of members that have it. */
   get patterns(): PersistentMap<string, number> {
     return this.fields.patterns;
+  }
+
+  get heapBytes(): number {
+    return this.fields.bytes;
   }
 
   /** Whether all members subscribe to the same topics. */
@@ -140,7 +148,14 @@ export class Subscriptions {
     const names = before.mutate(draft => {
       for (const topic of topics) count(draft, topic, change);
     });
-    return new Subscriptions({ ...this.fields, names, found: names.size === before.size ? found : {} });
+    let { bytes } = this.fields;
+    for (const topic of topics) bytes += change * (2 * ENTRY_BYTES + textBytesOf(topic));
+    return new Subscriptions({
+      ...this.fields,
+      names,
+      bytes,
+      found: names.size === before.size ? found : {},
+    });
   }
 }
 

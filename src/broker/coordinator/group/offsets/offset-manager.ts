@@ -93,6 +93,8 @@ export function hasHadMembers(group: AnyGroup | undefined): boolean {
   return group !== undefined && (group.type !== 'classic' || group.protocolType !== undefined);
 }
 
+/** Metadata up to this length may always replace shorter metadata. That of Kafka Streams varies below it. */
+const SHORT_METADATA_LENGTH = 32;
 const INVALID_OFFSET = -1;
 /** The retention time of a commit that uses the broker's retention. */
 const NO_RETENTION_TIME = -1;
@@ -141,9 +143,25 @@ export class OffsetManager {
     request: OffsetCommitRequest,
     apiVersion: number,
   ): CoordinatorResult<OffsetCommitAnswer, GroupRecord> {
+    this.admit(request);
     this.validateCommit(request, apiVersion);
     if (request.restoreMark !== '') this.validateRestore(request);
     return this.commitTopics(request, request.retentionTimeMs);
+  }
+
+  /** A commit that only replaces offsets is never refused for a lack of memory. */
+  private admit({ groupId, topics }: OffsetCommitRequest | TxnOffsetCommitRequest): void {
+    const { memory } = this.context;
+    if (memory.hasRoom()) return;
+    if (this.groups.find(groupId) === undefined) memory.admitNew('a new group');
+    const grows = topics.some(({ name, partitions }) =>
+      partitions.some(({ partitionIndex, committedMetadata }) => {
+        const present = this.offsets.get(groupId, name, partitionIndex);
+        if (present === undefined) return true;
+        return (committedMetadata?.length ?? 0) > Math.max(present.metadata.length, SHORT_METADATA_LENGTH);
+      }),
+    );
+    if (grows) memory.admitGrowth('more offsets');
   }
 
   /** This broker may not know yet that the topic is open, so a restore replaces only the offset that it has read. */
@@ -228,6 +246,7 @@ export class OffsetManager {
       const isSame = present?.committedOffset === each.offset && present.metadata === each.metadata;
       return !isSame || present.topicId !== each.topicId || present.commitTimestampMs < renewedSinceMs;
     });
+    if (due.some(each => presentOf(each) === undefined)) this.context.memory.admitNew('copied offsets');
     if (due.length > 0) this.groupOfCommit(groupId, -1);
     const records = due.map(({ topic, topicId, partition, offset, metadata }) =>
       offsetCommitRecord(groupId, topic, partition, {
@@ -256,6 +275,9 @@ export class OffsetManager {
     apiVersion: number,
   ): CoordinatorResult<TxnOffsetCommitAnswer, GroupRecord> {
     const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch } = request;
+    this.admit(request);
+    // Each producer has a copy of its pending offsets, so even a commit that replaces offsets takes memory.
+    if (this.pending.hasPendingInGroup(groupId)) this.context.memory.admitGrowth('more pending offsets');
     if (generationIdOrMemberEpoch >= 0 && apiVersion >= TXN_GROUP_ID_NOT_FOUND_MIN_VERSION)
       this.groups.group(groupId);
     const group = this.groupOfCommit(groupId, generationIdOrMemberEpoch);
@@ -511,8 +533,7 @@ export class OffsetManager {
     if (producerId === -1) {
       this.offsets.set(group, topic, partition, committed);
     } else {
-      this.pending.offsets(producerId).set(group, topic, partition, committed);
-      this.pending.add(producerId, group, topic, partition);
+      this.pending.add(producerId, group, topic, partition, committed);
     }
   }
 

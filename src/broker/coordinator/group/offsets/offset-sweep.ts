@@ -1,19 +1,20 @@
 import type { Offset } from '../../../../common/base/int64.ts';
 import type { Logger } from '../../../../common/base/logger.ts';
 import { Errors } from '../../../../common/protocol/errors.ts';
-import type { Runtime, Timer } from '../../../../common/runtime/runtime.ts';
+import type { Runtime } from '../../../../common/runtime/runtime.ts';
 import { type TopicPartition, topicPartitionKey } from '../../../log/format/topic-partition.ts';
 import type { MetadataImage } from '../../../metadata/image/metadata-image.ts';
 import type { GroupCoordinatorConfig } from '../common/group-coordinator-config.ts';
 import { isOfTopic } from './offset-and-metadata.ts';
 import type { OverdueOffset } from './offset-retention.ts';
+import { mapBytesOf, offsetBytesOf } from './offsets.ts';
+import { IdleSweep } from '../../../memory/idle-sweep.ts';
 
-/** The heap of an empty group, of its map for one topic, and of one offset, without their texts; measured with V8. */
-const GROUP_BYTES = 1400;
-const TOPIC_BYTES = 200;
-const OFFSET_BYTES = 200;
-/** Overdue offsets may take this part of the memory total, up to a limit: each listing of groups includes theirs. */
-const MEMORY_SHARE = 0.1;
+/** The least memory of an empty group of any type. */
+const GROUP_BYTES = 1_000;
+/** Overdue offsets go if groups take more than this share of their limit. That is before they are reported. */
+const MEMORY_SHARE = 0.7;
+/** Overdue offsets never take more than this, because each listing of groups includes theirs. */
 const MEMORY_BYTES_MAX = 128 * 1024 * 1024;
 const NAMED_GROUPS_MAX = 20;
 
@@ -39,7 +40,8 @@ export interface OffsetSweepOptions {
 }
 
 /**
- * Removes a broker's overdue offsets, and its groups without offsets and members, once in each check interval (G6).
+ * Removes a broker's overdue offsets, and its groups without offsets and members, once in each check interval (G6),
+ * and sooner if memory is short.
  *
  * | an overdue offset                                                        | is      |
  * |--------------------------------------------------------------------------|---------|
@@ -52,28 +54,20 @@ export class OffsetSweep {
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: OffsetSweepOptions;
-  private timer: Timer | undefined;
-  private isClosed = false;
+  private readonly schedule: IdleSweep;
 
   constructor(runtime: Runtime, logger: Logger, options: OffsetSweepOptions) {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
-    this.schedule();
+    const warn = (error: unknown) =>
+      logger.warn('the check for expired offsets failed', { error: String(error) });
+    const intervalMs = () => options.config.offsetsRetentionCheckIntervalMs;
+    this.schedule = new IdleSweep(runtime, intervalMs, () => this.sweep().catch(warn));
   }
 
   close(): void {
-    this.isClosed = true;
-    this.timer?.cancel();
-  }
-
-  private schedule(): void {
-    if (this.isClosed) return;
-    this.timer = this.runtime.timers.after(this.options.config.offsetsRetentionCheckIntervalMs, () => {
-      void this.sweep()
-        .catch(error => this.logger.warn('the check for expired offsets failed', { error: String(error) }))
-        .then(() => this.schedule());
-    });
+    this.schedule.close();
   }
 
   private async sweep(): Promise<void> {
@@ -123,8 +117,11 @@ export class OffsetSweep {
 
   /** Removes the overdue offsets of the groups that were away for longest, until the others fit into the memory. */
   private async keepToLimit(kept: KeptGroup[]): Promise<void> {
-    const limitBytes = Math.min(Math.floor(this.runtime.memory.totalBytes * MEMORY_SHARE), MEMORY_BYTES_MAX);
-    let excessBytes = kept.reduce((sum, { bytes }) => sum + bytes, 0) - limitBytes;
+    const { groups } = this.runtime.memory;
+    const keptBytes = kept.reduce((sum, { bytes }) => sum + bytes, 0);
+    const leftBytes = Math.floor(groups.limitBytes * MEMORY_SHARE) - (groups.usedBytes() - keptBytes);
+    const limitBytes = Math.max(0, Math.min(leftBytes, MEMORY_BYTES_MAX));
+    let excessBytes = keptBytes - limitBytes;
     if (excessBytes <= 0) return;
     const oldest: KeptGroup[] = [];
     for (const group of kept.sort((a, b) => a.sinceMs - b.sinceMs)) {
@@ -162,9 +159,9 @@ interface KeptGroup extends IdleGroup {
 }
 
 function keptGroup(groupId: string, overdue: readonly OverdueOffset[]): KeptGroup {
-  let bytes = GROUP_BYTES + groupId.length;
-  for (const topic of new Set(overdue.map(each => each.topic))) bytes += TOPIC_BYTES + topic.length;
-  for (const { offset } of overdue) bytes += OFFSET_BYTES + offset.metadata.length;
+  let bytes = GROUP_BYTES + mapBytesOf(groupId);
+  for (const topic of new Set(overdue.map(each => each.topic))) bytes += mapBytesOf(topic);
+  for (const { offset } of overdue) bytes += offsetBytesOf(offset);
   const sinceMs = overdue.reduce((latest, each) => Math.max(latest, Number(each.sinceMs)), 0);
   return { groupId, overdue, sinceMs, bytes };
 }

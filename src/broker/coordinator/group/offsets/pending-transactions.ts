@@ -2,10 +2,13 @@ import type { Int64, ProducerId } from '../../../../common/base/int64.ts';
 import type { SnapshotRegistry } from '../../../../common/base/collections/snapshot-registry.ts';
 import { TimelineMap } from '../../../../common/base/collections/timeline-map.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
-import { Offsets } from './offsets.ts';
+import { mapBytesOf, offsetBytesOf, Offsets } from './offsets.ts';
 
-type ProducersByPartition = TimelineMap<number, TimelineMap<ProducerId, true>>;
+/** Each producer has the memory of its offset, with that of the maps that lead to it. */
+type ProducersByPartition = TimelineMap<number, TimelineMap<ProducerId, number>>;
 type ProducersByTopic = TimelineMap<string, ProducersByPartition>;
+
+const bytesOf = (_producerId: ProducerId, bytes: number): number => bytes;
 
 /** The offsets in open transactions (T7), indexed by producer and by group, topic and partition. */
 export class PendingTransactions {
@@ -19,21 +22,26 @@ export class PendingTransactions {
     this.producersOf = new TimelineMap(registry);
   }
 
-  /** The offsets that `producerId` has written in its open transaction. */
-  offsets(producerId: ProducerId): Offsets {
+  /** Adds an offset to the open transaction of `producerId`. */
+  add(
+    producerId: ProducerId,
+    group: string,
+    topic: string,
+    partition: number,
+    offset: OffsetAndMetadata,
+  ): void {
     let offsets = this.offsetsOf.get(producerId);
-    if (offsets === undefined) this.offsetsOf.set(producerId, (offsets = new Offsets(this.registry)));
-    return offsets;
-  }
-
-  add(producerId: ProducerId, group: string, topic: string, partition: number): void {
+    if (offsets === undefined)
+      this.offsetsOf.set(producerId, (offsets = new Offsets(this.registry, { isCounted: false })));
+    offsets.set(group, topic, partition, offset);
     let topics = this.producersOf.get(group);
     if (topics === undefined) this.producersOf.set(group, (topics = new TimelineMap(this.registry)));
     let partitions = topics.get(topic);
     if (partitions === undefined) topics.set(topic, (partitions = new TimelineMap(this.registry)));
     let producers = partitions.get(partition);
-    if (producers === undefined) partitions.set(partition, (producers = new TimelineMap(this.registry)));
-    producers.set(producerId, true);
+    if (producers === undefined)
+      partitions.set(partition, (producers = new TimelineMap(this.registry, bytesOf)));
+    producers.set(producerId, 2 * (mapBytesOf(group) + mapBytesOf(topic)) + offsetBytesOf(offset));
   }
 
   /** Ends the transaction of `producerId` and returns its offsets. */

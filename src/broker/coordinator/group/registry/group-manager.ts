@@ -20,6 +20,7 @@ import type {
 } from '../records/group-records.ts';
 import { ShareGroup } from '../share/share-group.ts';
 import { StreamsGroup } from '../streams/streams-group.ts';
+import { textBytesOf } from '../../../../common/base/heap-bytes.ts';
 
 export type DescribedGroup = NonNullable<Input<typeof DescribeGroupsResponse>['groups']>[number];
 export type ListedGroup = NonNullable<Input<typeof ListGroupsResponse>['groups']>[number];
@@ -41,8 +42,11 @@ export class GroupManager {
 
   constructor(context: CoordinatorShardContext<GroupRecord>) {
     this.context = context;
-    this.groups = new TimelineMap(context.registry);
-    this.classic = new ClassicGroups(this.groups, () => context.runtime.clock.wallMs());
+    this.groups = new TimelineMap(
+      context.registry,
+      (groupId, group) => textBytesOf(groupId) + group.heapBytes,
+    );
+    this.classic = new ClassicGroups(context.registry, this.groups, () => context.runtime.clock.wallMs());
     this.consumer = new GroupsOfType('consumer', this.groups);
     this.share = new GroupsOfType('share', this.groups);
     this.streams = new GroupsOfType('streams', this.groups);

@@ -137,6 +137,7 @@ export class ShareGroupManager {
     );
     yield* this.assign(edit);
     const next = this.reconcile(edit, memberId);
+    this.membership.admit(edit, memberId);
     const initialization = this.initialization(edit);
     this.membership.scheduleSession(groupId, next);
     const tellsAssignment =

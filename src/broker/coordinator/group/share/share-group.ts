@@ -54,6 +54,10 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment, Fields> {
     return this.fields.targets.values();
   }
 
+  override get heapBytes(): number {
+    return super.heapBytes + this.subscriptions.heapBytes;
+  }
+
   get subscriptions(): Subscriptions {
     return this.fields.subscriptions;
   }
@@ -79,11 +83,11 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment, Fields> {
           record.key.memberId,
           record.value && assignmentOf(record.value.topicPartitions),
         );
-      case 'share-state-topics':
-        return this.change({
-          stateTopics:
-            record.value === null ? ShareStateTopics.EMPTY : ShareStateTopics.fromRecord(record.value),
-        });
+      case 'share-state-topics': {
+        const stateTopics =
+          record.value === null ? ShareStateTopics.EMPTY : ShareStateTopics.fromRecord(record.value);
+        return this.change({ stateTopics, bytes: this.bytesAfter(this.stateTopics, stateTopics) });
+      }
       case 'share-member': {
         const old = this.member(record.key.memberId);
         if (record.value === null) return old === undefined ? this : this.withMember(old, undefined);

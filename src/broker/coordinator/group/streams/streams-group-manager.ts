@@ -106,7 +106,7 @@ export class StreamsGroupManager {
   private readonly surroundings: StreamsGroupSurroundings;
   private readonly membership: Membership<StreamsGroup, StreamsMember>;
   private readonly topologies = new TopologyChecker();
-  private readonly notes = new StreamsNotes();
+  private readonly notes: StreamsNotes;
   private readonly endpoints = new EndpointLists();
 
   constructor(
@@ -115,6 +115,7 @@ export class StreamsGroupManager {
     surroundings: StreamsGroupSurroundings,
   ) {
     this.context = context;
+    this.notes = new StreamsNotes(bytes => context.registry.grow(bytes));
     this.groups = groups;
     this.surroundings = surroundings;
     this.membership = new Membership(context, groups, {
@@ -157,10 +158,12 @@ export class StreamsGroupManager {
     const former = streamsMemberOf(edit, memberId, instanceId, memberEpoch, owned);
     if (formerId !== undefined && formerId !== memberId) notes.forgetMember(formerId);
     const isMemberChanged = this.updateMember(beat, former);
+    this.membership.admit(edit, memberId);
     const configured = this.updateTopology(beat);
     const configs = this.assignmentConfigs(groupId);
     this.raiseEpoch(beat, configured, configs, isMemberChanged || hasWarmedUp(beat, configs));
     yield* this.assign(beat, configured, configs);
+    this.membership.admit(edit, memberId);
     const next = this.reconcile(beat, edit.group.member(memberId)!);
     // The first member of a group gets all its tasks, which is a long step.
     yield;
@@ -223,7 +226,10 @@ export class StreamsGroupManager {
     }
     const configured = this.topologies.check(edit.group.topology!, this.surroundings.metadata());
     if (configured.problem === undefined && owned !== null) refuseUnknownTasks(owned, configured);
-    notes.takeOffsets(request.memberId, request.taskOffsets, request.taskEndOffsets, configured);
+    // Without offsets, the assignor only takes longer to move a task.
+    const hasOffsets = request.taskOffsets !== null || request.taskEndOffsets !== null;
+    if (hasOffsets && this.context.memory.hasRoomToGrow())
+      notes.takeOffsets(request.memberId, request.taskOffsets, request.taskEndOffsets, configured);
     if (context.apiVersion < OFFSETS_MIN_VERSION) notes.withoutOffsets.add(request.memberId);
     return configured;
   }
@@ -394,7 +400,8 @@ export class StreamsGroupManager {
         `Topology epoch ${topologyEpoch} does not match the group's current topology epoch ${epoch}.`,
       );
     }
-    this.notes.of(groupId).description = { epoch, topology: request.topologyDescription };
+    this.context.memory.admitNew('the description of a topology');
+    this.notes.of(groupId).describe({ epoch, topology: request.topologyDescription });
   }
 
   /** Whether the member is to send the description of its topology. One member is asked at a time. */

@@ -127,7 +127,10 @@ export class StreamsGroup extends ModernGroup<StreamsMember, MemberTasks, Fields
         return this.change({ epoch, metadata });
       }
       case 'streams-topology':
-        return this.change({ topology: record.value ?? undefined });
+        return this.change({
+          topology: record.value ?? undefined,
+          bytes: this.bytesAfter(this.topology, record.value),
+        });
       case 'streams-target':
         return this.withTargetEpoch(record.value);
       case 'streams-member-target': {

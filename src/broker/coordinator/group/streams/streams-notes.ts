@@ -4,6 +4,7 @@ import type { StreamsGroupHeartbeatRequest } from '../../../../common/protocol/m
 import type { ConfiguredTopology } from './configured-topology.ts';
 import { taskKey } from './tasks.ts';
 import type { TopologyDescription } from './topology-description.ts';
+import { heapBytesOf } from '../../../../common/base/heap-bytes.ts';
 
 type ReportedOffsets = StreamsGroupHeartbeatRequest['taskOffsets'];
 
@@ -23,6 +24,33 @@ export class GroupNotes {
   description: { readonly epoch: number; readonly topology: TopologyDescription } | undefined;
   /** When a member may be asked for the description again; monotonic, ms. */
   askAgainMs = 0;
+  /** The memory of the offsets and of the description. */
+  heapBytes = 0;
+  private readonly onResize: ((bytes: number) => void) | undefined;
+
+  constructor(onResize?: (bytes: number) => void) {
+    this.onResize = onResize;
+  }
+
+  describe(description: GroupNotes['description']): void {
+    this.grow(heapBytesOf(description) - heapBytesOf(this.description));
+    this.description = description;
+  }
+
+  private grow(bytes: number): void {
+    this.heapBytes += bytes;
+    this.onResize?.(bytes);
+  }
+
+  private replace(
+    byMember: GroupNotes['taskOffsets'],
+    memberId: string,
+    offsets?: ReadonlyMap<string, Int64>,
+  ): void {
+    this.grow(heapBytesOf(offsets) - heapBytesOf(byMember.get(memberId)));
+    if (offsets === undefined) byMember.delete(memberId);
+    else byMember.set(memberId, offsets);
+  }
 
   /**
    * Stores a member's reported offsets. Null keeps the previous ones. Throws `INVALID_REQUEST` for a duplicate task.
@@ -33,8 +61,8 @@ export class GroupNotes {
     endOffsets: ReportedOffsets,
     configured: ConfiguredTopology,
   ): void {
-    if (offsets !== null) this.taskOffsets.set(memberId, byTask(offsets, configured));
-    if (endOffsets !== null) this.taskEndOffsets.set(memberId, byTask(endOffsets, configured));
+    if (offsets !== null) this.replace(this.taskOffsets, memberId, byTask(offsets, configured));
+    if (endOffsets !== null) this.replace(this.taskEndOffsets, memberId, byTask(endOffsets, configured));
   }
 
   /** Whether the member's state of a task is at most `lag` records behind. True if its client reports no offsets. */
@@ -48,8 +76,8 @@ export class GroupNotes {
 
   forgetMember(memberId: string): void {
     this.withoutOffsets.delete(memberId);
-    this.taskOffsets.delete(memberId);
-    this.taskEndOffsets.delete(memberId);
+    this.replace(this.taskOffsets, memberId);
+    this.replace(this.taskEndOffsets, memberId);
   }
 }
 
@@ -74,6 +102,12 @@ function byTask(
 /** The notes of all groups that have members or a topology description. */
 export class StreamsNotes {
   private readonly groups = new Map<string, GroupNotes>();
+  private readonly onResize: (bytes: number) => void;
+
+  /** `onResize` gets each change of the memory of all notes. */
+  constructor(onResize: (bytes: number) => void) {
+    this.onResize = onResize;
+  }
 
   find(groupId: string): GroupNotes | undefined {
     return this.groups.get(groupId);
@@ -81,19 +115,24 @@ export class StreamsNotes {
 
   of(groupId: string): GroupNotes {
     let notes = this.groups.get(groupId);
-    if (notes === undefined) this.groups.set(groupId, (notes = new GroupNotes()));
+    if (notes === undefined) this.groups.set(groupId, (notes = new GroupNotes(this.onResize)));
     return notes;
   }
 
   /** The last member has left the group. */
   onEmpty(groupId: string): void {
     const description = this.groups.get(groupId)?.description;
-    this.groups.delete(groupId);
-    if (description !== undefined) this.of(groupId).description = description;
+    this.delete(groupId);
+    if (description !== undefined) this.of(groupId).describe(description);
   }
 
   /** Forgets the groups that are gone. */
   prune(exists: (groupId: string) => boolean): void {
-    for (const groupId of this.groups.keys()) if (!exists(groupId)) this.groups.delete(groupId);
+    for (const groupId of this.groups.keys()) if (!exists(groupId)) this.delete(groupId);
+  }
+
+  private delete(groupId: string): void {
+    this.onResize(-(this.groups.get(groupId)?.heapBytes ?? 0));
+    this.groups.delete(groupId);
   }
 }

@@ -16,6 +16,7 @@ import { whyLso } from '../../../diagnosis/why/why-lso.ts';
 import { whyThrottled } from '../../../diagnosis/why/why-throttled.ts';
 import { whyTier } from '../../../diagnosis/why/why-tier.ts';
 import { whyIsr, whyTopic } from '../../../diagnosis/why/why-topic.ts';
+import { whyMemory } from '../../../diagnosis/why/why-memory.ts';
 
 async function explain(
   context: ToolContext,
@@ -141,6 +142,13 @@ const disk = command({
   },
 });
 
+const memory = command({
+  usage: 'memory',
+  summary: "what takes the nodes' memory, which budgets refuse new state, and how to make room",
+  options: READ_OPTIONS,
+  run: (context, args) => explain(context, args, whyMemory),
+});
+
 export const WHY_COMMANDS: readonly Command[] = [
   group,
   lag,
@@ -152,4 +160,5 @@ export const WHY_COMMANDS: readonly Command[] = [
   tier,
   healing,
   disk,
+  memory,
 ];

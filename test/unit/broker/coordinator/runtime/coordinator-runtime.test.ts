@@ -55,6 +55,7 @@ class Harness {
 
   constructor(appendLingerMs = -1) {
     this.runtime = new CoordinatorRuntime(this.clock, this.logger, {
+      budget: this.clock.memory.groups,
       topic: 'state',
       serde: {
         serialize: ([key, value]) => ({

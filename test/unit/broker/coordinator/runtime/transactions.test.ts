@@ -71,6 +71,7 @@ class Harness {
   constructor(partitions = new MemoryPartitions()) {
     this.partitions = partitions;
     this.runtime = new CoordinatorRuntime(this.clock, this.logger, {
+      budget: this.clock.memory.groups,
       topic: 'state',
       serde: {
         serialize: ([key, value]) => ({ key: Buffer.from(key), value: Buffer.from(value) }),

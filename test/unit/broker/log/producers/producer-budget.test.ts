@@ -84,7 +84,7 @@ describe('the budget of producer state', () => {
     send(1, 0);
     send(2, 0);
     expect(() => send(3, 0)).toThrow(expect.objectContaining({ code: Errors.NOT_ENOUGH_REPLICAS }));
-    expect(logger.entries.at(-1)!.message).toContain('producer.id.expiration.ms');
+    expect(logger.entries.at(-1)!.message).toContain('odradek why memory');
     expect(send(2, 1).firstOffset).toBe(2);
     expect(appendThroughGate(log, batchOf(), 0, {}).firstOffset).toBe(3);
     await runtime.pass(1000);

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Errors } from '../../../../../../src/common/protocol/errors.ts';
-import { MemoryBudget } from '../../../../../../src/common/runtime/memory-budget.ts';
 import type { ConsumerMembers } from '../consumer/consumer-members.ts';
 import type { GroupHarness } from '../group-harness.ts';
 import { StreamsMembers } from '../streams/streams-members.ts';
@@ -115,8 +114,6 @@ describe('where offsets.retention.minutes is not set', () => {
   });
 
   it('a lack of memory removes the oldest overdue offsets, and no others', async () => {
-    h.clock.memory = new MemoryBudget(0);
-    // The smallest total has room for the overdue offsets of two such groups.
     m.topic('t', 90);
     Object.assign(h.config, { offsetMetadataMaxBytes: 30_000 });
     const groups = ['first', 'second', 'third', 'recent'];
@@ -126,6 +123,9 @@ describe('where offsets.retention.minutes is not set', () => {
         await h.commit(50, { group, partition, metadata: 'x'.repeat(30_000) });
       await h.clock.pass(1_000);
     }
+    // Three of the four groups stay below the share at which overdue offsets go.
+    const { groups: budget } = h.clock.memory;
+    budget.capBytes = 1.2 * budget.usedBytes();
     await h.passAndSweep(0);
     const offsets = [];
     for (const group of groups) offsets.push(await h.fetch(0, group));

@@ -1,0 +1,29 @@
+import { budgetsOf, budgetText, isFull, MORE_MEMORY, remedyOf, shortBudgets } from '../memory-budgets.ts';
+import { someOf } from '../some-of.ts';
+import type { Suggest } from '../suggest.ts';
+import { type Problem, problem } from './problem.ts';
+import { given, type Survey } from './survey.ts';
+
+/** One problem for each kind of state whose budget is full or nearly full on some nodes. */
+export function* memoryProblems({ reports }: Survey, suggest: Suggest): Iterable<Problem> {
+  const answers = reports.flatMap(({ broker, health }) => {
+    const answer = given(health);
+    return answer === undefined ? [] : [[broker.id, answer] as const];
+  });
+  for (const budgets of Map.groupBy(shortBudgets(budgetsOf(answers)), ({ budget }) => budget).values()) {
+    const { effect, advice } = remedyOf(budgets[0]!);
+    const next = `${MORE_MEMORY} ${advice(suggest)}`;
+    const full = budgets.filter(isFull);
+    if (full.length > 0) {
+      yield problem('memory-full', `Memory budgets are full: ${someOf(full.map(budgetText))}`, effect, next);
+    } else {
+      const message = `Memory budgets are nearly full: ${someOf(budgets.map(budgetText))}`;
+      yield problem(
+        'memory-nearly-full',
+        message,
+        `Clients are served until one is full. ${effect.replace(/^\w/, first => `Then ${first.toLowerCase()}`)}`,
+        next,
+      );
+    }
+  }
+}
