@@ -6,8 +6,9 @@
 /** Returns a line that names the supported versions, or `undefined` if this Node is one of them. */
 function unsupportedNode() {
   const { node, bun, deno } = process.versions;
-  if (Number.parseInt(node, 10) >= 26 || bun || deno) return undefined;
-  return `Node ${node} is not supported. Use Node 26 or later.`;
+  const [major, minor] = node.split('.').map(Number);
+  if (major > 26 || (major === 26 && minor >= 8) || bun || deno) return undefined;
+  return `Node ${node} is not supported. Use Node 26.8 or later.`;
 }
 
 module.exports = { unsupportedNode };

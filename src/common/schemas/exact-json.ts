@@ -14,6 +14,7 @@ type Fields = Record<string, unknown>;
 export function parseExactJson(text: string): unknown {
   const value = parse(text);
   if (isPlain(value, 0)) return value;
+  // A reviver has the digits too, but takes over half a second for 1 MB of numbers.
   const quoted = text.replace(STRING_OR_LONG_INTEGER, each => (each[0] === '"' ? each : `"${each}"`));
   return exact(value, parse(quoted), 0);
 }

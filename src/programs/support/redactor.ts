@@ -114,7 +114,7 @@ function patternOf(secrets: ReadonlySet<string>): RegExp {
   const choices = [...secrets]
     .sort((a, b) => b.length - a.length)
     .map(secret => {
-      const literal = secret.slice(0, SECRET_LENGTH_MAX).replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+      const literal = RegExp.escape(secret.slice(0, SECRET_LENGTH_MAX));
       return secret.length >= LONG_SECRET_MIN ? literal : `(?<![\\w./-])${literal}(?![\\w/-]|\\.\\w)`;
     });
   return new RegExp(choices.join('|') || '(?!)', 'g');

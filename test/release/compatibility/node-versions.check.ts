@@ -19,11 +19,11 @@ function shellWith(version: string): (line: string) => Promise<CommandResult> {
     runCommand('sh', ['-c', line], { cwd: projectRoot, env: { PATH, LOG_DIR: logs }, allowedExitCodes: [1] });
 }
 
-test.each(['12.22.12', '18.20.4', '22.12.0', '24.24.0'])(
+test.each(['12.22.12', '18.20.4', '22.12.0', '24.24.0', '26.7.0'])(
   'Node %s gets one line that names the supported versions',
   async version => {
     const shell = shellWith(version);
-    const line = `odradek: Node ${version} is not supported. Use Node 26 or later.\n`;
+    const line = `odradek: Node ${version} is not supported. Use Node 26.8 or later.\n`;
     for (const command of [
       'bin/odradek.mjs --version',
       'bin/kafka-topics.sh --help',
@@ -40,8 +40,8 @@ test.each(['12.22.12', '18.20.4', '22.12.0', '24.24.0'])(
   },
 );
 
-test('Node 26.0.0 runs the command and createCluster', async () => {
-  const shell = shellWith('26.0.0');
+test('Node 26.8.0 runs the command and createCluster', async () => {
+  const shell = shellWith('26.8.0');
   // This leaves a code cache, which the other version must not use.
   await runCommand(process.execPath, ['bin/odradek.mjs', 'topic', '--help'], { cwd: projectRoot });
   for (const command of ['bin/odradek.mjs dev --brokers 1 -- true', 'bin/odradek.mjs topic --help', REQUIRE])

@@ -68,11 +68,9 @@ export class ControllerServer {
   private readonly logger: Logger;
   private channel: BrokerToControllerChannel | undefined;
   private claim: VoterClaim | undefined;
-  private caughtUp: () => void = () => {};
+  private readonly caughtUp = Promise.withResolvers<void>();
   /** Resolves when this node has read all committed metadata. */
-  readonly whenCaughtUp = new Promise<void>(resolve => {
-    this.caughtUp = resolve;
-  });
+  readonly whenCaughtUp = this.caughtUp.promise;
 
   constructor(
     runtime: Runtime,
@@ -270,7 +268,7 @@ export class ControllerServer {
     );
     shared.loader.addPublisher(registration, this.controller);
     shared.loader.addPublisher(
-      { name: 'controller-start', onMetadataUpdate: () => this.caughtUp() },
+      { name: 'controller-start', onMetadataUpdate: () => this.caughtUp.resolve() },
       this.controller,
     );
     this.socketServer.serve();

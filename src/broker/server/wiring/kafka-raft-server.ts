@@ -84,13 +84,11 @@ export class KafkaRaftServer {
   private stoppingPart = '';
   private phase: 'new' | 'starting' | 'started' | 'stopping' = 'new';
   private stopped: Promise<void> | undefined;
-  private reportFailure: (error: Error) => void = () => {};
+  private readonly failure = Promise.withResolvers<Error>();
   private rejectStart: (error: unknown) => void = () => {};
 
   /** Resolves with the error if the node fails permanently and stops. The process should then exit. */
-  readonly failed: Promise<Error> = new Promise(resolve => {
-    this.reportFailure = resolve;
-  });
+  readonly failed = this.failure.promise;
 
   constructor(runtime: Runtime, config: KafkaConfig, logger: Logger, options: KafkaRaftServerOptions = {}) {
     this.runtime = runtime;
@@ -351,7 +349,7 @@ export class KafkaRaftServer {
   /** Stops the node after a permanent failure. */
   private fail(error: Error): void {
     this.logger.error('the node stops because of a failure', { error: error.message });
-    this.reportFailure(error);
+    this.failure.resolve(error);
     this.rejectStart(error);
     this.stop();
   }

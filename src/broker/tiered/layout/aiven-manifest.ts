@@ -1,4 +1,3 @@
-import { parse, stringify } from 'lossless-json';
 import { ByteReader, MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { type Int64, parseInt64 } from '../../../common/base/int64.ts';
 import { decompress } from '../../../common/compression/codecs.ts';
@@ -90,14 +89,18 @@ export function encodeManifest(
       ),
     },
   };
-  return Buffer.from(stringify(manifest)!);
+  return Buffer.from(
+    JSON.stringify(manifest, (_, value) => (typeof value === 'bigint' ? JSON.rawJSON(String(value)) : value)),
+  );
 }
 
 /** Returns 'encrypted' for a segment that cannot be read for that reason. Throws `MalformedError`. */
 export function decodeManifest(bytes: Buffer): Manifest | 'encrypted' {
   let json: unknown;
   try {
-    json = parse(bytes.toString(), null, text => parseInt64(text) ?? Number.NaN);
+    json = JSON.parse(bytes.toString(), (_, value, { source }) =>
+      typeof value === 'number' ? (parseInt64(source!) ?? Number.NaN) : value,
+    );
   } catch {
     throw new MalformedError('it is not JSON');
   }

@@ -152,6 +152,10 @@ export class ClusterClient {
     for (const client of [this.client, ...this.separateClients.values()]) client.close();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   /**
    * Sends a request to any broker, and tries the next broker after a retriable error. The request may therefore arrive
    * more than once.

@@ -165,6 +165,10 @@ export class NetworkClient {
     }
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   private stampOf({ number }: ClientConnection, leaderships: readonly Leadership[]): Buffer {
     this.sender ??= randomUuid(size => this.runtime.random.bytes(size));
     return encodeStamp({ sender: this.sender, connection: number, leaderships });

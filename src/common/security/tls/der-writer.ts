@@ -1,9 +1,8 @@
-import { dateOf } from '../../base/text/calendar.ts';
+import { formatTime } from '../../base/text/time-text.ts';
 import { DerTag } from '../../base/bytes/der.ts';
 
 const UTC_TIME = 0x17;
 const GENERALIZED_TIME = 0x18;
-const DAY_MS = 86_400_000;
 
 /** One value of DER (X.690): `tag`, then the length of `parts` together, then `parts`. */
 export function derValue(tag: number, ...parts: readonly Buffer[]): Buffer {
@@ -39,11 +38,8 @@ export function derObjectIdentifier(text: string): Buffer {
  * ones four (GeneralizedTime): RFC 5280, section 4.1.2.5.
  */
 export function derTime(ms: number): Buffer {
-  const { year, month, day } = dateOf(Math.floor(ms / DAY_MS));
-  const seconds = Math.floor((ms % DAY_MS) / 1_000);
-  const parts = [month, day, Math.floor(seconds / 3_600), Math.floor(seconds / 60) % 60, seconds % 60];
-  const rest = parts.map(part => String(part).padStart(2, '0')).join('');
-  return year < 2050
-    ? derValue(UTC_TIME, Buffer.from(`${String(year).slice(2)}${rest}Z`))
-    : derValue(GENERALIZED_TIME, Buffer.from(`${year}${rest}Z`));
+  const text = formatTime(ms).replace(/[-T:]|\.\d+/g, '');
+  return text < '2050'
+    ? derValue(UTC_TIME, Buffer.from(text.slice(2)))
+    : derValue(GENERALIZED_TIME, Buffer.from(text));
 }

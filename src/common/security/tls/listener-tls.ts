@@ -9,7 +9,7 @@ import type { KafkaConfig } from '../../config/kafka-config.ts';
 import { hasKeyMaterial, withoutSecrets } from '../../config/values/secret-text.ts';
 import { pathOf } from '../../runtime/certificate-path.ts';
 import type { TlsSettings, TlsVersion } from '../../runtime/runtime.ts';
-import { isUndeclaredAuthority, validityOf } from './certificate.ts';
+import { isUndeclaredAuthority } from './certificate.ts';
 import { openSslSuite, versionOfSuite } from './cipher-suites.ts';
 import { DerError } from '../../base/bytes/der.ts';
 import { subjectName } from './distinguished-name.ts';
@@ -170,23 +170,22 @@ function pemOfAll(certificates: readonly X509Certificate[]): string {
 
 /** Sorts by the end of validity. The renewed certificate of an authority then comes before the old one. */
 function latestFirst(certificates: readonly X509Certificate[]): X509Certificate[] {
-  const ends = new Map(certificates.map(each => [each, validityOf(each.raw).untilMs]));
-  return certificates.toSorted((a, b) => ends.get(b)! - ends.get(a)!);
+  return certificates.toSorted((a, b) => b.validToDate.getTime() - a.validToDate.getTime());
 }
 
 function expiriesOf(path: readonly X509Certificate[]): Expiry[] {
   const ends = new Map<string, number>();
-  for (const { raw } of path) {
+  for (const { raw, validToDate } of path) {
     const subject = subjectName(raw);
-    ends.set(subject, Math.min(validityOf(raw).untilMs, ends.get(subject) ?? Number.POSITIVE_INFINITY));
+    ends.set(subject, Math.min(validToDate.getTime(), ends.get(subject) ?? Number.POSITIVE_INFINITY));
   }
   return Array.from(ends, ([subject, expiresMs]) => ({ subject, expiresMs }));
 }
 
-function whyInvalid({ raw, issuer, validFrom, validTo }: X509Certificate, nowMs: number): string | undefined {
-  const { fromMs, untilMs } = validityOf(raw);
-  if (nowMs < fromMs) return `the certificate of ${subjectName(raw)} is not valid before ${validFrom}`;
-  if (nowMs <= untilMs) return undefined;
+function whyInvalid(certificate: X509Certificate, nowMs: number): string | undefined {
+  const { raw, issuer, validFrom, validFromDate, validTo, validToDate } = certificate;
+  if (nowMs < validFromDate.getTime()) return `the certificate of ${subjectName(raw)} is not valid before ${validFrom}`;
+  if (nowMs <= validToDate.getTime()) return undefined;
   const advice = OWN_AUTHORITY.test(issuer)
     ? "Make a new one with 'odradek security renew', and bring it to this machine"
     : 'Replace it by a renewed one';
@@ -194,7 +193,7 @@ function whyInvalid({ raw, issuer, validFrom, validTo }: X509Certificate, nowMs:
 }
 
 function expiredIn({ certificates, origin }: TrustStore, nowMs: number): ListenerTls['expiredTrust'] {
-  const valid = certificates.filter(({ raw }) => validityOf(raw).untilMs >= nowMs);
+  const valid = certificates.filter(({ validToDate }) => validToDate.getTime() >= nowMs);
   const isRenewed = (old: X509Certificate): boolean =>
     valid.some(each => each.subject === old.subject && each.publicKey.equals(old.publicKey));
   const expired = certificates.filter(each => !valid.includes(each) && !isRenewed(each));

@@ -270,7 +270,7 @@ async function asking<T>(
   { tls, sasl }: ConnectionSecurity,
   ask: (client: NetworkClient) => Promise<T>,
 ): Promise<T> {
-  const client = new NetworkClient(runtime, silentLogger, {
+  using client = new NetworkClient(runtime, silentLogger, {
     clientId: 'odradek-doctor',
     connectTimeoutMs: TIMEOUT_MS,
     waitsForLookUps: true,
@@ -279,9 +279,5 @@ async function asking<T>(
     tls: tls && (() => tls),
     sasl,
   });
-  try {
-    return await ask(client);
-  } finally {
-    client.close();
-  }
+  return await ask(client);
 }

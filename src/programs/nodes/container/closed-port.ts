@@ -13,7 +13,7 @@ const ANSWER_BYTES_MAX = 64 * 1024;
  * policy even if nothing enforces it. A connection alone proves nothing: the proxy of a service mesh accepts them all.
  */
 export async function isAnswering(runtime: Runtime, address: HostAndPort): Promise<boolean> {
-  const client = new NetworkClient(runtime, silentLogger, {
+  using client = new NetworkClient(runtime, silentLogger, {
     clientId: 'odradek-rollout',
     connectTimeoutMs: TIMEOUT_MS,
     maxFrameBytes: ANSWER_BYTES_MAX,
@@ -29,7 +29,5 @@ export async function isAnswering(runtime: Runtime, address: HostAndPort): Promi
   } catch (error) {
     if (error instanceof KafkaError) return false;
     throw error;
-  } finally {
-    client.close();
   }
 }

@@ -118,7 +118,7 @@ async function refusalAt(
   { tls, sasl }: ConnectionSecurity,
   peer: HostAndPort,
 ): Promise<string | undefined> {
-  const client = new NetworkClient(runtime, silentLogger, {
+  using client = new NetworkClient(runtime, silentLogger, {
     clientId: 'odradek-install',
     connectTimeoutMs: CONNECT_MS,
     waitsForLookUps: true,
@@ -134,8 +134,6 @@ async function refusalAt(
   } catch (error) {
     if (error instanceof KafkaError) return error.message;
     throw error;
-  } finally {
-    client.close();
   }
 }
 

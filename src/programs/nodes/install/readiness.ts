@@ -87,7 +87,7 @@ async function lackInCluster(installation: Installation, isNew: boolean): Promis
   if (!config.processRoles.has('broker')) return undefined;
   const { runtime } = context;
   const own = readMetaProperties(runtime.disk, config.metadataLogDir)?.directoryId;
-  const client = new ClusterClient(
+  using client = new ClusterClient(
     runtime,
     silentLogger,
     [interBrokerListenerOf(config)],
@@ -108,8 +108,6 @@ async function lackInCluster(installation: Installation, isNew: boolean): Promis
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
     return error.message;
-  } finally {
-    client.close();
   }
 }
 

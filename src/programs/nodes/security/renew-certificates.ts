@@ -2,7 +2,6 @@ import type { X509Certificate } from 'node:crypto';
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { randomUuid } from '../../../common/base/uuid.ts';
-import { validityOf } from '../../../common/security/tls/certificate.ts';
 import { createAuthority } from '../../../common/security/tls/certificate-authority.ts';
 import { valuesOf } from '../bundle/named-files.ts';
 import type { NodeContext } from '../node-context.ts';
@@ -149,7 +148,7 @@ function idsOf(stores: readonly OwnStore[]): string {
 }
 
 function hasExpired({ runtime }: NodeContext, { current }: FolderAuthority): boolean {
-  return validityOf(current.raw).untilMs < runtime.clock.wallMs();
+  return current.validToDate.getTime() < runtime.clock.wallMs();
 }
 
 /** Makes a new authority. Until {@link dropOldAuthorities}, nodes and clients trust both. */

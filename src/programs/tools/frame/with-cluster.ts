@@ -88,23 +88,19 @@ export async function withClient<T>(
 ): Promise<T> {
   const { bootstrap, security, properties } = await clusterAddress(context, args);
   const { asksControllers = false, separateApis = [] } = args;
-  const client = new ClusterClient(context.runtime, silentLogger, bootstrap, security, {
+  using client = new ClusterClient(context.runtime, silentLogger, bootstrap, security, {
     asksControllers,
     separateApis,
     ...(context.kafkaScript && scriptPatience(context, properties)),
   });
-  try {
-    // Most requests need the active controller, so find it first.
-    if (asksControllers)
-      await (await import('../../../common/client/cluster/cluster-nodes.ts')).describeCluster(client);
-    const result = await run(client);
-    // Import lazily: commands that only read do not need this module.
-    if (client.hasChangedMetadata)
-      await (await import('../../../common/client/admin/metadata-propagation.ts')).awaitPropagation(client);
-    return result;
-  } finally {
-    client.close();
-  }
+  // Most requests need the active controller, so find it first.
+  if (asksControllers)
+    await (await import('../../../common/client/cluster/cluster-nodes.ts')).describeCluster(client);
+  const result = await run(client);
+  // Import lazily: commands that only read do not need this module.
+  if (client.hasChangedMetadata)
+    await (await import('../../../common/client/admin/metadata-propagation.ts')).awaitPropagation(client);
+  return result;
 }
 
 /** Like {@link withClient}, but turns a `KafkaError` into a {@link ToolError} with advice. */

@@ -1,14 +1,16 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 
+declare global {
+  interface BufferConstructor {
+    /** Node has `alignment` since 26.8, and its types lack it. */
+    allocUnsafeSlow(size: number, alignment: number): Buffer<ArrayBuffer>;
+  }
+}
+
 /** O_DIRECT needs positions, lengths and addresses that are multiples of the disk's block, which has at most 4 KiB. */
 const BLOCK_BYTES = 4096;
-const WASM_PAGE_BYTES = 64 * 1024;
-const BUFFER_PAGES = 5;
-
-declare const WebAssembly: {
-  Memory: new (limits: { initial: number; maximum: number }) => { buffer: ArrayBuffer };
-};
+const BUFFER_BYTES = 320 * 1024;
 
 /** One buffer for each read that has run at the same time as others, which the thread pool limits. */
 const idleBuffers: Buffer[] = [];
@@ -24,18 +26,16 @@ export async function readDirect(
   position: number,
 ): Promise<number | undefined> {
   if (process.platform !== 'linux') return undefined;
-  let buffer = idleBuffers.pop();
+  const buffer = idleBuffers.pop() ?? Buffer.allocUnsafeSlow(BUFFER_BYTES, BLOCK_BYTES);
   let file: FileHandle | undefined;
   try {
-    // The memory of WebAssembly starts at a page. Node has no other aligned memory without an addon.
-    buffer ??= Buffer.from(new WebAssembly.Memory({ initial: BUFFER_PAGES, maximum: BUFFER_PAGES }).buffer);
     // The file's path may name another file by now.
     file = await open(`/proc/self/fd/${fd}`, constants.O_RDONLY | constants.O_DIRECT);
     let done = 0;
     while (done < length) {
       const before = (position + done) % BLOCK_BYTES;
       const blocks = Math.ceil((before + length - done) / BLOCK_BYTES);
-      const wanted = Math.min(blocks * BLOCK_BYTES, BUFFER_PAGES * WASM_PAGE_BYTES);
+      const wanted = Math.min(blocks * BLOCK_BYTES, BUFFER_BYTES);
       const { bytesRead } = await file.read(buffer, 0, wanted, position + done - before);
       if (bytesRead <= before) break;
       // A read also ends early in front of a bad block. The next one then reports it.
@@ -46,7 +46,7 @@ export async function readDirect(
     if (file === undefined || (error as { code?: string }).code === 'EINVAL') return undefined;
     throw error;
   } finally {
-    if (buffer !== undefined) idleBuffers.push(buffer);
+    idleBuffers.push(buffer);
     await file?.close();
   }
 }

@@ -26,7 +26,6 @@ import { removeFileSync, removeTreeSync } from '../platform/remove-files.ts';
 import { lateFrees } from './late-frees.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
 import { pagingAt } from './node-paging.ts';
-import { pageCache } from './page-cache.ts';
 import { spareDescriptors } from './spare-descriptors.ts';
 import { SpaceMeter } from '../platform/disk-space.ts';
 import { outlastRefusals } from '../platform/refusals.ts';
@@ -91,7 +90,7 @@ export class NodeDisk implements Disk {
   }
 
   alignedBuffer(size: number): Buffer {
-    return pageCache.alignedBuffer(size);
+    return Buffer.allocUnsafeSlow(size, 4096);
   }
 
   pagingAt(directory: string): Paging | undefined {

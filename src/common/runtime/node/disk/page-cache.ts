@@ -30,8 +30,6 @@ interface SystemCalls {
   mincore(address: Address, length: number, pages: Uint8Array): number;
   fadvise(file: number, position: number, length: number, advice: number): number;
   munmap(address: Address, length: number): number;
-  /** Returns the address of `target`. */
-  memset(target: Uint8Array, value: 0, length: 0): Address;
   sendfile(socket: number, file: number, position: BigInt64Array, length: number): number;
   readonly syncFileRange: ((...range: FileRange) => number) & {
     async(...values: [...FileRange, onDone: (error: Error | null, result: number) => void]): void;
@@ -57,7 +55,6 @@ function loadSystemCalls(): SystemCalls | null {
     mincore: library.func('int mincore(intptr_t, size_t, void *)'),
     fadvise: library.func('int posix_fadvise(int, int64_t, int64_t, int)'),
     munmap: library.func('int munmap(intptr_t, size_t)'),
-    memset: library.func('uintptr_t memset(void *, int, size_t)'),
     sendfile: library.func('intptr_t sendfile(int, int, void *, size_t)'),
     syncFileRange: library.func('int sync_file_range(int, int64_t, int64_t, unsigned int)'),
     errno: () => koffi.errno(),
@@ -130,15 +127,6 @@ class PageCache {
     } catch {
       return false;
     }
-  }
-
-  /** Memory that starts at the border of a page, as a write past the cache needs it. Any memory outside Linux. */
-  alignedBuffer(size: number): Buffer {
-    const calls = this.load();
-    if (calls === null) return Buffer.allocUnsafeSlow(size);
-    const memory = Buffer.allocUnsafeSlow(size + calls.pageBytes);
-    const start = calls.pageBytes - Number(BigInt(calls.memset(memory, 0, 0)) % BigInt(calls.pageBytes));
-    return memory.subarray(start, start + size);
   }
 
   private load(): SystemCalls | null {

@@ -74,7 +74,7 @@ function coloured(token: string, next: string | undefined, needle: Needle): View
 }
 
 function patternOf({ text, ignoreCase }: NonNullable<Needle>): RegExp {
-  return new RegExp(`(${text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, ignoreCase ? 'iu' : 'u');
+  return new RegExp(`(${RegExp.escape(text)})`, ignoreCase ? 'iu' : 'u');
 }
 
 function indexIn(text: string, needle: Needle): number {

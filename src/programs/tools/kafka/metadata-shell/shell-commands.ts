@@ -171,7 +171,7 @@ function find({ root, directory }: ShellState, target: string): readonly Found[]
   for (const name of way) {
     const pattern = new RegExp(
       `^${name
-        .replace(/[.+^${}()|[\]\\]/g, '\\$&')
+        .replace(/[^*?]+/g, RegExp.escape)
         .replaceAll('*', '.*')
         .replaceAll('?', '.')}$`,
       's',

@@ -28,10 +28,7 @@ export async function runDevCluster(context: ToolContext, settings: DevSettings)
   const { options, words, seed, orphaned } = settings;
   let command: UserCommand | undefined;
   let stopSignal: NodeJS.Signals | undefined;
-  let stop = (): void => {};
-  const stopped = new Promise<void>(resolve => {
-    stop = resolve;
-  });
+  const { promise: stopped, resolve: stop } = Promise.withResolvers<void>();
   const onSignal = (signal: NodeJS.Signals): void => {
     stopSignal ??= signal;
     command?.forward(signal);

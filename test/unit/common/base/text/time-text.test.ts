@@ -28,6 +28,8 @@ test.each([
   ['P', undefined],
   ['PT', undefined],
   ['1h', undefined],
+  ['-PT1H', undefined],
+  ['P1M', undefined],
 ])('the duration %s is %s ms', (text, ms) => {
   expect(parseDuration(text)).toBe(ms);
 });
@@ -38,3 +40,7 @@ test.each([0, -1, 951_868_799_999, 951_782_400_000, 1_767_225_600_123, -62_135_5
     expect(formatTime(timestamp)).toBe(new Date(timestamp).toISOString());
   },
 );
+
+test('a timestamp beyond all times stays a number', () => {
+  expect(formatTime(9e15)).toBe('9000000000000000');
+});

@@ -8,7 +8,6 @@ import {
   issueCertificate,
   type IssueOptions,
 } from '../../../../../src/common/security/tls/certificate-authority.ts';
-import { validityOf } from '../../../../../src/common/security/tls/certificate.ts';
 import { runCommand } from '../../../../support/run-command.ts';
 
 const NOW_MS = Date.UTC(2027, 1, 28, 23, 59, 58);
@@ -54,7 +53,7 @@ describe('a certificate authority', () => {
     const { certificate } = issueCertificate(authority, ['a'], options('node', nowMs));
     const parsed = new X509Certificate(certificate);
     expect([parsed.validFrom, parsed.validTo]).toEqual([from, until]);
-    expect(validityOf(parsed.raw)).toEqual({ fromMs: nowMs - 86_400_000, untilMs: nowMs + 2 * 86_400_000 });
+    expect({ fromMs: +parsed.validFromDate, untilMs: +parsed.validToDate }).toEqual({ fromMs: nowMs - 86_400_000, untilMs: nowMs + 2 * 86_400_000 });
   });
 });
 
