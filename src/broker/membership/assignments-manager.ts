@@ -9,7 +9,6 @@ import { AssignReplicasToDirsResponse } from '../../common/protocol/messages/73-
 import { AssignmentWithLogs, replicasByTopic } from '../../common/protocol/moved-replicas.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from '../channels/controller/broker-to-controller-channel.ts';
-import { groupBy } from '../../common/base/collections/lists.ts';
 
 const ASSIGN_REPLICAS_TO_DIRS = {
   request: AssignmentWithLogs,
@@ -151,9 +150,9 @@ function keyOf(topicId: Uuid, partition: number): string {
 }
 
 function directoriesOf(batch: readonly Assignment[]) {
-  return [...groupBy(batch, each => each.directoryId)].map(([id, inDirectory]) => ({
+  return [...Map.groupBy(batch, each => each.directoryId)].map(([id, inDirectory]) => ({
     id,
-    topics: [...groupBy(inDirectory, each => each.topicId)].map(([topicId, own]) => ({
+    topics: [...Map.groupBy(inDirectory, each => each.topicId)].map(([topicId, own]) => ({
       topicId,
       partitions: own.map(({ partition }) => ({ partitionIndex: partition })),
     })),

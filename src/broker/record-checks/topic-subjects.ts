@@ -1,5 +1,4 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { groupBy } from '../../common/base/collections/lists.ts';
 import { SCHEMA_CONTEXT_KEY } from '../../common/config/keys/topic-keys.ts';
 import {
   type RecordNames,
@@ -67,7 +66,7 @@ export async function answerFor(
 function versionsByContext(store: SchemaStore, id: SchemaId): [string, readonly StoredVersion[]][] {
   const groups =
     typeof id === 'string'
-      ? [...groupBy(store.withGuid(id), ({ subject }) => contextOf(subject))]
+      ? [...Map.groupBy(store.withGuid(id), ({ subject }) => contextOf(subject))]
       : Array.from(store.highestIds.keys(), context => [context, store.withId(context, id)] as const);
   const found = groups.flatMap(([context, versions]): [string, StoredVersion[]][] =>
     versions.length === 0 ? [] : [[context, [...versions]]],

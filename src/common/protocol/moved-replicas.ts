@@ -1,4 +1,3 @@
-import { groupBy } from '../base/collections/lists.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { BrokerRegistrationRequest } from './messages/62-broker-registration.ts';
 import { AssignReplicasToDirsRequest } from './messages/73-assign-replicas-to-dirs.ts';
@@ -57,7 +56,7 @@ interface Replica {
 
 export function replicasByTopic(replicas: readonly Replica[]): TopicReplicas[] {
   return Array.from(
-    groupBy(replicas, each => each.topicId),
+    Map.groupBy(replicas, each => each.topicId),
     ([topicId, own]) => ({
       topicId,
       partitions: own.map(each => each.partition),

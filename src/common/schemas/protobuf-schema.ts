@@ -17,7 +17,6 @@ import { charactersOf, type SchemaSource } from './schema-source.ts';
 import { BUILT_IN, type Member, Symbols, type Type } from './protobuf-symbols.ts';
 import { parseProtoFile } from './protobuf-parser.ts';
 import { WorkLimit } from './limits.ts';
-import { groupBy } from '../base/collections/lists.ts';
 
 export interface ProtobufMessage {
   /** The full name, as `shop.Order`. */
@@ -112,7 +111,7 @@ class Linker {
 
   constructor(symbols: Symbols) {
     this.symbols = symbols;
-    this.extensions = groupBy([...symbols.extensions.values()], each =>
+    this.extensions = Map.groupBy([...symbols.extensions.values()], each =>
       symbols.type(each.extendee, each.scope),
     );
   }

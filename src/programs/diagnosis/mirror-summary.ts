@@ -1,4 +1,3 @@
-import { groupBy } from '../../common/base/collections/lists.ts';
 import { diff64 } from '../../common/base/int64.ts';
 import { formatTime } from '../../common/base/text/time-text.ts';
 import type { MirrorStatus } from '../../common/client/admin/mirrors.ts';
@@ -27,7 +26,7 @@ export interface MirrorSummary extends CopySummary {
 
 /** Condenses the partitions of a mirror into what people read. */
 export function summarizeMirror(mirror: MirrorStatus): MirrorSummary {
-  const byTopic = groupBy(mirror.partitions, ({ topic }) => topic);
+  const byTopic = Map.groupBy(mirror.partitions, ({ topic }) => topic);
   const topics = mirror.topics.map(({ name, state, partitionCount }) => ({
     name,
     ...summaryOf(byTopic.get(name) ?? []),
@@ -83,7 +82,7 @@ export function isBehindSource(mirror: MirrorStatus): boolean {
 /** The findings, the gravest first. Topics or groups with the same finding share a text, which names them. */
 export function condensedNotes(notes: readonly MirrorNote[]): Pick<MirrorNote, 'level' | 'text'>[] {
   const sorted = notes.toSorted((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
-  return Array.from(groupBy(sorted, ({ level, text }) => `${level} ${text}`).values(), own => {
+  return Array.from(Map.groupBy(sorted, ({ level, text }) => `${level} ${text}`).values(), own => {
     const subjects = (['group', 'topic'] as const).flatMap(kind => {
       const names = [...new Set(own.map(each => each[kind]))].filter(name => name !== '');
       return names.length === 0 ? [] : [`${kind} ${someOf(names)}`];
@@ -118,7 +117,7 @@ function notesOf(mirror: string, topic: string, partitions: readonly CopyProgres
     (isUnverified
       ? 'unverified: compaction at the source has removed the last copied batch, so the two could not be compared'
       : '');
-  const notes = [...groupBy(partitions, reasonOf)].flatMap(([reason, own]) => {
+  const notes = [...Map.groupBy(partitions, reasonOf)].flatMap(([reason, own]) => {
     if (reason === '') return [];
     const numbers =
       own.length === partitions.length && own.length > 1

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { groupBy } from '../../../src/common/base/collections/lists.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
 import { odradek } from '../../support/odradek-process.ts';
@@ -89,8 +88,8 @@ async function move(
   expect(shop.problemsOf(orders.map(lineOf))).toEqual([]);
   expect(shop.problemsOf(shop.billed)).toEqual([]);
   expect(shop.problemsOf(shop.shipped)).toEqual([]);
-  const totals = groupBy(await to.site.read('totals'), ({ key }) => key);
-  for (const [key, own] of groupBy(orders, order => order.key)) {
+  const totals = Map.groupBy(await to.site.read('totals'), ({ key }) => key);
+  for (const [key, own] of Map.groupBy(orders, order => order.key)) {
     const counts = own.map((_, index) => `${index + 1}`);
     for (const store of ['disk', 'memory'])
       expect(totals.get(`${store}-${key}`)?.map(({ value }) => value)).toEqual(counts);

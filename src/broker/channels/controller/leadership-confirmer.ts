@@ -8,7 +8,6 @@ import type { Timers } from '../../../common/runtime/runtime.ts';
 import type { ControllerEndpoint } from '../../quorum/quorum-access.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import { type Claim, type Verdict, Witness } from './witness.ts';
-import { groupBy } from '../../../common/base/collections/lists.ts';
 
 /** How long followers may be silent before the controller is asked too, ms. */
 const FOLLOWERS_MS = 100;
@@ -203,5 +202,5 @@ function electable({ partitionState, registration, isUnderMinIsr }: LedPartition
 }
 
 function byTopic(claims: readonly Claim[]): Claim[][] {
-  return [...groupBy(claims, ({ topic }) => topic).values()];
+  return [...Map.groupBy(claims, ({ topic }) => topic).values()];
 }

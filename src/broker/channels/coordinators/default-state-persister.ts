@@ -23,7 +23,6 @@ import type { Leadership } from '../../../common/protocol/request-stamp.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import { coordinatorCodeOf, type LeaderChannel } from '../leader/leader-channel.ts';
 import { LeaderQueue } from '../leader/leader-queue.ts';
-import { groupBy } from '../../../common/base/collections/lists.ts';
 
 /** The longest time from a call to its last attempt, ms. Clients that depend on the call wait 30 s. */
 const ATTEMPTS_MS = 15_000;
@@ -281,7 +280,7 @@ export class DefaultStatePersister {
 }
 
 function topicsOf(calls: readonly PartitionCall[]): ShareStateRequest['topics'] {
-  const topics = groupBy(calls, ({ topicId }) => topicId);
+  const topics = Map.groupBy(calls, ({ topicId }) => topicId);
   return Array.from(topics, ([topicId, own]) => ({ topicId, partitions: own.map(({ data }) => data) }));
 }
 

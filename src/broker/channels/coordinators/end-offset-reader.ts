@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { EndOffset } from '../../coordinator/group/share/share-group-service.ts';
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
@@ -46,7 +45,7 @@ export class EndOffsetReader {
     partitions: readonly TopicPartition[],
     onEnd?: (partition: TopicPartition, end: EndOffset) => void,
   ): Promise<EndOffset[]> {
-    const byLeader = groupBy(partitions, each => this.channel.leaderOf(each));
+    const byLeader = Map.groupBy(partitions, each => this.channel.leaderOf(each));
     const ends = new Map<TopicPartition, EndOffset>();
     await Promise.all(
       Array.from(byLeader, async ([leader, own]) => {

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import { hasReference } from '../../../common/config/properties/config-references.ts';
 import {
   DRAIN_KEYS,
@@ -277,7 +276,7 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     isForwarded: boolean,
     alterationsOf: (resource: R) => ConfigAlteration[],
   ): ControllerResult<ResourceResult[]> {
-    const byKey = groupBy(resources, each => configResourceKey(each.resourceType, each.resourceName));
+    const byKey = Map.groupBy(resources, each => configResourceKey(each.resourceType, each.resourceName));
     const records: MetadataRecord[] = [];
     const results = resources.map(resource => {
       const { resourceType, resourceName } = resource;

@@ -1,4 +1,4 @@
-import { groupBy, sameList } from '../../../common/base/collections/lists.ts';
+import { sameList } from '../../../common/base/collections/lists.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { DirectoryId } from '../../metadata/directory-id.ts';
 import type { BrokerRegistration } from '../../metadata/image/broker-registration.ts';
@@ -113,7 +113,7 @@ export class ReplicaPlacer {
   private ring(places: Place[]): Ring {
     const shuffled = this.shuffle(places.sort((a, b) => a.id - b.id));
     // A broker with an unknown host counts as being alone on its host.
-    const byHost = groupBy(shuffled, ({ host, id }) => host ?? `broker ${id}`);
+    const byHost = Map.groupBy(shuffled, ({ host, id }) => host ?? `broker ${id}`);
     // Interleave the hosts, so that neighbouring brokers are on different hosts where possible.
     const hosts = [...byHost.values()].sort((a, b) => b.length - a.length);
     const rounds = Array.from({ length: hosts[0]?.length ?? 0 }, (_, round) =>

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import { randomUuid, type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { MIRROR_STATE_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
@@ -110,7 +109,7 @@ export class TopicControlManager {
     quota: PartitionChangeQuota,
   ): ControllerResult<CreatableTopicResult[]> {
     const total = topics.reduce((sum, topic) => sum + this.partitionsAsked(topic), 0);
-    const byName = groupBy(topics, topic => topic.name);
+    const byName = Map.groupBy(topics, topic => topic.name);
     const spellings = this.options.diskIgnoresCase ? spellingsOf(image) : undefined;
     const refusedBrokers = [...this.states.refusals(image).keys()];
     const plans = Array.from(byName, ([name, entries]) =>
@@ -201,7 +200,7 @@ export class TopicControlManager {
       return sum + Math.max(0, count - (image.topics.topic(name)?.partitions.length ?? count));
     }, 0);
     if (asked > MAX_PARTITIONS_PER_REQUEST) throw tooMany();
-    const byName = groupBy(request.topics, topic => topic.name);
+    const byName = Map.groupBy(request.topics, topic => topic.name);
     const records: MetadataRecord[] = [];
     const admit = this.options.room.begin(image);
     const results = Array.from(byName, ([name, entries]) => {

@@ -69,7 +69,7 @@ function* blame(plan: ProbePlan, links: readonly BadLink[]): Iterable<[brokerId:
     ({ from }) => from,
   ))
     if (isMost(plan, sources, plan.probersOf(id))) unreached.add(id);
-  for (const [from, all] of groupBy(links, ({ from }) => from)) {
+  for (const [from, all] of Map.groupBy(links, ({ from }) => from)) {
     const reachable = plan
       .targetsOf(from)
       .filter(id => !(unreached.has(id) && all.some(({ to }) => to === id)));
@@ -123,7 +123,7 @@ function known(condition: number): number {
 
 /** Both lists have the brokers at the other end of links. A report may follow an older plan than the present one. */
 function isMost(plan: ProbePlan, bad: readonly number[], planned: readonly number[]): boolean {
-  const hosts = groupBy(new Set([...planned, ...bad]), id => plan.placeOf(id));
+  const hosts = Map.groupBy(new Set([...planned, ...bad]), id => plan.placeOf(id));
   let badHosts = 0;
   for (const ids of hosts.values()) badHosts += ids.filter(id => bad.includes(id)).length / ids.length;
   return bad.length >= 2 && badHosts > hosts.size / 2;

@@ -11,7 +11,6 @@ import type { ControllerLogWriter } from '../../controller/writer/controller-log
 import type { BrokerHealth } from './broker-health.ts';
 import { DRAINED, type Handover, HandoverControlManager } from './handover-control-manager.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
-import { groupBy } from '../../../common/base/collections/lists.ts';
 
 /** While the reports stay the same, the partitions of sick brokers are looked at no more often than this, in ms. */
 const RECHECK_MS = 500;
@@ -94,7 +93,7 @@ export class Handovers {
     const byFinding = new Map<Handover['finding'], Handover[]>();
     const outputs = { logger: this.logger, healing: this.parts.healing };
     const ofDrains = handovers.filter(({ finding }) => finding === DRAINED);
-    for (const [brokerId, { length: partitions }] of groupBy(ofDrains, ({ from }) => from))
+    for (const [brokerId, { length: partitions }] of Map.groupBy(ofDrains, ({ from }) => from))
       this.logger.info('the leaderships of a drained broker have moved to other replicas', {
         brokerId,
         partitions,

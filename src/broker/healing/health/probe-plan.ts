@@ -23,8 +23,8 @@ export class ProbePlan {
     const active = [...cluster.brokers.values()]
       .filter(({ id }) => cluster.isActive(id) || id === self)
       .sort((a, b) => a.id - b.id);
-    const hosts = groupBy(active, broker => hostOf(broker) ?? broker.id).values();
-    const racks = groupBy(hosts, ([first]) => first!.rack);
+    const hosts = Map.groupBy(active, broker => hostOf(broker) ?? broker.id).values();
+    const racks = Map.groupBy(hosts, ([first]) => first!.rack);
     this.hosts = alternating([...racks.values()]).map(brokers => brokers.map(({ id }) => id));
     for (const [place, ids] of this.hosts.entries()) for (const id of ids) this.places.set(id, place);
   }

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import { PersistentMap } from '../../../common/base/collections/persistent-map.ts';
 import { type MetadataRecord, type MetadataRecordData, metadataRecord } from '../records/metadata-record.ts';
 import { metadataVersionSupports } from '../metadata-version.ts';
@@ -22,7 +21,7 @@ export class ScramImage {
 
   /** The credentials of each user, one for a mechanism. */
   byUser(): ReadonlyMap<string, readonly ScramCredential[]> {
-    return groupBy(this.credentials.values(), ({ name }) => name);
+    return Map.groupBy(this.credentials.values(), ({ name }) => name);
   }
 
   *records(metadataVersion: number): Iterable<MetadataRecord> {

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { UpdateMirrorRequest } from '../../../common/protocol/messages/30010-update-mirror.ts';
 import type { MirrorNote } from '../../../common/protocol/mirror-structs.ts';
 import type { Random } from '../../../common/runtime/runtime.ts';
@@ -59,7 +58,7 @@ export class MirrorUpdate {
   }
 
   private stop(): void {
-    for (const [topicId, stopped] of groupBy(this.request.stops, each => each.topicId)) {
+    for (const [topicId, stopped] of Map.groupBy(this.request.stops, each => each.topicId)) {
       const found = copyWithId(this.image, this.mirror, topicId);
       if (found === undefined) continue;
       const stops = { ...found.copy.stops };

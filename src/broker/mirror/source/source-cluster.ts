@@ -1,4 +1,4 @@
-import { chunksOf, groupBy } from '../../../common/base/collections/lists.ts';
+import { chunksOf } from '../../../common/base/collections/lists.ts';
 import type { LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { ConfigType, type ConfigEntry, describeConfigs } from '../../../common/client/admin/configs.ts';
@@ -166,7 +166,7 @@ export class SourceCluster {
       leaders.flatMap((leader, partition) => (leader ? [{ topic, partition, timestamp, ...leader }] : [])),
     );
     const offsets = new Map<string, Offset>();
-    const asked = Array.from(groupBy(queries, each => addressKey(each.address)).values(), async own => {
+    const asked = Array.from(Map.groupBy(queries, each => addressKey(each.address)).values(), async own => {
       const answers = new Map(await offsetsAt(this.client, own[0]!.address, own, false, ignoresDelay));
       for (const key of own.map(({ topic, partition }) => partitionKey(topic, partition))) {
         const answer = answers.get(key);

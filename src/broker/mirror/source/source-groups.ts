@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import { mapLimited } from '../../../common/base/slots.ts';
 import { describeClassicGroup, type ListedGroup, listGroupsAt } from '../../../common/client/admin/groups.ts';
 import { failOn } from '../../../common/client/cluster/cluster-client.ts';
@@ -115,7 +114,7 @@ async function askCoordinators(
   requireStable: boolean,
   take: (query: Query, answer: FetchedOffsets | KafkaError) => void,
 ): Promise<void> {
-  const asking = Array.from(groupBy(queries, ({ from }) => addressKey(from)).values(), own =>
+  const asking = Array.from(Map.groupBy(queries, ({ from }) => addressKey(from)).values(), own =>
     fetchOffsetsAt(client, own[0]!.from, own, requireStable, take),
   );
   await Promise.all(asking);

@@ -1,4 +1,4 @@
-import { chunksOf, groupBy } from '../../../common/base/collections/lists.ts';
+import { chunksOf } from '../../../common/base/collections/lists.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { DESCRIBE_MIRRORS } from '../../../common/protocol/messages/30008-describe-mirrors.ts';
@@ -39,7 +39,7 @@ export class MirrorPeers {
     );
     const progress = new Map<string, CopyProgress>();
     const asked = Array.from(
-      groupBy(all, each => this.channel.leaderOf(each)),
+      Map.groupBy(all, each => this.channel.leaderOf(each)),
       async ([leader, partitions]) => {
         const reported = await this.channel.send(leader, {
           partitions,
@@ -86,7 +86,7 @@ export class MirrorPeers {
       });
     };
     const sent = Array.from(
-      groupBy(groups, each => channel.leaderOf(partitionOf(each))),
+      Map.groupBy(groups, each => channel.leaderOf(partitionOf(each))),
       async ([leader, own]) => {
         try {
           for (const chunk of chunksOf(own, GROUPS_PER_REQUEST)) {

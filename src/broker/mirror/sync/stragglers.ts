@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import type { UpdateMirrorRequest } from '../../../common/protocol/messages/30010-update-mirror.ts';
@@ -51,7 +50,7 @@ export class Stragglers {
         ? -1
         : this.misses.get(partitionKey(topic, partition))!.reachedMs;
     return Array.from(
-      groupBy(awaited, ({ topic }) => topic),
+      Map.groupBy(awaited, ({ topic }) => topic),
       ([name, own]) => ({
         name,
         partitions: own.map(({ partition }) => partition),

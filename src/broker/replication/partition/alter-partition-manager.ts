@@ -11,7 +11,6 @@ import type {
 import type { Infer, Input } from '../../../common/protocol/schema.ts';
 import type { Timers } from '../../../common/runtime/runtime.ts';
 import type { BrokerState } from './partition-state.ts';
-import { groupBy } from '../../../common/base/collections/lists.ts';
 
 /**
  * Sends a request to the active controller, following controller changes. It may take long. After a rejection it is
@@ -194,7 +193,7 @@ function requestOf(
   sent: readonly Waiting[],
 ): Input<typeof AlterPartitionRequest> {
   const hasEpochs = version >= FIRST_VERSION_OF_BROKER_EPOCHS;
-  const byTopic = groupBy(sent, ({ proposal }) => proposal.topicId);
+  const byTopic = Map.groupBy(sent, ({ proposal }) => proposal.topicId);
   const topics = Array.from(byTopic, ([topicId, own]) => ({
     topicName: own[0]!.proposal.topicPartition.topic,
     topicId,

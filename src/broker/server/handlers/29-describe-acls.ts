@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import { filterProblem } from '../../controller/access/acl-control-manager.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import { DESCRIBE_ACLS } from '../../../common/protocol/messages/29-describe-acls.ts';
@@ -18,7 +17,10 @@ export const describeAcls = defineNodeHandler({
     const problem = filterProblem(filter);
     if (problem !== undefined) throw problem;
     const matching = [...node.metadata().acls.acls.values()].filter(acl => matchesAcl(filter, acl));
-    const resources = groupBy(matching, acl => `${acl.resourceType}:${acl.patternType}:${acl.resourceName}`);
+    const resources = Map.groupBy(
+      matching,
+      acl => `${acl.resourceType}:${acl.patternType}:${acl.resourceName}`,
+    );
     return {
       errorCode: Errors.NONE,
       resources: Array.from(resources.values(), acls => {

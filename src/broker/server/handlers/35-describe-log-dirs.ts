@@ -6,7 +6,6 @@ import {
   type DescribeLogDirsRequest,
 } from '../../../common/protocol/messages/35-describe-log-dirs.ts';
 import { defineHandler } from './handler.ts';
-import { groupBy } from '../../../common/base/collections/lists.ts';
 
 /**
  * DescribeLogDirs, 0 to 5. v3 a top-level error; v4 the space of the file system (KIP-827); v5 whether a directory gets
@@ -85,7 +84,7 @@ function* distinct(topics: NonNullable<DescribeLogDirsRequest['topics']>) {
 /** Adds the reasons of the holds to `reasons`, each once. */
 function topicsOf(directory: LogDirDescription, reasons: string[]) {
   const indexOf = (text: string) => (reasons.includes(text) ? reasons.indexOf(text) : reasons.push(text) - 1);
-  return [...groupBy(directory.logs, log => log.topicPartition.topic)].map(([name, logs]) => ({
+  return [...Map.groupBy(directory.logs, log => log.topicPartition.topic)].map(([name, logs]) => ({
     name,
     partitions: logs.map(({ topicPartition, sizeInBytes, offsetLag, isFuture, holds }) => ({
       partitionIndex: topicPartition.partition,

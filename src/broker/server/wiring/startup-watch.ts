@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { SaslLogin } from '../../../common/client/connection/sasl-login.ts';
@@ -241,7 +240,7 @@ export function otherCluster(
 ): string | undefined {
   const strangers = controllers.filter(each => isOfOtherCluster(each, clusterId));
   const majority = Math.floor(controllers.length / 2) + 1;
-  for (const [other, members] of groupBy(strangers, each => each.clusterId)) {
+  for (const [other, members] of Map.groupBy(strangers, each => each.clusterId)) {
     if (members.length < majority) continue;
     return `${members.map(nameOf).join(' and ')} ${members.length === 1 ? 'is' : 'are'} of cluster ${other}`;
   }

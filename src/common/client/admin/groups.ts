@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/collections/lists.ts';
 import { type Int64, type Offset, sub64 } from '../../base/int64.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { DESCRIBE_GROUPS } from '../../protocol/messages/15-describe-groups.ts';
@@ -253,7 +252,7 @@ export async function deleteGroups(
   const found = await Promise.all(
     ids.map(id => attempt([id], async () => ({ id, coordinator: await findCoordinator(client, id) }))),
   );
-  const byCoordinator = groupBy(
+  const byCoordinator = Map.groupBy(
     found.filter(each => each !== undefined),
     each => each.coordinator.id,
   );

@@ -1,4 +1,4 @@
-import { chunksOf, groupBy } from '../../base/collections/lists.ts';
+import { chunksOf } from '../../base/collections/lists.ts';
 import type { ClusterClient } from '../cluster/cluster-client.ts';
 import { describeCluster } from '../cluster/cluster-nodes.ts';
 import type { TopicPartition } from '../cluster/topic-partition.ts';
@@ -30,7 +30,7 @@ export async function throttleMoves(
   moves: readonly PartitionMove[],
   rate: number,
 ): Promise<void> {
-  const byTopic = groupBy(moves, move => move.topic);
+  const byTopic = Map.groupBy(moves, move => move.topic);
   await setThrottledReplicas(client, byTopic.keys(), (topic, key) =>
     byTopic
       .get(topic)!

@@ -1,5 +1,3 @@
-import { groupBy } from '../../base/collections/lists.ts';
-
 export interface TopicPartition {
   readonly topic: string;
   readonly partition: number;
@@ -18,5 +16,5 @@ export function comparePartitions(a: TopicPartition, b: TopicPartition): number 
 
 /** Groups items by topic, as most requests list their partitions. */
 export function byTopic<T extends TopicPartition>(items: readonly T[]): Map<string, T[]> {
-  return groupBy(items, item => item.topic);
+  return Map.groupBy(items, item => item.topic);
 }

@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/collections/lists.ts';
 import { diff64, max64, type Offset } from '../../base/int64.ts';
 import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';
 import { DEBUGGING_CONSUMER } from '../../protocol/messages/01-fetch.ts';
@@ -104,7 +103,7 @@ export class ReplicaComparison {
     const copies = partitions.flatMap(progress => progress.replicas.map(replica => ({ replica, progress })));
     await Promise.all(
       Array.from(
-        groupBy(copies, ({ replica }) => replica),
+        Map.groupBy(copies, ({ replica }) => replica),
         ([replica, own]) =>
           this.fetch(
             replica,

@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/collections/lists.ts';
 import { isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { INIT_PRODUCER_ID } from '../../protocol/messages/22-init-producer-id.ts';
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID, type RecordInput } from '../../record/record.ts';
@@ -48,7 +47,7 @@ export class RecordProducer {
   async send(records: readonly RoutedRecord[]): Promise<WrittenBatch[]> {
     if (this.identity === undefined) await this.start();
     const count = this.leaders.partitions.length;
-    const partitions = groupBy(
+    const partitions = Map.groupBy(
       records,
       ({ key, partition }) => partition ?? (key === null ? this.turn % count : partitionForKey(key, count)),
     );

@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/collections/lists.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { applySettings, type ConfigSetting, ConfigType, ownSettings } from '../admin/configs.ts';
 import { alterQuotas, describeQuotas } from '../admin/quotas.ts';
@@ -80,8 +79,8 @@ export async function throttleChanges(
         setRates(client, broker, keys, String(rate), written),
       );
   }
-  const byTopic = groupBy(copying, ({ topic }) => topic);
-  const present = groupBy(await readLists(client, [...byTopic.keys()]), ({ name }) => name);
+  const byTopic = Map.groupBy(copying, ({ topic }) => topic);
+  const present = Map.groupBy(await readLists(client, [...byTopic.keys()]), ({ name }) => name);
   const lists = [...byTopic].flatMap(([name, own]) =>
     LISTS.flatMap((key): ConfigSetting[] => {
       const { standing } = partsOf(present.get(name)?.find(each => each.key === key)?.value);
@@ -139,7 +138,7 @@ export async function restoreThrottles(
   const { brokers } = await describeCluster(client);
   const failed: number[] = [];
   const all = new Map([...written, ...(await readNotes(client))].map(note => [nameOf(note), note]));
-  for (const [id, notes] of groupBy([...all.values()], ({ broker }) => broker)) {
+  for (const [id, notes] of Map.groupBy([...all.values()], ({ broker }) => broker)) {
     const broker = brokers.find(each => each.id === id);
     const from = broker?.fenced === false ? broker : undefined;
     const present = from && (await ifAnswered(readRates(client, from)));

@@ -1,4 +1,4 @@
-import { groupBy, sameList } from '../../base/collections/lists.ts';
+import { sameList } from '../../base/collections/lists.ts';
 import type { TopicPartition } from '../cluster/topic-partition.ts';
 import {
   type BrokerState,
@@ -234,7 +234,7 @@ export class Placement {
 }
 
 function emptyBrokers(brokers: readonly PlannedBroker[]): Broker[] {
-  const sharers = groupBy(
+  const sharers = Map.groupBy(
     brokers.flatMap(({ directories = [] }) => directories),
     ({ disk }) => disk,
   );

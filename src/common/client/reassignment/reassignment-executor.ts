@@ -1,4 +1,4 @@
-import { groupBy, sameList } from '../../base/collections/lists.ts';
+import { sameList } from '../../base/collections/lists.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { ElectionType, electLeaders } from '../admin/elections.ts';
 import { moveReplicas } from '../admin/log-dirs.ts';
@@ -221,7 +221,7 @@ export class ReassignmentExecutor {
       })),
     );
     if (places.length === 0) return;
-    const byBroker = groupBy(places, ({ broker }) => broker);
+    const byBroker = Map.groupBy(places, ({ broker }) => broker);
     for (const broker of (await describeCluster(this.client)).brokers)
       if (byBroker.has(broker.id)) await moveReplicas(this.client, broker, byBroker.get(broker.id)!);
   }

@@ -1,5 +1,4 @@
 import { machineOf, unknownMachinesNote, withMachines } from '../admin/broker-machines.ts';
-import { groupBy } from '../../base/collections/lists.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
 import { DESCRIBE_HEALING } from '../../protocol/messages/30002-describe-healing.ts';
 import { ConfigType, describeConfigs } from '../admin/configs.ts';
@@ -219,7 +218,7 @@ function measured(
     };
   });
   // A log that has shrunk hides its traffic, so it gets the mean of the other partitions of its topic.
-  for (const all of groupBy(sized, ({ topic }) => topic).values()) {
+  for (const all of Map.groupBy(sized, ({ topic }) => topic).values()) {
     const known = all.filter(({ traffic }) => traffic >= 0);
     const mean = sumOf(known, ({ traffic }) => traffic) / known.length || 0;
     for (const each of all) each.traffic = Math.ceil(each.traffic < 0 ? Math.max(1, mean) : each.traffic);

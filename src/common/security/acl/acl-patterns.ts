@@ -1,5 +1,4 @@
 import { countWhile } from '../../base/collections/count-while.ts';
-import { groupBy } from '../../base/collections/lists.ts';
 import { type Acl, GROUP_PREFIX, PatternType, WILDCARD, WILDCARD_PRINCIPAL } from './acl.ts';
 import { PrefixTree } from './prefix-tree.ts';
 
@@ -55,7 +54,9 @@ export function isSharedPrincipal(principal: string): boolean {
 export function overlapsAnyOf(acls: readonly Acl[]): (acl: Acl) => boolean {
   const ownerOf = ({ principal }: Acl): string => (isSharedPrincipal(principal) ? '' : principal);
   const all = new PatternSet(acls);
-  const byOwner = new Map(Array.from(groupBy(acls, ownerOf), ([owner, own]) => [owner, new PatternSet(own)]));
+  const byOwner = new Map(
+    Array.from(Map.groupBy(acls, ownerOf), ([owner, own]) => [owner, new PatternSet(own)]),
+  );
   return acl =>
     ownerOf(acl) === ''
       ? all.overlaps(acl)

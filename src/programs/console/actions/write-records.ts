@@ -1,5 +1,4 @@
 import type { WrittenBatch } from '../../../common/client/producer/partition-sender.ts';
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import { add64, diff64, max64, min64, parseInt64 } from '../../../common/base/int64.ts';
 import type { ReadRecord } from '../../../common/client/consumer/fetched-records.ts';
 import { RecordProducer, type RoutedRecord } from '../../../common/client/producer/record-producer.ts';
@@ -150,7 +149,7 @@ async function nearbyRecords(
 ): Promise<Map<string, ReadRecord>> {
   const found = new Map<string, ReadRecord>();
   let bytes = 0;
-  for (const [partition, own] of groupBy(places, place => place.partition)) {
+  for (const [partition, own] of Map.groupBy(places, place => place.partition)) {
     const offsets = own.map(({ offset }) => parseInt64(offset)!);
     const [fromOffset, toOffset] = [offsets.reduce(min64), offsets.reduce(max64)];
     if (diff64(toOffset, fromOffset) > NEARBY_OFFSETS_MAX) continue;

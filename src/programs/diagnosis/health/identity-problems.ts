@@ -1,11 +1,10 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import { distinct, type ToldHealing } from '../why/explanation.ts';
 import { type Problem, problem } from './problem.ts';
 
 /** One problem for each node id that two processes claim. Several controllers may report the same claim. */
 export function* identityProblems(healing: readonly ToldHealing[]): Iterable<Problem> {
   const open = healing.filter(({ act, state }) => act === 'identity' && state !== 'done');
-  for (const [nodeId, entries] of groupBy(open, ({ subject }) => subject)) {
+  for (const [nodeId, entries] of Map.groupBy(open, ({ subject }) => subject)) {
     const refused = distinct(entries.map(({ details }) => details['refusedAddress']));
     yield problem(
       'duplicate-id',

@@ -1,5 +1,4 @@
 import { machineOf } from '../../../common/client/admin/broker-machines.ts';
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import { placesThatAreNeeded } from '../../../common/client/admin/host-risks.ts';
 import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
@@ -25,7 +24,7 @@ const DOMAINS = [
  */
 export function* spreadProblems(survey: Survey, suggest: Suggest): Iterable<Problem> {
   const risks = [...risksOf(survey)].sort((a, b) => isInternal(a.topic) - isInternal(b.topic));
-  for (const [noun, all] of groupBy(risks, ({ noun }) => noun)) {
+  for (const [noun, all] of Map.groupBy(risks, ({ noun }) => noun)) {
     const topics = [...new Set(all.map(({ topic }) => topic))];
     const places = [...new Set(all.flatMap(({ places }) => places))].sort();
     const where = places.length === 1 ? `${noun} ${places[0]}` : `one of the ${noun}s ${someOf(places)}`;

@@ -1,7 +1,6 @@
 import { ConfigType, describeConfigs, isOwn } from '../../../common/client/admin/configs.ts';
 import { askApiVersions } from '../../../common/client/admin/features.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { parseStoredValue } from '../../../common/config/values/stored-value.ts';
 import { isTieredTopic } from '../../../common/config/topic/topic-config.ts';
@@ -140,7 +139,7 @@ function ownKeyFindings(settings: ReadonlyMap<string, Settings>): MigrationFindi
     }),
   );
   return Array.from(
-    groupBy(uses, each => each.difference),
+    Map.groupBy(uses, each => each.difference),
     ([difference, same]) => {
       const names = [...new Set(same.map(each => each.topic))];
       const advice = `Before a node goes back to Apache Kafka, ${same[0]!.advice}.`;

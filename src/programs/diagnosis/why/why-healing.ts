@@ -1,5 +1,4 @@
 import { timeText } from '../../../common/base/text/time-text.ts';
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import { describeTopics, listPartitions } from '../../../common/client/admin/topics.ts';
 import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
 import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
@@ -62,7 +61,7 @@ async function explainOffline(
       return leader < 0 && down.length > 0 ? [{ name: partitionKey(name, partition), brokers }] : [];
     }),
   );
-  const groups = [...groupBy(waits, ({ brokers }) => brokers)];
+  const groups = [...Map.groupBy(waits, ({ brokers }) => brokers)];
   return {
     answers: groups.map(
       ([brokers, all]) =>

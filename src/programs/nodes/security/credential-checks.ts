@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { principalsIn } from '../../../common/config/keys/validators.ts';
 import { listenerKey } from '../../../common/config/keys/broker-keys.ts';
@@ -31,9 +30,9 @@ export async function checkCredentials(secured: SecuredDirectory, findings: Fold
   const ends: End[] = [];
   for (const node of secured.nodes) ends.push(...(await openStores(runtime, node, findings)));
   const between = ends.filter(({ node, name }) => isBetweenNodes(node.config, name));
-  for (const all of groupBy(between, ({ name }) => name).values()) {
+  for (const all of Map.groupBy(between, ({ name }) => name).values()) {
     // Most nodes judge alike, so one handshake stands for all of them.
-    const judges = groupBy(all, ({ serves, tls: { settings } }) =>
+    const judges = Map.groupBy(all, ({ serves, tls: { settings } }) =>
       [serves, settings.clientAuthentication, settings.trustedCertificates].join(),
     );
     for (const end of all) {

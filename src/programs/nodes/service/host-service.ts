@@ -1,5 +1,4 @@
 import type { NodeStatus } from '../../../broker/server/wiring/node-status.ts';
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { NodeObserver } from '../node-supervisor.ts';
 import type { ServiceStatus } from '../supervised-node.ts';
@@ -67,7 +66,7 @@ export class HostService implements NodeObserver {
   }
 
   status(): NodeStatus {
-    const text = [...groupBy([...this.brokers], ([, status]) => status.text)]
+    const text = [...Map.groupBy([...this.brokers], ([, status]) => status.text)]
       .map(([common, brokers]) => {
         const ids = brokers.map(([id]) => id).join(', ');
         return `${brokers.length === 1 ? 'broker' : 'brokers'} ${ids}: ${common}`;

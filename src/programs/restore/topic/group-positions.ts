@@ -1,4 +1,3 @@
-import { groupBy } from '../../../common/base/collections/lists.ts';
 import { min64, type Offset } from '../../../common/base/int64.ts';
 import { mapLimited } from '../../../common/base/slots.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
@@ -38,7 +37,7 @@ export async function restoreConsumerGroups(
   plan: TopicPlan,
 ): Promise<RestoredPosition[]> {
   const { client, name: topic } = target;
-  const groups = [...groupBy(plan.positions, each => each.group)];
+  const groups = [...Map.groupBy(plan.positions, each => each.group)];
   const restored = await mapLimited(groups, GROUPS_AT_ONCE, async ([group, own]) => {
     const offsets = own.map(each => ({
       ...each,
@@ -74,7 +73,7 @@ export async function restoreShareGroups(
 ): Promise<RestoredPosition[]> {
   const { client, name: topic } = target;
   const restored: RestoredPosition[] = [];
-  for (const [group, states] of groupBy(plan.shareStates, ({ key }) => key.groupId)) {
+  for (const [group, states] of Map.groupBy(plan.shareStates, ({ key }) => key.groupId)) {
     const writeStates = async (): Promise<void> => {
       for (const { key, value } of states) {
         const { startOffset, stateBatches, deliveryCompleteCount = -1 } = value;

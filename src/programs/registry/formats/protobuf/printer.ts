@@ -1,4 +1,3 @@
-import { groupBy } from '../../../../common/base/collections/lists.ts';
 import {
   EDITIONS,
   type Enum,
@@ -150,7 +149,7 @@ class Printer {
       if (group) this.message('', group);
       else this.write(';');
     };
-    const byKind = groupBy(fields, each => (each.group ? 'group' : 'plain'));
+    const byKind = Map.groupBy(fields, each => (each.group ? 'group' : 'plain'));
     return [section(byKind.get('plain') ?? [], print), section(byKind.get('group') ?? [], print)];
   }
 

@@ -1,5 +1,4 @@
 import { resolve } from 'node:path';
-import { groupBy } from '../../../../common/base/collections/lists.ts';
 import { someOf } from '../../../diagnosis/some-of.ts';
 import {
   machineOf,
@@ -97,7 +96,7 @@ function undrainedLines(
       ? 'not drained. The controller has caught up with the metadata log. No broker with that id is registered.'
       : 'not drained. The cluster has no registered broker and no voter with that id, as after a decommission.';
   };
-  return Array.from(groupBy(nodeIds, lineOf), ([line, ids]) => `${nodesText('Node', ids)}: ${line}`);
+  return Array.from(Map.groupBy(nodeIds, lineOf), ([line, ids]) => `${nodesText('Node', ids)}: ${line}`);
 }
 
 /** `odradek node restart`. */
