@@ -12,6 +12,8 @@ const PROGRAM_BYTES = 128 * MIB;
 const LASTING_PERCENT = 66;
 /** Each of the two reserves of a {@link LastingPart}. */
 const SPARE_PERCENT = 4;
+/** Clients and operators must still connect while other state is refused. */
+const CONNECTIONS_SPARE_PERCENT = 12;
 const LASTING_FLOOR_PERCENT = 0.5;
 
 /** The environment variable with the number of nodes that share the memory of one machine or container. */
@@ -60,6 +62,8 @@ export class MemoryBudget {
   readonly metadata: LastingPart;
   /** The contents of `_schemas`, in a registry or in a broker that checks records. */
   readonly schemas: LastingPart;
+  /** Open connections, without their requests and responses. */
+  readonly connections: LastingPart;
 
   readonly fetchSessions: ElasticPart;
   /** The metrics that clients push. */
@@ -84,6 +88,7 @@ export class MemoryBudget {
     this.shareSessions = this.lasting('share_sessions');
     this.metadata = this.lasting('metadata');
     this.schemas = this.lasting('schemas');
+    this.connections = this.lasting('connections', CONNECTIONS_SPARE_PERCENT);
     this.fetchSessions = this.cache('fetch_sessions', 7);
     this.telemetry = this.cache('telemetry', 3, 32 * MIB);
     this.indexes = this.cache('indexes', 5, 32 * MIB);
@@ -103,10 +108,10 @@ export class MemoryBudget {
     return this.add(new ElasticPart(name, pool, this.share(floorPercent, capBytes), capBytes));
   }
 
-  private lasting(name: string): LastingPart {
+  private lasting(name: string, sparePercent = SPARE_PERCENT): LastingPart {
     const pool = { bytes: this.share(LASTING_PERCENT), parts: this.lastingParts };
     const floorBytes = this.share(LASTING_FLOOR_PERCENT);
-    const part = new LastingPart(name, pool, floorBytes, pool.bytes, this.share(SPARE_PERCENT));
+    const part = new LastingPart(name, pool, floorBytes, pool.bytes, this.share(sparePercent));
     this.lastingParts.push(part);
     this.add(part);
     return part;

@@ -55,6 +55,11 @@ export function connectionMetrics(
       'Time for which max.connection.creation.rate held back new connections, ns.',
     );
     for (const { labels, counts } of listeners) page.add(counts.blockedMs * 1e6, labels);
+    page.gauge(
+      'odradek_connections_ratio',
+      'The use of the nearest limit on the number of connections, which refuses new ones at 1.',
+      Math.max(0, ...servers.flatMap(server => server.connectionUses.map(({ open, max }) => (max > 0 ? open / max : 0)))),
+    );
     yield* writeOpenConnections(page, servers);
     page.open(
       'odradek_certificate_days_left',

@@ -25,10 +25,12 @@ export interface ConnectionOwner extends ReaderEndpoint {
   readonly isServing: boolean;
   onClosed(connection: Connection): void;
   /**
-   * Called once, with the first request that shows whether the peer is a cluster node or a client. Returns why the
-   * connection has to close, or `undefined`.
+   * Called once, with the first request that shows whether the peer is a cluster node or a client. Returns false if
+   * the connection has to close.
    */
-  onIdentified?(connection: Connection): string | undefined;
+  onIdentified?(connection: Connection): boolean;
+  /** Called once, with the first large request or response over TLS. Returns false if the connection has to close. */
+  onLargeTlsMessage?(connection: Connection): boolean;
 }
 
 /** Whether the peer is a client or a node; `unknown` until it sends a request that only one of them sends. */
@@ -63,6 +65,8 @@ export type ConnectionPeer = Pick<
 
 /** The longest time for which one connection starts requests before other connections get their turn. */
 const RUN_MS_MAX = 10;
+/** See {@link ConnectionOwner.onLargeTlsMessage}. */
+const LARGE_MESSAGE_BYTES = 32 * 1024;
 
 /**
  * The life of one connection.
@@ -121,6 +125,7 @@ export class Connection implements Peer {
   private pumpScheduled = false;
   private flushScheduled = false;
   private endSent = false;
+  private hasSmallTlsBuffers: boolean;
   /** Called when the connection closes; `undefined` until the first callback is added. */
   private disconnectCallbacks: Set<() => void> | undefined;
   /** `undefined` until the first Produce request. */
@@ -130,6 +135,7 @@ export class Connection implements Peer {
     this.runtime = runtime;
     this.share = runtime.turns.requests[peer.listenerKind];
     this.socket = socket;
+    this.hasSmallTlsBuffers = socket.handshake !== undefined;
     this.sender = new ResponseSender(socket, runtime.memory.responses);
     this.principal = peer.principal;
     this.listenerName = peer.listenerName;
@@ -180,6 +186,12 @@ export class Connection implements Peer {
   /** The last time at which the peer sent or read something, monotonic, ms. */
   get activeMs(): number {
     return this.deadlines.activeMs;
+  }
+
+  /** Whether the peer is no node, and has had no request or response under way since `sinceMs`. */
+  isIdleSince(sinceMs: number): boolean {
+    const isBusy = !this.inFlight.isEmpty || this.hasWaitingRequest || this.sender.unsentBytes > 0;
+    return this.role !== 'node' && !isBusy && !this.mute.isMuted && this.activeMs <= sinceMs;
   }
 
   /** Whether a request has arrived that cannot start yet. */
@@ -275,12 +287,21 @@ export class Connection implements Peer {
     if (this.state !== 'open') return;
     this.reader.push(chunk, this.runtime.clock.monotonicMs());
     this.account?.onReceived(chunk.length);
-    if (this.role === 'node' || !this.share.isOver) {
+    if (!this.mayBuffer(this.reader.frames.partialFrameBytes)) {
+      this.refuse();
+      this.destroy();
+ } else if (this.role === 'node' || !this.share.isOver) {
       this.pump();
     } else {
       this.schedulePump();
       this.adjustReading();
     }
+  }
+
+  private mayBuffer(messageBytes: number): boolean {
+    if (!this.hasSmallTlsBuffers || messageBytes < LARGE_MESSAGE_BYTES) return true;
+    this.hasSmallTlsBuffers = false;
+    return this.owner.onLargeTlsMessage?.(this) !== false;
   }
 
   private onDrain(): void {
@@ -432,12 +453,7 @@ export class Connection implements Peer {
     if (request.outcome !== undefined || COMMON_APIS.has(request.handler.apiKey)) return true;
     this.role = this.owner.router.isOfNode(request) ? 'node' : 'client';
     if (this.role === 'node') this.leaveBudget();
-    const reason = this.owner.onIdentified?.(this);
-    if (reason === undefined) return true;
-    this.owner.logger.warn(`refused ${reason}`, 'a connection is refused', {
-      reason,
-      address: this.clientAddress,
-    });
+    if (this.owner.onIdentified?.(this) !== false) return true;
     this.refuse();
     return false;
   }
@@ -492,6 +508,7 @@ export class Connection implements Peer {
         this.refuse();
       }
       this.writer.write(done, this.role === 'node', this.owner.router.metrics);
+      if (!this.mayBuffer(this.sender.lastBytes)) this.refuse();
     }
     if (this.state === 'closing' && inFlight.isEmpty && this.sender.isFlushed && !this.endSent) {
       this.endSent = true;

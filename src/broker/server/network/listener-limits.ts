@@ -24,6 +24,7 @@ export function listenerLimits(
     maxQueuedBytes: config.long('queued.max.request.bytes'),
     maxIdleMs: config.long('connections.max.idle.ms'),
     maxConnections: Math.min(config.int('max.connections'), connections),
+    isLimitedByFiles: connections < config.int('max.connections'),
     surplusMax: surplus,
     perListener: ofListeners(config, 'max.connections'),
     maxConnectionsPerIp: config.int('max.connections.per.ip'),

@@ -25,6 +25,8 @@ interface Queued {
 export class ResponseSender {
   /** The memory that unsent responses keep alive. It is released when the last of them is sent. */
   heldBytes = 0;
+  /** The size of the responses that were sent last. */
+  lastBytes = 0;
   private readonly socket: Socket;
   private readonly budget: ResponseBudget;
   private readonly queue: Queued[] = [];
@@ -52,6 +54,7 @@ export class ResponseSender {
     const chunks = this.unsentBytes > 0 ? answers.map(withOwnMemory) : answers;
     let bytes = 0;
     for (const chunk of chunks) bytes += chunk.length;
+    this.lastBytes = bytes;
     if (this.isEncrypted && !isToNode) this.growEncryptionBuffer(bytes);
     const { pieceBytes } = this;
     if (this.isFlushed && (isToNode || bytes <= pieceBytes)) {

@@ -1,11 +1,12 @@
 import { memoryPool } from '../../../common/base/bytes/counted-memory.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
+import { CONNECTION_LIMIT_ADVICE, type ConnectionLimitName } from '../../../common/protocol/connection-limit-names.ts';
 import type { ListenOptions, Runtime, ServerSocket, Socket, Timer } from '../../../common/runtime/runtime.ts';
 import { Sleepers } from '../../../common/runtime/waits.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import { ConnectionAcceptor } from './connection-acceptor.ts';
-import { type ConnectionLimitOptions, ConnectionLimits, type ExceededLimit } from './connection-limits.ts';
+import { type ConnectionLimitOptions, ConnectionLimits, type ConnectionUse } from './connection-limits.ts';
 import { SURPLUS_MAX } from './descriptor-limit.ts';
 import { type ListenerCounts, newListenerCounts } from './listener-counts.ts';
 import { RequestBudget } from './request-budget.ts';
@@ -56,10 +57,13 @@ interface Listener {
 
 /** The interval at which the deadlines of connections are checked. */
 const SWEEP_MS = 1_000;
+/** A client that has been idle for this long gives way when the node lacks memory or descriptors, ms. */
+const GIVE_WAY_MS = 30_000;
 const LOG_PERIOD_MS = 10_000;
 
 /**
- * Accepts connections on its endpoints and enforces the connection limits.
+ * Accepts connections on its endpoints and enforces the connection limits. If memory or descriptors run out, the client
+ * that has been idle for longest makes room.
  *
  * A connection above a limit is refused, except on listeners to which other nodes of the cluster connect: many clients
  * must not keep nodes out. There it stays open until its first request:
@@ -91,6 +95,8 @@ export class SocketServer {
   /** Settles when the latest limits apply. `undefined` if they have applied at once. */
   private limitsLookUp: Promise<void> | undefined;
   private readonly budget: RequestBudget;
+  /** The clients that may give way, the longest idle last. Searched for at most once between two sweeps. */
+  private idle: Connection[] | undefined;
   private sweepTimer: Timer | undefined;
   private accepted = 0;
   private serving = false;
@@ -104,7 +110,7 @@ export class SocketServer {
     this.logger = logger.child('network');
     this.limitedLogger = new LimitedLogger(this.logger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
     this.options = options;
-    this.limits = new ConnectionLimits(options);
+    this.limits = new ConnectionLimits(options, runtime.memory);
     const { requests } = runtime.memory;
     const ofOtherServers = requests.usedBytes;
     this.budget = new RequestBudget(requests, options.maxQueuedBytes ?? 0);
@@ -141,6 +147,10 @@ export class SocketServer {
     return this.budget.frameBytes;
   }
 
+  get connectionUses(): ConnectionUse[] {
+    return this.limits.uses;
+  }
+
   /** Open connections. */
   get connectionCount(): number {
     return this.limits.count;
@@ -153,6 +163,7 @@ export class SocketServer {
   async listen(endpoint: Endpoint, router: RequestRouter): Promise<number> {
     const { listenerName, host, sasl, tls, logins } = endpoint;
     if (this.limitsLookUp !== undefined) await this.limitsLookUp;
+    this.limits.memory.addListener(listenerName, tls !== undefined);
     const counts = newListenerCounts();
     this.countsByListener.set(listenerName, counts);
     const open = (socket: Socket, principal: string): Connection => {
@@ -274,17 +285,56 @@ export class SocketServer {
 
   private accept(socket: Socket, listenerName: string, acceptor: ConnectionAcceptor): void {
     const address = socket.remoteAddress;
-    const verdict = this.stopping ? 'stopping' : this.limits.admit(address, listenerName);
+    const verdict = this.stopping ? 'stopping' : this.admit(address, listenerName);
     if (verdict !== 'admitted' && verdict !== 'stopping' && this.limits.isNodeListener(listenerName)) {
       this.surplus.set(socket, listenerName);
       if (this.surplus.size > (this.options.surplusMax ?? SURPLUS_MAX)) this.closeOldestSurplus();
     } else if (verdict !== 'admitted') {
       socket.setHandlers({ onData() {}, onDrain() {}, onClose() {} });
       socket.destroy();
-      this.limitedLogger.warn(`refused ${verdict}`, 'a connection is refused', { reason: verdict, address });
+      if (verdict !== 'stopping') this.reportRefusal(verdict, address, listenerName);
       return;
     }
     acceptor.accept(socket);
+  }
+
+  private admit(address: string, listenerName: string): 'admitted' | ConnectionLimitName {
+    const verdict = this.limits.admit(address, listenerName);
+    if ((verdict !== 'memory' && verdict !== 'open files') || !this.closeIdle()) return verdict;
+    this.limits.add(address, listenerName);
+    return 'admitted';
+  }
+
+  private reportRefusal(reason: ConnectionLimitName, address: string, listener: string): void {
+    if (reason === 'memory') this.runtime.memory.connections.refusals++;
+    const fields = { reason, address, listener, open: this.limits.count, advice: CONNECTION_LIMIT_ADVICE[reason] };
+    this.limitedLogger.warn(`refused ${reason}`, 'a connection is refused', fields);
+  }
+
+  /** Returns false if no client has been idle for long enough. */
+  private closeIdle(): boolean {
+    const sinceMs = this.runtime.clock.monotonicMs() - GIVE_WAY_MS;
+    const mayGo = (each: Connection): boolean => this.connections.has(each) && each.isIdleSince(sinceMs);
+    this.idle ??= [...this.connections.keys()].filter(mayGo).sort((a, b) => b.activeMs - a.activeMs);
+    for (let oldest = this.idle.pop(); oldest !== undefined; oldest = this.idle.pop()) {
+      if (!mayGo(oldest)) continue;
+      this.connections.delete(oldest);
+      oldest.drop('an idle connection is closed to make room for another', { address: oldest.clientAddress });
+      return true;
+    }
+    return false;
+  }
+
+  /** Returns false if the connection has to close, because there is no memory for its larger buffers. */
+  private enlarge(connection: Connection): boolean {
+    const { memory } = this.limits;
+    const { peerRole, listenerName, clientAddress } = connection;
+    if (peerRole === 'node' || memory.hasRoom(listenerName) || this.closeIdle()) {
+      memory.addBuffers(connection);
+      return true;
+    }
+    this.reportRefusal('memory', clientAddress, listenerName);
+    return false;
   }
 
   private open(
@@ -326,6 +376,7 @@ export class SocketServer {
           if (isSuccessful) counts.successfulAuthentications++;
           else counts.failedAuthentications++;
         },
+        onLargeTlsMessage: busy => this.enlarge(busy),
         onIdentified: identified => this.settleSurplus(identified, socket),
       },
     );
@@ -337,6 +388,7 @@ export class SocketServer {
 
   private release(connection: Connection, socket: Socket): void {
     this.connections.delete(connection);
+    this.limits.memory.onClosed(connection);
     this.uncount(socket, connection.listenerName);
     if (this.connections.size === 0) this.grace.wakeAll();
   }
@@ -355,20 +407,23 @@ export class SocketServer {
     }
   }
 
-  /** Returns the limit for which a surplus connection has to close now that its peer is known. */
-  private settleSurplus(connection: Connection, socket: Socket): ExceededLimit | undefined {
-    if (!this.surplus.has(socket)) return undefined;
+  /** Returns false if a surplus connection has to close now that its peer is known. */
+  private settleSurplus(connection: Connection, socket: Socket): boolean {
+    if (!this.surplus.has(socket)) return true;
     const { clientAddress, listenerName } = connection;
     const isNode = connection.peerRole === 'node';
     if (isNode) {
       this.limits.add(clientAddress, listenerName);
     } else {
-      const verdict = this.limits.admit(clientAddress, listenerName);
-      if (verdict !== 'admitted') return verdict;
+      const verdict = this.admit(clientAddress, listenerName);
+      if (verdict !== 'admitted') {
+        this.reportRefusal(verdict, clientAddress, listenerName);
+        return false;
+      }
     }
     this.surplus.delete(socket);
     if (isNode && this.limits.isExceeded) this.closeLeastImportant();
-    return undefined;
+    return true;
   }
 
   /**
@@ -395,6 +450,7 @@ export class SocketServer {
     memoryPool.freeBytesMax = this.runtime.memory.responses.limitBytes / 4;
     memoryPool.trimSometimes(now);
     this.budget.followMemory();
+    this.idle = undefined;
     for (const connection of this.connections.keys()) connection.checkDeadlines(now);
     this.sweepTimer = this.runtime.timers.after(SWEEP_MS, () => this.sweep());
   }
