@@ -150,6 +150,14 @@ groups:
           summary: "The memory budget {{ $labels.budget }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
           description: "New state of that kind is refused when it is full. odradek why memory says how to make room."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkamemorynearlyfull"
+      - alert: KafkaConnectionsNearlyFull
+        expr: odradek_connections_ratio >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of the connections that it allows"
+          description: "New clients are refused at the limit. odradek cluster status names the limit."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkaconnectionsnearlyfull"
       - alert: KafkaRecordsDamaged
         expr: odradek_damaged_offsets > 0 or odradek_healing_open{act="damage", state="blocked"} > 0
         for: 5m

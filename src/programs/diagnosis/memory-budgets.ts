@@ -91,6 +91,10 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
     advice: suggest =>
       `Delete unused ACLs, quotas and users, and each unused topic with its records: ${suggest('odradek topic delete', ['TOPIC'])}`,
   },
+  connections: {
+    effect: 'New clients cannot connect, unless another has been idle for 30 s.',
+    advice: () => 'Let applications share and close their clients, or add brokers.',
+  },
   schemas: {
     effect: 'The broker keeps all schemas to check records, and has less room for other state.',
     advice: () => 'Delete unused subjects of the schema registry permanently.',

@@ -26,6 +26,7 @@ export const describeHealth = defineHandler({
       fullDirectories: broker.logManager.logDirsShortOfSpace,
       hiddenTopics,
       memory: budgetsOf(broker),
+      connections: broker.connectionUses(),
       ...drainsOf(broker),
       keptBackupStates: broker.tier?.backup.keptStates ?? 0,
       failedTierReadAgeMs: ageOf(broker, broker.tier?.readerStats.lastErrorMs),

@@ -1,3 +1,4 @@
+import type { ConnectionUse } from '../network/connection-limits.ts';
 import type { CauseJournal } from '../../../common/base/cause-journal.ts';
 import type { GroupCoordinator } from '../../coordinator/group-coordinator.ts';
 import type { RetryingStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
@@ -57,6 +58,7 @@ export interface BrokerServices extends NodeServices {
   /** Share groups on the partitions that this broker leads. */
   readonly sharePartitions: SharePartitionManager;
   readonly mirrors: BrokerMirrors;
+  readonly connectionUses: () => readonly ConnectionUse[];
   /** `undefined` if the broker has no tiered storage. */
   readonly tier?: BrokerTier | undefined;
 }

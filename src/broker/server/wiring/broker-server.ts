@@ -494,6 +494,7 @@ export class BrokerServer {
         configs: () => metadata().configs,
         maxBytes: () => dynamicConfig.current.int('telemetry.max.bytes'),
       }),
+      connectionUses: () => this.parts?.socketServer.connectionUses ?? [],
       get sharePartitions() {
         return shareDelivery.partitions!;
       },

@@ -161,7 +161,7 @@ export const LISTENER_KEYS = [
     'queued.max.request.bytes',
     -1,
     'MEDIUM',
-    "The node stops reading large requests while it holds this many bytes of all clients' unanswered requests. Requests of other nodes do not count. 0 or less means no limit.",
+    "The node stops reading large requests while it holds this many bytes of all clients' unanswered requests. Requests of other nodes do not count. The memory of the node sets a limit too, which alone applies with 0 or less.",
   ),
   int(
     'request.timeout.ms',

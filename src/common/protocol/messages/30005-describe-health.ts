@@ -91,6 +91,21 @@ export const DescribeHealthResponse = message(
       { tag: 3, tagged: '0+' },
     ),
     memory: MEMORY,
+    /** A broker's limits on the number of its connections. */
+    connections: f(
+      array(
+        struct('HealthConnections', {
+          /** A `ConnectionLimitName`. */
+          limit: f('string', '0+'),
+          /** Empty for a limit on all listeners. */
+          listener: f('string', '0+'),
+          open: f('int32', '0+'),
+          max: f('int32', '0+'),
+        }),
+      ),
+      '0+',
+      { tag: 5, tagged: '0+' },
+    ),
   },
 );
 export type DescribeHealthResponse = Infer<typeof DescribeHealthResponse>;

@@ -1,15 +1,18 @@
+import { nearConnectionLimits } from '../connection-limits.ts';
 import { budgetsOf, budgetText, isFull, MORE_MEMORY, remedyOf, shortBudgets } from '../memory-budgets.ts';
 import { someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
 import { type Problem, problem } from './problem.ts';
 import { given, type Survey } from './survey.ts';
 
-/** One problem for each kind of state whose budget is full or nearly full on some nodes. */
+/** One problem for each kind of state whose budget is full or nearly full on some nodes, and for connections. */
 export function* memoryProblems({ reports }: Survey, suggest: Suggest): Iterable<Problem> {
   const answers = reports.flatMap(({ broker, health }) => {
     const answer = given(health);
     return answer === undefined ? [] : [[broker.id, answer] as const];
   });
+  for (const { message, advice } of nearConnectionLimits(answers, suggest))
+    yield problem('connections-nearly-full', message, 'At the limit, new clients cannot connect.', advice);
   for (const budgets of Map.groupBy(shortBudgets(budgetsOf(answers)), ({ budget }) => budget).values()) {
     const { effect, advice } = remedyOf(budgets[0]!);
     const next = `${MORE_MEMORY} ${advice(suggest)}`;

@@ -42,6 +42,7 @@ export const PROBLEM_KINDS = {
   healing: ['warning', null],
   'disk-nearly-full': ['warning', 'KafkaDiskNearlyFull'],
   'memory-nearly-full': ['warning', 'KafkaMemoryNearlyFull'],
+  'connections-nearly-full': ['warning', 'KafkaConnectionsNearlyFull'],
   'certificate-expires': ['warning', 'KafkaCertificateExpires'],
   'clock-wrong': ['warning', null],
   'tier-partitions-failing': ['warning', 'KafkaTierPartitionsFailing'],

@@ -2,6 +2,7 @@ import { bytesText } from '../../../common/base/text/bytes-text.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
+import { nearConnectionLimits } from '../connection-limits.ts';
 import { healthAt } from '../full-directories.ts';
 import { budgetsOf, budgetText, isFull, MORE_MEMORY, remedyOf, shortBudgets } from '../memory-budgets.ts';
 import type { Suggest } from '../suggest.ts';
@@ -28,6 +29,8 @@ export async function whyMemory(client: ClusterClient, suggest: Suggest): Promis
     answers.push('No budget that refuses new state is nearly full.');
   for (const { id } of brokers)
     if (!budgets.some(({ node }) => node === id)) answers.push(`Broker ${id} has not told its budgets.`);
+  const near = nearConnectionLimits(answered, suggest);
+  answers.push(...near.map(({ message }) => message));
   const rows = budgets
     .filter(({ usedBytes, refusals }) => usedBytes > 0 || refusals > 0)
     .map(each => [
@@ -40,7 +43,7 @@ export async function whyMemory(client: ClusterClient, suggest: Suggest): Promis
   return {
     answers,
     advice:
-      short.length === 0 ? [] : [...distinct(short.map(each => remedyOf(each).advice(suggest))), MORE_MEMORY],
+      distinct([...short.flatMap(each => remedyOf(each).advice(suggest)), ...(short.length > 0 ? [MORE_MEMORY] : []), ...near.map(({ advice }) => advice)]),
     tables: [{ title: 'Budgets in use', head: ['node', 'budget', 'used', 'limit', 'refusals'], rows }],
     figures: { budgets },
   };
