@@ -19,10 +19,17 @@ export function nearConnectionLimits(
       .map(({ limit, listener, open, max }) => {
         const has = `Broker ${id} has ${open} of the ${max} connections that`;
         if (limit === 'open files')
-          return { message: `${has} its limit of open files allows.`, advice: CONNECTION_LIMIT_ADVICE[limit] };
-        const key = listener === '' ? 'max.connections' : `listener.name.${listener.toLowerCase()}.max.connections`;
+          return {
+            message: `${has} its limit of open files allows.`,
+            advice: CONNECTION_LIMIT_ADVICE[limit],
+          };
+        const key =
+          listener === '' ? 'max.connections' : `listener.name.${listener.toLowerCase()}.max.connections`;
         const command = suggest('odradek config set', ['broker', `${id}`, `${key}=${2 * max}`]);
-        return { message: `${has} ${key} allows.`, advice: `Close unused clients, or raise the limit: ${command}` };
+        return {
+          message: `${has} ${key} allows.`,
+          advice: `Close unused clients, or raise the limit: ${command}`,
+        };
       }),
   );
 }

@@ -143,7 +143,12 @@ const CASES: readonly (readonly [string, Series, number, Readonly<Record<string,
     6,
     { KafkaMemoryNearlyFull: 'warning' },
   ],
-  ['connections near their limit', { odradek_connections_ratio: '0.85x9' }, 6, { KafkaConnectionsNearlyFull: 'warning' }],
+  [
+    'connections near their limit',
+    { odradek_connections_ratio: '0.85x9' },
+    6,
+    { KafkaConnectionsNearlyFull: 'warning' },
+  ],
   ['a memory budget is full', { odradek_memory_state_ratio: '1x9' }, 6, { KafkaMemoryFull: 'critical' }],
   ['a group is behind', { kafka_consumergroup_lag_seconds_max: '900x20' }, 11, { KafkaGroupLag: 'warning' }],
   [

@@ -58,7 +58,12 @@ export function connectionMetrics(
     page.gauge(
       'odradek_connections_ratio',
       'The use of the nearest limit on the number of connections, which refuses new ones at 1.',
-      Math.max(0, ...servers.flatMap(server => server.connectionUses.map(({ open, max }) => (max > 0 ? open / max : 0)))),
+      Math.max(
+        0,
+        ...servers.flatMap(server =>
+          server.connectionUses.map(({ open, max }) => (max > 0 ? open / max : 0)),
+        ),
+      ),
     );
     yield* writeOpenConnections(page, servers);
     page.open(

@@ -58,10 +58,13 @@ export class ConnectionLimits {
   /** The limit on all listeners, and each lower limit of a listener. */
   get uses(): ConnectionUse[] {
     const { maxConnections, perListener = [] } = this.options;
-    const uses: ConnectionUse[] = [{ limit: this.totalLimit, listener: '', open: this.total, max: maxConnections }];
+    const uses: ConnectionUse[] = [
+      { limit: this.totalLimit, listener: '', open: this.total, max: maxConnections },
+    ];
     for (const [listener, max] of perListener) {
       const open = this.byListener.get(listener);
-      if (open !== undefined && max < maxConnections) uses.push({ limit: 'max.connections of the listener', listener, open, max });
+      if (open !== undefined && max < maxConnections)
+        uses.push({ limit: 'max.connections of the listener', listener, open, max });
     }
     return uses;
   }

@@ -35,7 +35,8 @@ export class ConnectionMemory {
   hasRoom(listenerName: string): boolean {
     const { connections, totalBytes } = this.memory;
     return (
-      this.bytesOf(listenerName) < LISTENER_FLOOR * totalBytes || connections.usedBytes() < connections.limitBytes
+      this.bytesOf(listenerName) < LISTENER_FLOOR * totalBytes ||
+      connections.usedBytes() < connections.limitBytes
     );
   }
 
@@ -49,6 +50,8 @@ export class ConnectionMemory {
   }
 
   private bytesOf(listenerName: string): number {
-    return (this.counts.get(listenerName) ?? 0) * (this.tlsListeners.has(listenerName) ? TLS_BYTES : PLAIN_BYTES);
+    return (
+      (this.counts.get(listenerName) ?? 0) * (this.tlsListeners.has(listenerName) ? TLS_BYTES : PLAIN_BYTES)
+    );
   }
 }

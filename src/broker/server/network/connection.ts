@@ -290,7 +290,7 @@ export class Connection implements Peer {
     if (!this.mayBuffer(this.reader.frames.partialFrameBytes)) {
       this.refuse();
       this.destroy();
- } else if (this.role === 'node' || !this.share.isOver) {
+    } else if (this.role === 'node' || !this.share.isOver) {
       this.pump();
     } else {
       this.schedulePump();

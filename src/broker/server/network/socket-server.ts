@@ -1,7 +1,10 @@
 import { memoryPool } from '../../../common/base/bytes/counted-memory.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
-import { CONNECTION_LIMIT_ADVICE, type ConnectionLimitName } from '../../../common/protocol/connection-limit-names.ts';
+import {
+  CONNECTION_LIMIT_ADVICE,
+  type ConnectionLimitName,
+} from '../../../common/protocol/connection-limit-names.ts';
 import type { ListenOptions, Runtime, ServerSocket, Socket, Timer } from '../../../common/runtime/runtime.ts';
 import { Sleepers } from '../../../common/runtime/waits.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
@@ -307,7 +310,13 @@ export class SocketServer {
 
   private reportRefusal(reason: ConnectionLimitName, address: string, listener: string): void {
     if (reason === 'memory') this.runtime.memory.connections.refusals++;
-    const fields = { reason, address, listener, open: this.limits.count, advice: CONNECTION_LIMIT_ADVICE[reason] };
+    const fields = {
+      reason,
+      address,
+      listener,
+      open: this.limits.count,
+      advice: CONNECTION_LIMIT_ADVICE[reason],
+    };
     this.limitedLogger.warn(`refused ${reason}`, 'a connection is refused', fields);
   }
 

@@ -42,8 +42,11 @@ export async function whyMemory(client: ClusterClient, suggest: Suggest): Promis
     ]);
   return {
     answers,
-    advice:
-      distinct([...short.flatMap(each => remedyOf(each).advice(suggest)), ...(short.length > 0 ? [MORE_MEMORY] : []), ...near.map(({ advice }) => advice)]),
+    advice: distinct([
+      ...short.flatMap(each => remedyOf(each).advice(suggest)),
+      ...(short.length > 0 ? [MORE_MEMORY] : []),
+      ...near.map(({ advice }) => advice),
+    ]),
     tables: [{ title: 'Budgets in use', head: ['node', 'budget', 'used', 'limit', 'refusals'], rows }],
     figures: { budgets },
   };

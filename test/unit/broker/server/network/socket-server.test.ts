@@ -126,22 +126,30 @@ describe('SocketServer', () => {
     ['max.connections', { maxConnections: 3 }, false],
     ['open files', { maxConnections: 3, isLimitedByFiles: true }, true],
     ['memory', { maxConnections: 10_000 }, true],
-  ])('names the limit of %s, for which an idle client gives way unless it is a key', async (reason, limits, givesWay) => {
-    runtime.memory.connections.capBytes = 0;
-    server = serverOf({ ...limits, maxConnectionsPerIp: 10_000 });
-    await open('broker', 1);
-    const connect = (): FakeSocket => runtime.network.accept(1, new FakeSocket());
-    const [busy, idle] = [connect(), connect()];
-    busy.receive(requestFrame(HeartbeatRequest, 4, { groupId: 'g', memberId: 'm' }));
-    runtime.advance(2_000);
-    while (!connect().destroyed);
-    expect(logger.entries.at(-1)).toMatchObject({ message: 'a connection is refused', fields: { reason } });
-    runtime.advance(29_000);
-    const [first, second] = [connect(), connect()];
-    expect([busy, idle, first, second].map(({ destroyed }) => destroyed)).toEqual([false, givesWay, !givesWay, true]);
-    await open('controller', 2);
-    expect(runtime.network.accept(2, new FakeSocket()).destroyed).toBe(reason !== 'memory');
-  });
+  ])(
+    'names the limit of %s, for which an idle client gives way unless it is a key',
+    async (reason, limits, givesWay) => {
+      runtime.memory.connections.capBytes = 0;
+      server = serverOf({ ...limits, maxConnectionsPerIp: 10_000 });
+      await open('broker', 1);
+      const connect = (): FakeSocket => runtime.network.accept(1, new FakeSocket());
+      const [busy, idle] = [connect(), connect()];
+      busy.receive(requestFrame(HeartbeatRequest, 4, { groupId: 'g', memberId: 'm' }));
+      runtime.advance(2_000);
+      while (!connect().destroyed);
+      expect(logger.entries.at(-1)).toMatchObject({ message: 'a connection is refused', fields: { reason } });
+      runtime.advance(29_000);
+      const [first, second] = [connect(), connect()];
+      expect([busy, idle, first, second].map(({ destroyed }) => destroyed)).toEqual([
+        false,
+        givesWay,
+        !givesWay,
+        true,
+      ]);
+      await open('controller', 2);
+      expect(runtime.network.accept(2, new FakeSocket()).destroyed).toBe(reason !== 'memory');
+    },
+  );
 
   test('applies the limit of a host to its address, however the host is written', async () => {
     const lookUp = async (host: string) =>
