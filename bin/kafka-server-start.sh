@@ -17,12 +17,7 @@ is_new_sample() {
   [ ! -e "$first" ] && [ ! -L "$first" ]
 }
 if is_new_sample "$@"; then set -- "$1" --format-if-new; fi
-# The thread pool serves DNS and file operations, with a share for each log directory. Four threads are too few when
-# several disks are slow.
-export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
-# Records become garbage quickly, and a heap that starts larger is collected less often. A small young generation saves
-# up to 100 MB of memory.
-set -- node --disable-sigusr1 --initial-old-space-size=128 --max-semi-space-size=8 "$bin/odradek.mjs" server start "$@"
+set -- node --disable-sigusr1 "$bin/odradek.mjs" server start "$@"
 [ -n "$daemon" ] || exec "$@"
 node "$bin/build/ensure-built.mjs" || exit 1
 logs="${LOG_DIR:-$bin/../data/logs}"

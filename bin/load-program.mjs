@@ -1,7 +1,7 @@
 /*
  * Runs a program of dist/bundle/ with V8's code cache: functions that V8 compiled in an earlier run are read from a file
- * instead of being compiled again. (`module.enableCompileCache()` of newer versions of Node keeps only the functions that
- * run while a module loads.)
+ * instead of being compiled again. (`module.enableCompileCache()` keeps only the functions that run while a module
+ * loads. With it, the start of a node takes 90 ms more of CPU time.)
  *
  * Each command has its own cache, because a cache takes time in proportion to its size. A cache is written when the
  * command has ended without an error or the server has been running for a moment, and again when a file was missing in
@@ -19,7 +19,7 @@
 import { createRequire } from 'node:module';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
+import { cachedDataVersionTag } from 'node:v8';
 import vm from 'node:vm';
 import { crc32 } from 'node:zlib';
 
@@ -43,7 +43,6 @@ const ALIGNMENT = 8;
  * @param {string | undefined} command the first argument of the program
  */
 export function loadProgram(directory, entry, command) {
-  avoidFastApiCalls();
   const [, name = 'odradek'] = /^-*([a-z][a-z-]{0,39})$/.exec(command ?? '') ?? [];
   const cache = new CodeCache(directory, name);
   const modules = new Map();
@@ -69,15 +68,6 @@ export function loadProgram(directory, entry, command) {
     };
     setTimeout(saveNow, SERVER_RUNS_MS).unref();
   });
-}
-
-/**
- * Node 26 aborts now and then with "Lazy deopt after a fast API call with return value is unsupported", in functions
- * such as `Buffer.copy`. The flag must be set before code is optimized, and it is a part of the cache's version tag.
- */
-function avoidFastApiCalls() {
-  if (process.versions.bun === undefined && process.versions.deno === undefined)
-    setFlagsFromString('--no-turbo-fast-api-calls');
 }
 
 /** Resolves packages from the same places as a file of the program does. */

@@ -1,13 +1,14 @@
 /*
  * Joins the modules in dist/ into a few files, dist/bundle/, from which the `odradek` command, `createCluster` and the
  * worker threads run. Node resolves, reads and compiles each module by itself: a node that starts from 600 modules
- * needs twice the CPU time. If there is no bundler for this machine, the modules run, and go into the package.
+ * needs twice the CPU time.
  *
  * Also builds the console's page from its sources: dist/programs/console/page/app.js and the files beside it.
  */
 import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { rolldown } from 'rolldown';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
 const dist = join(root, 'dist');
@@ -24,6 +25,7 @@ const PACKED = [
   'cluster/*.d.mts',
   'commonjs/**',
   'programs/console/page/*',
+  'programs/nodes/tuning.js',
   'programs/tools/odradek.js',
 ];
 
@@ -72,18 +74,8 @@ const importsOfLoader = {
     code.replaceAll(/\bimport\(/g, '(typeof importModule === "function" ? importModule : id => import(id))('),
 };
 
-async function loadBundler() {
-  try {
-    return await import('rolldown');
-  } catch (error) {
-    const effect = 'starts will take longer and the console has no page';
-    process.stderr.write(`odradek: ${effect}, because the bundler does not load: ${error}\n`);
-    return undefined;
-  }
-}
-
-async function bundleProgram(bundler) {
-  const bundle = await bundler.rolldown({
+async function bundleProgram() {
+  const bundle = await rolldown({
     input: entries(),
     preserveEntrySignatures: 'allow-extension',
     platform: 'node',
@@ -104,7 +96,9 @@ async function bundleProgram(bundler) {
     entry,
     `import { fileURLToPath } from 'node:url';
 import { loadProgram } from '../../../bin/load-program.mjs';
+import { tuneProcess } from '../nodes/tuning.js';
 
+tuneProcess();
 loadProgram(fileURLToPath(new URL('../../bundle', import.meta.url)), 'odradek.cjs', process.argv[2]);
 `,
   );
@@ -112,11 +106,11 @@ loadProgram(fileURLToPath(new URL('../../bundle', import.meta.url)), 'odradek.cj
   writeFileSync(unpacked, ['*.*', ...PACKED.map(pattern => `!/${pattern}`), ''].join('\n'));
 }
 
-async function bundlePage(bundler) {
+async function bundlePage() {
   const source = join(root, 'src', 'programs', 'console', 'page');
   const page = join(dist, 'programs', 'console', 'page');
   rmSync(page, { recursive: true, force: true });
-  const bundle = await bundler.rolldown({ input: join(source, 'app.ts'), platform: 'browser' });
+  const bundle = await rolldown({ input: join(source, 'app.ts'), platform: 'browser' });
   const { output } = await bundle.write({
     dir: page,
     format: 'esm',
@@ -143,5 +137,4 @@ function licensesOf(modulePaths) {
 
 for (const path of [program, unpacked]) rmSync(path, { recursive: true, force: true });
 writeFileSync(library.replace(/js$/, 'd.mts'), "export * from '../commonjs/cluster/create-cluster.js';\n");
-const bundler = await loadBundler();
-if (bundler !== undefined) await Promise.all([bundleProgram(bundler), bundlePage(bundler)]);
+await Promise.all([bundleProgram(), bundlePage()]);

@@ -1,8 +1,9 @@
 #!/usr/bin/env node
 /*
  * Makes the project ready to run: installs its packages if they are missing or differ from package-lock.json, and
- * builds dist/ if it is missing or older than the sources. Needs nothing but Node and npm. `--dev` also installs the
- * packages for tests. `--no-install` builds if the compiler is there, and otherwise leaves that to the first command.
+ * builds dist/ and the addon if they are missing or older than the sources. Needs nothing but Node and npm: without a C
+ * compiler it leaves the addon out. `--dev` also installs the packages for tests. `--no-install` builds if TypeScript is
+ * there, and otherwise leaves that to the first command.
  * `--no-build` only installs. `--rename` names an up-to-date build after the present commit, which may be a later one.
  */
 import { createRequire } from 'node:module';
@@ -26,8 +27,8 @@ const {
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
 const dist = join(root, 'dist');
-/** `npm run codecs` builds the addon, into this folder. dist/ does not depend on it. */
-const native = `${join(root, 'src')}/native`;
+/** The folder of the compiled addon, which is no source. */
+const addons = `${join(root, 'src')}/native/build`;
 const compilerDirectory = join(root, 'node_modules', 'typescript');
 /** Written after a build without errors. */
 const stamp = join(dist, '.built');
@@ -70,6 +71,7 @@ function installAndBuild(source, dev, install) {
   run(process.execPath, [join(root, 'bin', 'build', 'bundle.mjs')]);
   finishDeclarations(join('cluster', 'create-cluster.d.ts'));
   writeFileSync(join(commonjs, 'package.json'), '{ "type": "commonjs" }\n');
+  run(process.execPath, [join(root, 'bin', 'build', 'install-codecs.mjs'), '--if-possible']);
   nameBuild();
   writeFileSync(stamp, '');
 }
@@ -114,7 +116,7 @@ function takeLock() {
 }
 
 /**
- * Whether node_modules matches package-lock.json, according to npm's record there. Optional packages may be missing.
+ * Whether node_modules matches package-lock.json, according to npm's record there. Packages for other platforms are missing.
  */
 function isInstalled(withDev) {
   let installed;
@@ -143,7 +145,7 @@ function newest(directory) {
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     // Avoid `join`: it would take as long as the stat, and every command waits for this loop.
     const path = `${directory}/${entry.name}`;
-    if (path === native) continue;
+    if (path === addons) continue;
     latest = Math.max(latest, entry.isDirectory() ? newest(path) : statSync(path).mtimeMs);
   }
   return latest;

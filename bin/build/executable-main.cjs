@@ -56,8 +56,6 @@ try {
 Set XDG_CACHE_HOME to a directory that only this user can write, with 50 MB of free space.\n`);
   process.exit(1);
 }
-// As in kafka-server-start.sh. Node reads the variable when it first uses the pool.
-process.env.UV_THREADPOOL_SIZE ??= '16';
 // The command starts nodes and the console by this path.
 process.argv[1] = process.execPath;
 createRequire(entry)(entry);

@@ -1,12 +1,12 @@
 /*
- * `npm run codecs` compiles the addon of src/native/ for this machine, into src/native/build/. With `--all` it
- * compiles it for every platform of a release, and with names such as `linux-arm64` for those platforms. It does nothing
- * for an addon that was built from today's sources.
+ * Compiles the addon of src/native/ for this machine, into src/native/build/, unless it was built from today's sources.
+ * The compiler is `cc`, or `CC`, which may have flags. Every build runs this with `--if-possible`, which makes a failure
+ * a notice. `npm run codecs` runs it alone.
  *
- * The compiler is zig, from PyPI. For this machine alone, `CC` can name another one, with flags; `cc` is used if zig cannot
- * be installed. The compiler, the libraries' sources and all results are cached in .tools/codecs/.
+ * For a release, `--all` compiles the addon for every platform, and names such as `linux-arm64` for those platforms. That
+ * compiler is zig, from PyPI. Zig, the libraries' sources and all results are cached in .tools/codecs/.
  *
- * After a change in src/native/, run the tests under AddressSanitizer, and then remove src/native/build/ again:
+ * After a change in src/native/, run the tests under AddressSanitizer, and then build the addon again without it:
  *
  *   rm -rf src/native/build
  *   export ASAN_OPTIONS=detect_leaks=0 LD_PRELOAD=$(gcc -print-file-name=libasan.so)
@@ -17,7 +17,7 @@ import { execFile, execFileSync, execSync, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
@@ -59,6 +59,7 @@ const linkFlags = target =>
 const stdio = ['ignore', 2, 2];
 const say = line => process.stderr.write(`odradek: ${line}\n`);
 const read = path => fs.readFileSync(path, 'utf8');
+const sizeOf = path => fs.statSync(path).size;
 const digestOf = inputs => createHash('sha256').update(JSON.stringify(inputs)).digest('hex').slice(0, 16);
 const filesIn = (directory, pattern) =>
   fs
@@ -91,7 +92,10 @@ async function fetchSources() {
   const packages = await cached('sources', pins, cwd => {
     for (const name of ['package.json', 'package-lock.json'])
       fs.copyFileSync(join(folder, name), join(cwd, name));
-    execSync('npm ci --prefix . --global=false --ignore-scripts --no-fund --no-audit', { cwd, stdio });
+    execSync(
+      'npm ci --prefix . --global=false --ignore-scripts --prefer-offline --no-fund --no-audit --loglevel=error',
+      { cwd, stdio },
+    );
   });
   return join(packages, 'node_modules');
 }
@@ -108,18 +112,13 @@ async function fetchZig() {
 
 /** The command of a compiler, and its name in the keys of the cache. */
 async function compilerFor(target, isRelease) {
-  if (isRelease || (!process.env.CC && target in ZIG_TARGETS)) {
-    try {
-      return {
-        name: [ZIG, ZIG_TARGETS[target]],
-        command: [await fetchZig(), 'cc', '-target', ZIG_TARGETS[target]],
-      };
-    } catch (error) {
-      if (isRelease) throw error;
-      say('pip cannot install zig, so the compiler is cc');
-    }
+  if (isRelease) {
+    const command = [await fetchZig(), 'cc', '-target', ZIG_TARGETS[target]];
+    return { name: [ZIG, ZIG_TARGETS[target]], command };
   }
   const command = (process.env.CC || 'cc').trim().split(/ +/);
+  if (spawnSync(command[0], [...command.slice(1), '--version']).status !== 0)
+    throw new Error(`there is no C compiler '${command[0]}'`);
   return { name: command, command };
 }
 
@@ -132,13 +131,17 @@ async function compile(target, digest, source, { name, command: [program, ...arg
   };
   const cc = (cwd, ...rest) => promisify(execFile)(program, [...args, ...FLAGS, ...rest], { cwd, env });
   const libraries = await cached(`libraries-${target}`, [name, FLAGS, pins], cwd => {
-    say(`compiling lz4 and zstd for ${target}, which can take a minute`);
     const zstd = ['common', 'compress', 'decompress'].flatMap(part =>
       filesIn(source(`${ZSTD}/${part}`), /\.c$/),
     );
-    const queue = [...filesIn(source(LZ4), /^lz4(hc)?\.c$/), ...zstd].entries();
+    // The largest files go first, so that all cores end together.
+    const files = [...filesIn(source(LZ4), /^lz4(hc)?\.c$/), ...zstd].sort((a, b) => sizeOf(b) - sizeOf(a));
+    const queue = files.entries();
     const work = async () => {
-      for (const [index, file] of queue) await cc(cwd, '-c', file, '-o', `${index}.o`);
+      for (const [index, file] of queue) {
+        say(`compiling the addon for ${target}: ${index + 1}/${files.length} ${basename(file)}`);
+        await cc(cwd, '-c', file, '-o', `${index}.o`);
+      }
     };
     return Promise.all(Array.from({ length: availableParallelism() }, work));
   });
@@ -157,9 +160,10 @@ async function install(target, isRelease) {
   const [path, stamp] = ['node', 'digest'].map(extension => join(build, `${target}.${extension}`));
   const digest = digestOf([FLAGS, linkFlags(target), pins, filesIn(folder, /\.[ch]$/).map(read)]);
   if (!isRelease && fs.existsSync(stamp) && read(stamp) === digest && loads(path)) return;
+  const compiler = await compilerFor(target, isRelease);
   const packages = await fetchSources();
   const source = name => join(packages, name);
-  const compiled = await compile(target, digest, source, await compilerFor(target, isRelease));
+  const compiled = await compile(target, digest, source, compiler);
   if (target === HOST && !loads(compiled)) throw new Error(`${compiled} does not load`);
   fs.mkdirSync(build, { recursive: true });
   const licenses = [`${LZ4}/LICENSE`, `${ZSTD}/../LICENSE`, 'node-api-headers/LICENSE'];
@@ -177,8 +181,7 @@ const isRelease = named.length > 0;
 try {
   for (const target of isRelease ? named : [HOST]) await install(target, isRelease);
 } catch (error) {
-  say(`could not build the native codecs: ${error.message}
-Brokers work without them, but need more CPU time for compressed batches.
-Install Python 3 with pip${isRelease ? '' : ', or a C compiler'}, and run this again as the owner of ${root}.`);
-  process.exitCode = 1;
+  say(`the native addon was not built: ${error.message}
+Brokers work without it, with slower codecs. To get it, install ${isRelease ? 'Python 3 with pip' : 'GCC or Clang'}, and run ${isRelease ? 'this again' : "'npm run codecs'"}.`);
+  if (!process.argv.includes('--if-possible')) process.exitCode = 1;
 }

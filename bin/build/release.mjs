@@ -14,14 +14,12 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
+import { heapFlags } from '../../src/programs/nodes/tuning.ts';
 import { ensureBuilt } from './ensure-built.mjs';
 import { installedFiles } from './installed-files.mjs';
 import { buildLinuxPackages } from './linux-packages.mjs';
 import { NODE_OF_PACKAGES, releaseNode } from './release-node.mjs';
 import { ReleaseError, read, root, run, sha256 } from './release-parts.mjs';
-
-/** As in kafka-server-start.sh. The executable takes no flags for Node. */
-const NODE_FLAGS = ['--disable-sigusr1', '--initial-old-space-size=128', '--max-semi-space-size=8'];
 
 const KINDS = ['tarball', 'executable', 'deb', 'rpm'];
 
@@ -54,7 +52,8 @@ function buildExecutable(output, version, node) {
       main: 'main.cjs',
       output: join(output, name),
       assets: { files: 'files', index: 'index' },
-      execArgv: NODE_FLAGS,
+      // The executable takes no flags for Node.
+      execArgv: ['--disable-sigusr1', ...heapFlags()],
       disableExperimentalSEAWarning: true,
     }),
   };

@@ -16,11 +16,9 @@ FROM node:26-slim AS codecs
 WORKDIR /build
 COPY bin/build/install-codecs.mjs bin/build/
 COPY src/native src/native
-# The native codecs are optional. They need a compiler, unless the checkout has them for this platform.
-ENV CC=cc
+# A checkout that has the addon for this platform needs no compiler.
 RUN node bin/build/install-codecs.mjs 2>/dev/null \
- || (apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev && node bin/build/install-codecs.mjs) \
- || echo 'WARNING: this image has no native codecs, and needs more CPU time for compressed batches'
+ || (apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev && node bin/build/install-codecs.mjs)
 
 FROM node:26-slim AS build
 WORKDIR /build
@@ -29,6 +27,7 @@ RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY tsconfig.json ./
 COPY bin bin
 COPY src src
+COPY --from=codecs /build/src/native/build src/native/build
 # The version names this commit. The build has no repository from which to read it.
 ARG ODRADEK_COMMIT
 # Packages that only the build needs are left out of the image.
@@ -49,10 +48,8 @@ COPY config/packages/notices.txt /opt/odradek/config/packages/notices.txt
 COPY config/docker/scripts /opt/odradek/config/docker/scripts
 RUN bash /opt/odradek/config/docker/scripts/install
 
-# ADVERTISED_HOST is the host that clients are told to connect to. The thread pool for file operations needs three
-# threads for each log directory and four more.
-ENV ADVERTISED_HOST=localhost \
-    UV_THREADPOOL_SIZE=16
+# ADVERTISED_HOST is the host that clients are told to connect to.
+ENV ADVERTISED_HOST=localhost
 # The user `node`, by its number: Kubernetes can verify that a user is not root only from a numeric id.
 USER 1000:1000
 WORKDIR /

@@ -1,2 +1,4 @@
-/** For processes that run the sources themselves. `bin/load-program.mjs` sets the same flag, and says why. */
-export const STABLE_NODE = { execArgv: ['--no-turbo-fast-api-calls'] };
+import { V8_FLAGS } from '../../src/programs/nodes/tuning.ts';
+
+/** For processes that run the sources themselves. */
+export const STABLE_NODE = { execArgv: V8_FLAGS };

@@ -10,13 +10,7 @@ import {
 import type { NodeContext } from './node-context.ts';
 import { NODES_VARIABLE } from '../../common/runtime/memory-budget.ts';
 import { signalChild } from '../../common/runtime/node/platform/stop-signals.ts';
-
-/** The size of the thread pool for file operations, divided among the nodes of a machine. */
-const POOL_THREADS = 16;
-/** The initial heap in MB, as in `kafka-server-start.sh`: a heap that starts larger is collected less often. */
-const HEAP_START = 128;
-/** The semi-space in MB, as in `kafka-server-start.sh`: a small young generation saves memory. */
-const SEMI_SPACE = 8;
+import { heapFlags } from './tuning.ts';
 
 export interface SupervisorOptions {
   /** The script of the `odradek` command, or the executable of a release, which each node runs. */
@@ -25,7 +19,7 @@ export interface SupervisorOptions {
   readonly hasColors: boolean;
   /** Whether a node that exits by itself is restarted too. A node that a signal has killed is always restarted. */
   readonly restartsAll: boolean;
-  /** The number of nodes that share the machine's threads and memory. */
+  /** The number of nodes that share the machine's memory. */
   readonly sharers: number;
   /** The `--log-level` of the nodes. */
   readonly logLevel?: string;
@@ -176,8 +170,9 @@ function superviseNode(
  * The arguments with which `process.execPath` runs the `odradek` command. The executable of a release is the command
  * itself, and has its flags built in.
  */
-export function nodeArguments(programPath: string, nodeFlags: readonly string[] = []): string[] {
-  return programPath === process.execPath ? [] : ['--disable-sigusr1', ...nodeFlags, programPath];
+export function nodeArguments(programPath: string, nodes = 1): string[] {
+  const heap = heapFlags(nodes, process.env['NODE_OPTIONS']);
+  return programPath === process.execPath ? [] : ['--disable-sigusr1', ...heap, programPath];
 }
 
 function startProcess(
@@ -185,19 +180,14 @@ function startProcess(
   { path, overrides, config: { nodeId } }: SupervisedNode,
   { programPath, hasColors, sharers, logLevel = 'info', output, observer }: SupervisorOptions,
 ): ChildProcess {
-  const heap = [
-    `--initial-old-space-size=${Math.ceil(HEAP_START / sharers)}`,
-    `--max-semi-space-size=${SEMI_SPACE}`,
-  ];
   const args = [
-    ...nodeArguments(programPath, heap),
+    ...nodeArguments(programPath, sharers),
     ...['server', 'start', path, '--log-format', output.format, '--log-level', logLevel],
     ...overrides.flatMap(each => ['--override', each]),
   ];
   const child = spawn(process.execPath, args, {
     cwd: context.workingDirectory,
     env: {
-      UV_THREADPOOL_SIZE: String(Math.max(4, Math.ceil(POOL_THREADS / sharers))),
       [NODES_VARIABLE]: String(sharers),
       ...context.environment,
       [SUPERVISED_VARIABLE]: '1',

@@ -192,7 +192,7 @@ describe('a single node', () => {
       printf '#!/usr/bin/env node\\nimport("/usr/lib/odradek/current/dist/programs/tools/odradek.js")' >/usr/local/bin/odradek
       chmod +x /usr/local/bin/odradek
       systemctl daemon-reload; ${commandLine}`),
-    ).toMatch(/^node \/usr\/local\/bin\/odradek /);
+    ).toMatch(/^node --initial-old-space-size=128 \S+ \/usr\/local\/bin\/odradek /);
     expect(
       await machine.output(`rm /usr/local/bin/*; install ${executable} /usr/local/bin/odradek
       ${commandLine}`),
