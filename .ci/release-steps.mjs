@@ -1,9 +1,5 @@
 /* `.ci/run release`: the ways to install the product, its platforms, and long stories on machines with systemd. */
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
-import { BOOTS, checks, INSTALLS, VITEST } from './checks.mjs';
-import { root } from './command.mjs';
+import { BOOTS, checks, INSTALLS } from './checks.mjs';
 import { common, PACKAGING, tests } from './concerns.mjs';
 
 /** The pages whose commands the machines run. */
@@ -31,13 +27,6 @@ export const RELEASE = [
         name => `test/release/compatibility/${name}.check.ts`,
       ),
     }),
-  },
-  {
-    name: 'no-compiler',
-    summary: 'npm ci and the portable codecs on a machine without a compiler',
-    limitMinutes: 10,
-    concerns: [...PACKAGING, ...common('compression')],
-    run: installWithoutCompiler,
   },
   ...[
     ['container', 'compose', 'compose files'],
@@ -82,41 +71,3 @@ export const RELEASE = [
   })),
   // They share `release/`, Podman's storage and the machines' network.
 ].map(step => ({ ...step, holds: ['a release'] }));
-
-/** Runs `npm ci` and the tests of the codecs in a copy of the checkout, with a PATH that has Node, npm and a shell. */
-async function installWithoutCompiler(run) {
-  const folder = mkdtempSync(join(tmpdir(), 'odradek-no-compiler-'));
-  try {
-    const generated = [
-      'node_modules',
-      'dist',
-      'data',
-      '.git',
-      '.tools',
-      '.bench',
-      '.sandboxes',
-      '.simulation',
-      '.soak',
-    ];
-    generated.push('release', 'src/native/node_modules', 'src/native/build');
-    cpSync(root, folder, {
-      recursive: true,
-      filter: path => !generated.some(name => path === join(root, name)),
-    });
-    const bin = join(folder, '.path');
-    mkdirSync(bin);
-    for (const name of ['node', 'npm', 'npx', 'sh', 'env', 'uname', 'dirname', 'readlink', 'sed']) {
-      const candidates = process.env.PATH.split(delimiter).map(path => join(path, name));
-      symlinkSync(candidates.find(existsSync), join(bin, name));
-    }
-    const options = { cwd: folder, env: { PATH: bin } };
-    await run('npm', ['ci', '--no-audit', '--no-fund'], options);
-    await run(
-      'npx',
-      [...VITEST, 'test/unit/common/compression/', 'crc32c', 'test/faults/hostile-input/batches'],
-      options,
-    );
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
-}

@@ -30,13 +30,10 @@ const seedsFrom = (first, count) => Array.from({ length: count }, (_, index) => 
 function simulate(run, kind, seeds, ...flags) {
   const kindFlag = kind === 'plain' ? [] : [`--${kind}`];
   const list = seeds.length === 1 ? `${seeds[0]}..${seeds[0]}` : seeds.join();
-  return run('node', ['.simulation/test/simulation/simulate.js', ...kindFlag, ...flags, '--seeds', list]);
+  return run('node', ['test/simulation/simulate.ts', ...kindFlag, ...flags, '--seeds', list]);
 }
 
-const build = run => run('npx', ['--no-install', 'tsc', '-p', 'test/simulation']);
-
 const SIMULATOR = {
-  holds: ['.simulation/'],
   concerns: [...BROKER, ...programs('nodes', 'restore'), ...tests('simulation', 'faults/month-of-routine')],
 };
 
@@ -53,7 +50,6 @@ export const SIMULATION = {
   limitMinutes: 10,
   cores: 2,
   run: async (run, seed) => {
-    await build(run);
     for (const kind of KINDS.filter(each => SEEDS[each].gate > 0))
       await simulate(run, kind, seedsFrom(seed, SEEDS[kind].gate), '--verify', kind === 'plain' ? '10' : '0');
     // The canary is a deliberate defect: the leader answers acks=all alone. A simulator that misses it proves nothing.
@@ -70,7 +66,6 @@ export const MORE_SIMULATION = {
   limitMinutes: 20,
   concerns: [...SIMULATOR.concerns, '.ci/found-seeds.json'],
   run: async (run, seed) => {
-    await build(run);
     for (const kind of KINDS) {
       const { gate, all } = SEEDS[kind];
       const seeds = new Set([...FOUND.simulator[kind], ...seedsFrom(seed + gate, all)]);
@@ -88,7 +83,6 @@ export const SIMULATION_SEARCHES = KINDS.map(kind => ({
   cores: 2,
   isSearched: true,
   run: async (run, seed) => {
-    await build(run);
     await simulate(run, kind, seedsFrom(seed, SEEDS[kind].search));
   },
 }));

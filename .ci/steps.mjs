@@ -97,6 +97,14 @@ const GATE = [
     }),
   },
   {
+    name: 'first-start',
+    summary: 'npm start in a fresh clone, with a C compiler and without one',
+    limitMinutes: 15,
+    cores: 2,
+    concerns: [...PRODUCT, 'bin/', 'src/native/', 'test/release/compatibility/first-start'],
+    ...checks({ paths: ['test/release/compatibility/first-start'] }),
+  },
+  {
     name: 'first-clients',
     summary: 'kafkajs, kcat, the newest Java client and franz-go',
     limitMinutes: 10,

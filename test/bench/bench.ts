@@ -1,5 +1,6 @@
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
+import { setV8Flags } from '../../src/programs/nodes/tuning.ts';
 import { apacheKafka, SHIPPED_FLAGS } from '../support/apache-kafka.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { projectRoot } from '../support/project.ts';
@@ -61,6 +62,7 @@ const OPTIONS = {
   help: { type: 'boolean', default: false },
 } as const;
 
+setV8Flags();
 const { values } = parseArgs({ options: OPTIONS });
 const rounds = Number(values.rounds ?? (values.quick ? 1 : 5));
 const share = Number(values.share ?? FULL.share);
@@ -113,7 +115,7 @@ async function launchesFor(cases: readonly AnyBenchCase[]): Promise<Map<AnyBench
     const release =
       commit === undefined || 'odradekProperties' in bench
         ? []
-        : [await installedRelease(commit, installation)];
+        : [await installedRelease(commit)];
     const skipsKafka = bench.rival !== undefined || (bench.isAboutOdradek && !values.against);
     // A rival works with a broker of Odradek, and so has Odradek's modes.
     const rival = hasKafka ? [{ ...ours, name: `apache-kafka-${bench.rival}` }] : [];

@@ -7,7 +7,7 @@ import { freshClone } from '../support/fresh-clone.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { preparedFolder } from '../support/prepared-folder.ts';
 import { projectRoot } from '../support/project.ts';
-import { releasedOdradek, releaseWithCodecs } from '../support/released-odradek.ts';
+import { releaseWithCodecs } from '../support/released-odradek.ts';
 import { runCommand } from '../support/run-command.ts';
 
 /** The ways to get Odradek, as the tables name them. */
@@ -64,8 +64,7 @@ export async function installed(kind: Installation): Promise<BrokerLaunch> {
   return { ...odradek(projectRoot), command: config => ({ file, args: ['server', 'start', config] }) };
 }
 
-/** An earlier release for a comparison with an installation of this kind: either both have their native codecs, or neither. */
-export async function installedRelease(commit: string, kind: Installation): Promise<BrokerLaunch> {
-  if (kind === 'clone') return releasedOdradek(commit);
+/** An earlier release for a comparison. It has its addon, as every installation does. */
+export async function installedRelease(commit: string): Promise<BrokerLaunch> {
   return odradek(await releaseWithCodecs(commit, FOLDER), `odradek-${commit}`);
 }

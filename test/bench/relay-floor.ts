@@ -11,7 +11,7 @@ import { eachMessage, HEADER_BYTES, Kind, messageOf, numberOf, RELAY_NODES } fro
 import { recordsOf, type Schedule, type Services, VALUE_BYTES } from './service-load.ts';
 import { tlsListener } from '../support/tls-listener.ts';
 
-const PROGRAM = fileURLToPath(new URL('./floor/relay.js', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('./floor/relay.ts', import.meta.url));
 const VALUE = Buffer.alloc(VALUE_BYTES, 'x');
 /** The defaults of franz-go. */
 const HEARTBEAT_MS = 3_000;

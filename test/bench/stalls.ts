@@ -7,7 +7,7 @@ import type { WarmRound } from './bench-case.ts';
 import { type Recording, stallReport } from './stall-report.ts';
 import type { WarmBrokers } from './warm-brokers.ts';
 
-const PROBE = new URL('./stall-probe.js', import.meta.url);
+const PROBE = new URL('./stall-probe.ts', import.meta.url);
 const PATIENCE_MS = 60_000;
 
 const recordingFile = (configFile: string): string => `${configFile}.stalls`;

@@ -256,7 +256,7 @@ class Worker {
 
   run(task: SeedTask): Promise<SeedReport> {
     if (this.seeds++ % SEEDS_PER_WORKER === 0) this.stop();
-    const path = fileURLToPath(new URL('./simulate-worker.js', import.meta.url));
+    const path = fileURLToPath(new URL('./simulate-worker.ts', import.meta.url));
     this.child ??= fork(path, this.mutant === undefined ? [] : [this.mutant], {
       execArgv: ['--max-old-space-size=1500', '--max-semi-space-size=64', ...STABLE_NODE.execArgv],
     });

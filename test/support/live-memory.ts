@@ -17,7 +17,7 @@ export class LiveMemory {
 
   /** `launch` with the probe in the broker. The caller is compiled, and the probe with it. */
   watched(launch: BrokerLaunch): BrokerLaunch {
-    const probe = new URL('./memory-probe.js', import.meta.url).href;
+    const probe = new URL('./memory-probe.ts', import.meta.url).href;
     const env = { ...process.env, NODE_OPTIONS: `--import=${probe}`, USED_MEMORY_FILE: this.file };
     return {
       ...launch,

@@ -13,6 +13,7 @@ const TOOLS = {
   },
   deno: { name: `@deno/linux-${process.arch}-glibc`, version: '2.9.6', program: 'deno' },
   jest: { name: 'jest', version: '30.5.2', program: 'bin/jest.js' },
+  npm: { name: 'npm', version: '12.2.3', program: 'bin/npm-cli.js' },
   yarn: { name: 'yarn', version: '1.22.22', program: 'bin/yarn.js' },
 } as const;
 

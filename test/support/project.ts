@@ -3,8 +3,8 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /**
- * The project's root folder. Found by walking up to the lock file, because these helpers also run compiled from
- * a folder of their own (the benchmarks).
+ * The project's root folder. Found by walking up to the lock file, because these helpers also run bundled in
+ * a folder of their own (a `Sandbox`).
  */
 export const projectRoot: string = findRoot(dirname(fileURLToPath(import.meta.url)));
 

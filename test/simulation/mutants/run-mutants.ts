@@ -6,8 +6,8 @@ import { mutants } from './index.ts';
 import type { Mutant } from '../../support/mutant.ts';
 
 /*
- * node .simulation/test/simulation/mutants/run-mutants.js --seeds 30                 all mutants, up to 30 seeds each
- *                                                         --only canary,hw-of-leader-alone
+ * node test/simulation/mutants/run-mutants.ts --seeds 30                 all mutants, up to 30 seeds each
+ *                                             --only canary,hw-of-leader-alone
  * How sharp the checkers are: each mutant runs seed after seed until one fails.
  */
 
@@ -28,7 +28,7 @@ function write(line: string): void {
 
 /** Runs seeds with the defect in a process of their own, until one fails. */
 async function hunt(mutant: Mutant, firstSeed: number, seeds: number): Promise<Outcome> {
-  const path = fileURLToPath(new URL('../simulate-worker.js', import.meta.url));
+  const path = fileURLToPath(new URL('../simulate-worker.ts', import.meta.url));
   const child = fork(path, [mutant.name], { stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
   try {
     for (let count = 1; count <= seeds; count++) {
