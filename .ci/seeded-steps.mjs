@@ -30,7 +30,7 @@ const seedsFrom = (first, count) => Array.from({ length: count }, (_, index) => 
 function simulate(run, kind, seeds, ...flags) {
   const kindFlag = kind === 'plain' ? [] : [`--${kind}`];
   const list = seeds.length === 1 ? `${seeds[0]}..${seeds[0]}` : seeds.join();
-  return run('node', ['test/simulation/simulate.ts', ...kindFlag, ...flags, '--seeds', list]);
+  return run('npm', ['run', '--silent', 'simulate', '--', ...kindFlag, ...flags, '--seeds', list]);
 }
 
 const SIMULATOR = {

@@ -3,7 +3,7 @@ const { unsupportedNode } = require('./node-version.cjs');
 const NOT_BUILT = `this installation of odradek is not built.
 A package from a git URL is built by a script, and scripts were turned off (--ignore-scripts).
 Install it again with them:
-  npm uninstall odradek && npm install --ignore-scripts=false git+URL
+  npm uninstall odradek && npm install --ignore-scripts=false --allow-git=root git+URL
 Or make a tarball, which needs no scripts when it is installed:
   git clone URL odradek && (cd odradek && npm pack --ignore-scripts=false)
   npm install --ignore-scripts ./odradek/odradek-*.tgz

@@ -113,9 +113,7 @@ async function launchesFor(cases: readonly AnyBenchCase[]): Promise<Map<AnyBench
   const [commit] = commits;
   for (const bench of cases) {
     const release =
-      commit === undefined || 'odradekProperties' in bench
-        ? []
-        : [await installedRelease(commit)];
+      commit === undefined || 'odradekProperties' in bench ? [] : [await installedRelease(commit)];
     const skipsKafka = bench.rival !== undefined || (bench.isAboutOdradek && !values.against);
     // A rival works with a broker of Odradek, and so has Odradek's modes.
     const rival = hasKafka ? [{ ...ours, name: `apache-kafka-${bench.rival}` }] : [];

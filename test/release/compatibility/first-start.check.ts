@@ -58,9 +58,15 @@ async function startClone(programs: readonly string[]) {
   const odradek = (...args: string[]) => run('bin/odradek.mjs', ...args, '-b', `127.0.0.1:${port}`);
   await odradek('topic', 'create', 'events', '-p', '1');
   const values = CODECS.map(codec => codec.repeat(100));
-  for (const [index, codec] of CODECS.entries()) await odradek('produce', 'events', values[index]!, '-z', codec);
+  for (const [index, codec] of CODECS.entries())
+    await odradek('produce', 'events', values[index]!, '-z', codec);
   expect((await odradek('consume', 'events', '-n', '4')).match(/[a-z4]{300,}/g)).toEqual(values);
-  return { log, run, maps: ofProcess('maps'), doctor: await run('bin/odradek.mjs', 'doctor', `127.0.0.1:${port}`) };
+  return {
+    log,
+    run,
+    maps: ofProcess('maps'),
+    doctor: await run('bin/odradek.mjs', 'doctor', `127.0.0.1:${port}`),
+  };
 }
 
 test('with a C compiler, the first start builds the addon and runs it', { timeout: TIMEOUT_MS }, async () => {
@@ -70,11 +76,20 @@ test('with a C compiler, the first start builds the addon and runs it', { timeou
   expect(doctor).toMatch(/^codecs .* native$/m);
 });
 
-test('without one, the portable codecs run, and the start and the doctor say so', { timeout: TIMEOUT_MS }, async () => {
+test('without one, the portable codecs run, and the start and the doctor say so', {
+  timeout: TIMEOUT_MS,
+}, async () => {
   const { log, run, maps, doctor } = await startClone(PROGRAMS);
   expect(maps).not.toMatch(/src\/native\/build\/|snappy/);
-  expect(log).toMatch(/the native addon is missing.*npm run codecs|npm run codecs.*the native addon is missing/);
+  expect(log).toMatch(
+    /the native addon is missing.*npm run codecs|npm run codecs.*the native addon is missing/,
+  );
   expect(doctor).toMatch(/^codecs .* portable /m);
-  const tests = ['test/unit/common/compression/', 'crc32c', 'batch-check', 'test/faults/hostile-input/batches'];
+  const tests = [
+    'test/unit/common/compression/',
+    'crc32c',
+    'batch-check',
+    'test/faults/hostile-input/batches',
+  ];
   await run('node_modules/vitest/vitest.mjs', 'run', '--config', 'test/vitest.config.ts', ...tests);
 });

@@ -36,7 +36,7 @@ test.each([
   const shell = (line: string, allowedExitCodes: number[] = []): Promise<CommandResult> =>
     runCommand('sh', ['-ec', line], { cwd, env, allowedExitCodes, timeoutMs: 800_000 });
 
-  await shell(`npm install --ignore-scripts git+${url}`);
+  await shell(`npm install --ignore-scripts --allow-git=root git+${url}`);
   const failures = await Promise.all(USES.map(use => shell(use, [1])));
   for (const { exitCode, stderr } of failures) {
     expect(exitCode).toBe(1);

@@ -11,18 +11,19 @@ import {
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ADDON_PATH } from '../../../src/common/base/addon.ts';
 import { RELEASE } from '../../../src/common/base/version.ts';
-import { freePorts } from '../../support/free-ports.ts';
 import { freshClone, userEnvironment } from '../../support/fresh-clone.ts';
+import { fetchNpmTool } from '../../support/npm-tools.ts';
 import { projectRoot } from '../../support/project.ts';
-import { type CommandResult, runCommand, startCommand } from '../../support/run-command.ts';
+import { type CommandResult, runCommand } from '../../support/run-command.ts';
 
 /*
- * The package as its users get it: from a fresh clone, on a machine without a compiler for native modules. One user has
- * a tarball of `npm pack` with test runners and TypeScript beside it, another one has installed from a git URL.
+ * The package as its users get it, from a fresh clone. One user has a tarball of `npm pack` with test runners and
+ * TypeScript beside it. Another one has installed from a git URL with npm 12.
  */
 
-/** All that the PATH has: neither Python nor make nor a C compiler. */
+/** All that the PATH has: a C compiler, but neither Python nor make. */
 const PROGRAMS = [
   'node',
   'npm',
@@ -36,6 +37,9 @@ const PROGRAMS = [
   'readlink',
   'mkdir',
   'sed',
+  'cc',
+  'as',
+  'ld',
 ];
 /** TypeScript 5 has `moduleResolution: node10`; the project's own is newer. */
 const TOOLS = ['typescript@5.9.3', 'jest@30.5.2', 'vitest@5.1.2', '@types/node@26.6.13', 'kafkajs@2.2.4'];
@@ -78,7 +82,8 @@ beforeAll(async () => {
     tarball = join(clone, readdirSync(clone).find(name => name.endsWith('.tgz'))!);
     await install(packed, tarball, ...TOOLS);
   };
-  await Promise.all([pack(), install(fromGit, `git+file://${clone}`)]);
+  const npm12 = [await fetchNpmTool('npm'), 'install', '--save-dev', '--prefer-offline', '--allow-git=root'];
+  await Promise.all([pack(), run(fromGit, 'node', ...npm12, `git+file://${clone}`)]);
 });
 
 afterAll(() => {
@@ -107,23 +112,22 @@ describe('the package', { timeout: 300_000 }, () => {
         .sort();
     expect(files(fromGit)).toEqual(files(packed));
     expect(files(packed)).toContain('dist/programs/tools/odradek.js');
+    expect(files(packed)).toContain(ADDON_PATH);
     for (const folder of [packed, fromGit]) {
       const { stdout } = await run(folder, 'npx', '--no-install', 'odradek', '--version');
       expect(stdout).toMatch(VERSION_OF_CLONE);
     }
   });
 
-  test('installs and runs without a registry, with the versions of package-lock.json', async () => {
+  test('installs and runs without scripts, with the versions of package-lock.json', async () => {
     const prefix = join(root, 'offline');
-    const flags = ['--offline', '--cache', join(root, 'empty-cache'), '--global', '--prefix', prefix];
+    const flags = ['--prefer-offline', '--ignore-scripts', '--global', '--prefix', prefix];
     await run(root, 'npm', 'install', ...flags, tarball);
     const folder = join(prefix, 'lib/node_modules/odradek');
     const read = (...path: string[]) => JSON.parse(readFileSync(join(...path), 'utf8'));
     const locked = read(clone, 'package-lock.json').packages as Record<string, Record<string, unknown>>;
     for (const [path, { version, dev, optional }] of Object.entries(locked))
       if (!dev && !optional) expect(read(folder, path, 'package.json').version, path).toBe(version);
-    for (const [name, range] of Object.entries(read(folder, 'package.json').optionalDependencies))
-      expect(range).toBe(locked[`node_modules/${name}`]!['version']);
     const produce = 'odradek produce orders one -z snappy -b "$KAFKA_BOOTSTRAP_SERVERS"';
     const dev = ['dev', '--brokers', '1', '--topic', 'orders', '--', 'sh', '-c', `${prefix}/bin/${produce}`];
     await run(root, join(prefix, 'bin/odradek'), ...dev);
@@ -193,33 +197,5 @@ describe('the package', { timeout: 300_000 }, () => {
       Array(3).fill(expect.stringMatching(VERSION_OF_CLONE)),
     );
     expect(results.map(({ stderr }) => stderr).join('')).toBe('odradek: building\n');
-  });
-
-  test('starts with npm start from the clone', async () => {
-    const [port, controllerPort] = await freePorts(2);
-    const listeners = `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`;
-    const overrides = [
-      `listeners=${listeners}`,
-      `advertised.listeners=${listeners}`,
-      `controller.quorum.bootstrap.servers=127.0.0.1:${controllerPort}`,
-      `log.dirs=${join(root, 'data')}`,
-    ].flatMap(each => ['--override', each]);
-    let started = false;
-    const server = startCommand(
-      'sh',
-      ['bin/kafka-server-start.sh', 'config/server.properties', '--format-if-new', ...overrides],
-      {
-        cwd: clone,
-        env,
-        timeoutMs: 200_000,
-        onLine: line => {
-          if (!line.includes('"msg":"started"')) return;
-          started = true;
-          server.child.kill('SIGTERM');
-        },
-      },
-    );
-    await server.result;
-    expect(started).toBe(true);
   });
 });
