@@ -25,7 +25,7 @@ const PACKED = [
   'cluster/*.d.mts',
   'commonjs/**',
   'programs/console/page/*',
-  'programs/nodes/tuning.js',
+  'common/runtime/node/platform/tuning.js',
   'programs/tools/odradek.js',
 ];
 
@@ -96,7 +96,7 @@ async function bundleProgram() {
     entry,
     `import { fileURLToPath } from 'node:url';
 import { loadProgram } from '../../../bin/load-program.mjs';
-import { tuneProcess } from '../nodes/tuning.js';
+import { tuneProcess } from '../../common/runtime/node/platform/tuning.js';
 
 tuneProcess();
 loadProgram(fileURLToPath(new URL('../../bundle', import.meta.url)), 'odradek.cjs', process.argv[2]);

@@ -92,10 +92,12 @@ async function fetchSources() {
   const packages = await cached('sources', pins, cwd => {
     for (const name of ['package.json', 'package-lock.json'])
       fs.copyFileSync(join(folder, name), join(cwd, name));
-    execSync(
-      'npm ci --prefix . --global=false --ignore-scripts --prefer-offline --no-fund --no-audit --loglevel=error',
-      { cwd, stdio },
-    );
+    // An npm that runs this script hands down its settings. For a git URL it turns the lock file off.
+    const reset = '--prefix . --global=false --package-lock=true --dry-run=false';
+    execSync(`npm ci ${reset} --ignore-scripts --prefer-offline --no-fund --no-audit --loglevel=error`, {
+      cwd,
+      stdio,
+    });
   });
   return join(packages, 'node_modules');
 }

@@ -107,7 +107,7 @@ export function programFiles(arch) {
       'bin/load-program.mjs',
       'config/packages/notices.txt',
       'dist/build.json',
-      'dist/programs/nodes/tuning.js',
+      'dist/common/runtime/node/platform/tuning.js',
       'dist/programs/tools/odradek.js',
     ],
     ...filesIn('dist/bundle').filter(name => name.endsWith('.cjs')),

@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
-import { heapFlags } from '../../src/programs/nodes/tuning.ts';
+import { heapFlags } from '../../src/common/runtime/node/platform/tuning.ts';
 import { ensureBuilt } from './ensure-built.mjs';
 import { installedFiles } from './installed-files.mjs';
 import { buildLinuxPackages } from './linux-packages.mjs';
@@ -53,7 +53,7 @@ function buildExecutable(output, version, node) {
       output: join(output, name),
       assets: { files: 'files', index: 'index' },
       // The executable takes no flags for Node.
-      execArgv: ['--disable-sigusr1', ...heapFlags()],
+      execArgv: ['--disable-sigusr1', ...heapFlags(1, '')],
       disableExperimentalSEAWarning: true,
     }),
   };

@@ -1,6 +1,6 @@
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
-import { setV8Flags } from '../../src/programs/nodes/tuning.ts';
+import { setV8Flags } from '../../src/common/runtime/node/platform/tuning.ts';
 import { apacheKafka, SHIPPED_FLAGS } from '../support/apache-kafka.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { projectRoot } from '../support/project.ts';

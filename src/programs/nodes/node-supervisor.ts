@@ -10,7 +10,7 @@ import {
 import type { NodeContext } from './node-context.ts';
 import { NODES_VARIABLE } from '../../common/runtime/memory-budget.ts';
 import { signalChild } from '../../common/runtime/node/platform/stop-signals.ts';
-import { heapFlags } from './tuning.ts';
+import { heapFlags } from '../../common/runtime/node/platform/tuning.ts';
 
 export interface SupervisorOptions {
   /** The script of the `odradek` command, or the executable of a release, which each node runs. */
@@ -171,8 +171,7 @@ function superviseNode(
  * itself, and has its flags built in.
  */
 export function nodeArguments(programPath: string, nodes = 1): string[] {
-  const heap = heapFlags(nodes, process.env['NODE_OPTIONS']);
-  return programPath === process.execPath ? [] : ['--disable-sigusr1', ...heap, programPath];
+  return programPath === process.execPath ? [] : ['--disable-sigusr1', ...heapFlags(nodes), programPath];
 }
 
 function startProcess(

@@ -17,7 +17,16 @@ function selected(args: string[], changed: string[] = [], seed?: string) {
 }
 
 test('the gate always has the same steps and the same seed', () => {
-  const names = ['install', 'test', 'lint', 'slow-tests', 'simulation', 'released', 'first-clients'];
+  const names = [
+    'install',
+    'test',
+    'lint',
+    'slow-tests',
+    'simulation',
+    'released',
+    'first-start',
+    'first-clients',
+  ];
   expect(selected([])).toEqual({ names, seed: 7 });
 });
 

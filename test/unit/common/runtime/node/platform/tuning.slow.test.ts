@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryFolder } from '../../../support/broker-target.ts';
-import { builtUrl } from '../../../support/built-program.ts';
+import { temporaryFolder } from '../../../../../support/broker-target.ts';
+import { builtUrl } from '../../../../../support/built-program.ts';
 
-const TUNING = builtUrl('programs/nodes/tuning.js');
+const TUNING = builtUrl('common/runtime/node/platform/tuning.js');
 
 /** The flags and threads of a process after it has tuned itself, which must keep its id and its arguments. */
 function tuned(args: string[], env: Record<string, string> = {}): string {

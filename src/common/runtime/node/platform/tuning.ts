@@ -1,4 +1,4 @@
-import type { NODES_VARIABLE } from '../../common/runtime/memory-budget.ts';
+import type { NODES_VARIABLE } from '../../memory-budget.ts';
 
 /*
  * The threads, heap flags and V8 flags of every way to start the command. It runs before the program is loaded, and so
@@ -20,10 +20,11 @@ export const V8_FLAGS = ['--no-turbo-fast-api-calls'];
 
 const NODES: typeof NODES_VARIABLE = 'ODRADEK_NODES_ON_HOST';
 /** The commands that run nodes, the console or the registry. Options without a command start a local broker. */
-const RUNS_SERVERS = /^($|-(?!-?(h|version))|(console|dev)( |$)|[a-z]+ start$)/;
+const RUNS_SERVERS =
+  /^($|-(?!-?(h|version))|(console|dev|registry)( |$)|(server|container|cluster|host) start$)/;
 
-/** The flags for one of the `nodes` of a machine, which share the initial heap. Leaves out those among `given`. */
-export function heapFlags(nodes = 1, given = ''): string[] {
+/** The flags for one of the `nodes` of a machine, which share the initial heap. Leaves out those that `given` names. */
+export function heapFlags(nodes = 1, given = process.env['NODE_OPTIONS'] ?? ''): string[] {
   const flags = {
     '--initial-old-space-size': Math.ceil(INITIAL_HEAP_MB / nodes),
     '--max-semi-space-size': SEMI_SPACE_MB,
