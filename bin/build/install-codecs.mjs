@@ -92,7 +92,7 @@ async function fetchSources() {
   const packages = await cached('sources', pins, cwd => {
     for (const name of ['package.json', 'package-lock.json'])
       fs.copyFileSync(join(folder, name), join(cwd, name));
-    // An npm that runs this script hands down its settings. For a git URL it turns the lock file off.
+    // An npm that runs this script hands down its settings.
     const reset = '--prefix . --global=false --package-lock=true --dry-run=false';
     execSync(`npm ci ${reset} --ignore-scripts --prefer-offline --no-fund --no-audit --loglevel=error`, {
       cwd,
