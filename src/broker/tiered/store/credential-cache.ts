@@ -10,7 +10,7 @@ const RENEW_BEFORE_MS = 4 * 60_000;
 
 type Ask = Parameters<AskAmazon>[1];
 
-/** The credentials of one configured source, renewed in time. Its errors never contain a secret. */
+/** The credentials of one configured source, renewed in time. Its own errors quote no file and no answer. */
 export class CredentialCache {
   private readonly runtime: Runtime;
   private readonly source: CredentialSource;

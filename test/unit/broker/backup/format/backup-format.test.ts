@@ -130,6 +130,13 @@ describe('the key', () => {
     expect(keyOf({ 'backup.key': SECRET })!.decrypt(object).topics.size).toBe(1);
   });
 
+  test('in another encoding is refused with the remedy, and does not become another key', () => {
+    for (const encoding of ['latin1', 'utf16le'] as const) {
+      disk.replaceFileSync('/key', Buffer.from(`${SECRET}ü`, encoding));
+      expect(() => keyOf({ 'backup.key.file': '/key' })).toThrow(/line 1: .*iconv/);
+    }
+  });
+
   test('is refused if it is short, missing or given twice', () => {
     expect(keyOf({})).toBeUndefined();
     expect(() => keyOf({ 'backup.key': 'short' })).toThrow(/has 5 characters.*head -c 32/);
