@@ -107,11 +107,8 @@ groups:
           summary: "The cluster has healed itself: {{ $labels.act }}"
           description: "Nothing is urgent, but a disk, a link or a machine has failed. odradek why healing has the evidence."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkahealeditself"
-      # Older brokers lack the first metric, and are judged by the default of log.dirs.min.free.bytes.
       - alert: KafkaDiskRefusesWrites
-        expr: >-
-          odradek_log_directory_refuses_writes > 0
-          or (odradek_log_directory_free_bytes < 104857600 unless odradek_log_directory_refuses_writes)
+        expr: odradek_log_directory_refuses_writes > 0
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -147,7 +147,7 @@ async function runCases(cases: readonly AnyBenchCase[]): Promise<number> {
     runner.needsProfile = (bench, measured) =>
       rowsOf(bench, { figures: summaryOf(bench, measured) }).some(missesTarget);
   const commit = values.store ? await measuredCommit() : '';
-  // Node 20 spends about 0.1 s of each start on these certificates. No process that is measured needs them.
+  // Node reads these certificates at each start. No process that is measured needs them.
   delete process.env['NODE_EXTRA_CA_CERTS'];
   const machine = `${cpus().length} cores (${cpus()[0]?.model}), Node ${process.versions.node}`;
   const scale = values.quick ? 'quick' : share === 1 ? 'full' : `${share} of full`;

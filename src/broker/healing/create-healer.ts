@@ -22,10 +22,7 @@ export function createHealer(parts: HealerParts): ControllerHealer {
       ),
     failingBrokers: image => health.failing(image),
     drainNodes: request => drains.serve(request),
-    checkDrains() {
-      drains.updateTimes();
-      drains.handOverQuorum();
-    },
+    checkDrains: () => drains.handOverQuorum(),
     takeHealthReport: (brokerId, epoch, report) => handovers.onHeartbeat(brokerId, epoch, report),
     takeFreeSpace: (brokerId, epoch, percent) => replacer.takeFreeSpace(brokerId, epoch, percent),
     onReassignment: (image, records) => replacer.onReassignment(image, records),

@@ -23,7 +23,7 @@ export interface VoterClaimOptions {
   readonly onRefused: (error: Error) => void;
 }
 
-/** `untold`: the voter runs Apache Kafka or an earlier release. */
+/** `untold`: the voter runs Apache Kafka. */
 type Answer = 'taken' | 'free' | 'untold' | 'unknown';
 
 const ASK_PERIOD_MS = 500;

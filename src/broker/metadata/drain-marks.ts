@@ -9,9 +9,8 @@ import type { MetadataRecord } from './records/metadata-record.ts';
 import { markRecord } from './replacement-marks.ts';
 
 /*
- * The stored state of drains: two dynamic values of each drained node, the mark and its start time. Apache Kafka and
- * 0.1.0 ignore both, but their controllers can delete them, so a rollback need not leave them behind. 0.2.0 sets and
- * deletes only the mark, and reports any value of it that is not a boolean.
+ * The stored state of drains: two dynamic values of each drained node, the mark and its start time. Apache Kafka
+ * ignores both, but its controllers can delete them. A drain that 0.2.0 has stored has no start time.
  */
 
 export function isDrained(configs: ConfigurationsImage, nodeId: number): boolean {
@@ -43,27 +42,14 @@ export function drainRecords(
 ): MetadataRecord[] {
   return nodeIds
     .filter(id => !isDrained(configs, id))
-    .flatMap(id => [markRecord(id, DRAINED_KEY, 'true'), timeRecord(id, nowMs)]);
+    .flatMap(id => [
+      markRecord(id, DRAINED_KEY, 'true'),
+      markRecord(id, DRAINED_SINCE_KEY, String(Math.floor(nowMs))),
+    ]);
 }
 
 export function undrainRecords(configs: ConfigurationsImage, nodeIds: readonly number[]): MetadataRecord[] {
   return nodeIds.flatMap(id =>
     DRAIN_KEYS.filter(name => configs.broker(id).has(name)).map(name => markRecord(id, name, null)),
   );
-}
-
-/** The records that give `nowMs` to each drain without a start time, and delete the time of each drain that has ended. */
-export function drainTimeRecords(
-  configs: ConfigurationsImage,
-  nodeIds: readonly number[],
-  nowMs: number,
-): MetadataRecord[] {
-  return nodeIds.flatMap(id => {
-    if (!isDrained(configs, id)) return undrainRecords(configs, [id]);
-    return drainedSinceMs(configs, id) === undefined ? [timeRecord(id, nowMs)] : [];
-  });
-}
-
-function timeRecord(nodeId: number, sinceMs: number): MetadataRecord {
-  return markRecord(nodeId, DRAINED_SINCE_KEY, String(Math.floor(sinceMs)));
 }

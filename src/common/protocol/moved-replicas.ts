@@ -5,7 +5,7 @@ import { array, f, type Infer, message, struct } from './schema.ts';
 
 /*
  * With these tagged fields a broker tells the controller which replicas it still has after a change of its disks.
- * Apache Kafka and older releases skip them, and then trust none of these replicas.
+ * Apache Kafka skips them, and then trusts none of these replicas.
  */
 
 const REPLICAS = array(

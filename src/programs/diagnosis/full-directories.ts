@@ -13,7 +13,7 @@ const DEFAULT_RESERVE_BYTES = 100 * 1024 * 1024;
 /** Apache Kafka has no reserve, and fails at its next write to a disk with less room than this. */
 const RESERVE_MIN_BYTES = 1024 * 1024;
 
-/** Asks one broker. Apache Kafka and older versions give UNSUPPORTED_VERSION. */
+/** Asks one broker. Apache Kafka gives UNSUPPORTED_VERSION. */
 export function healthAt(
   client: ClusterClient,
   { id, host, port }: BrokerDescription,

@@ -1,6 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { readDrainedNodes } from '../../../src/programs/diagnosis/health/ask-drains.ts';
-import type { Problem } from '../../../src/programs/diagnosis/health/problem.ts';
 import { withCluster } from '../../../src/programs/tools/frame/with-cluster.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
@@ -10,12 +9,10 @@ import {
   combinedNodes,
   type NodeOptions,
 } from '../../support/cluster-process.ts';
-import { activeController, createTopic } from '../../support/cluster-process-admin.ts';
+import { createTopic } from '../../support/cluster-process-admin.ts';
 import { odradek } from '../../support/odradek-process.ts';
-import { releasedOdradek } from '../../support/released-odradek.ts';
 import { runTool, toolContext } from '../../support/tool-runner.ts';
 import { Arena } from '../../support/traffic/arena.ts';
-import { untilPasses } from '../../support/until.ts';
 
 /* `odradek node drain` and `undrain` around the stop of real processes. `ROUNDS` repeats the rolling restart. */
 
@@ -70,7 +67,6 @@ test(
 
 test.for([
   ['this version', async () => odradek()],
-  ['release 834a8d88', () => releasedOdradek('834a8d88')],
   ['Apache Kafka', () => apacheKafka()],
 ] as const)(
   'under a controller of %s, a broker that has just frozen holds the others',
@@ -94,91 +90,4 @@ test.for([
     expect(drained).toEqual(name === 'this version' ? [2] : []);
     expect(await tool(cluster, 'node undrain 2')).toMatchObject({ exitCode: 0, stderr: '' });
   },
-);
-
-test(
-  'a drain of release 2ce9b21c gets an age, and that release ends a drain that has one',
-  async () => {
-    const [release, current] = [await releasedOdradek('2ce9b21c'), odradek()];
-    const cluster = await started([
-      { id: 11, roles: ['controller'], launch: release },
-      { id: 1, roles: ['broker'], launch: release },
-      ...[2, 3].map((id): NodeOptions => ({ id, roles: ['broker'], launch: current })),
-    ]);
-    const shows = (drainedNodes: number[], timed: number[]) =>
-      untilPasses(
-        async () => {
-          const status = JSON.parse((await tool(cluster, 'cluster status --json')).stdout);
-          expect(status).toMatchObject({ drainedNodes, drainTimes: timed.map(nodeId => ({ nodeId })) });
-          expect(status.problems.map(({ kind }: Problem) => kind)).toEqual(drainedNodes.map(() => 'drained'));
-        },
-        { timeout: 60_000 },
-      );
-    const switchController = async (launch: typeof release) => {
-      const { process } = cluster.node(11);
-      await process.stop();
-      process.switchTo(launch);
-      await process.start();
-    };
-    expect(await tool(cluster, 'node drain 1')).toMatchObject({ exitCode: 0 });
-    await shows([1], []);
-    await switchController(current);
-    await shows([1], [1]);
-    await switchController(release);
-    expect(await tool(cluster, 'node undrain 1')).toMatchObject({ exitCode: 0 });
-    await shows([], []);
-  },
-  TEST_MS,
-);
-
-test(
-  'an upgrade from release 834a8d88 and a rollback by drains leave no mark',
-  async () => {
-    const [release, current] = [await releasedOdradek('834a8d88'), odradek()];
-    const cluster = await started(combinedNodes(release));
-    const restartAll = async (): Promise<boolean[]> => {
-      const drained: boolean[] = [];
-      const left = new Set(cluster.nodes);
-      // The active controller goes first, so that its successor is of the other version in the end.
-      while (left.size > 0) {
-        const active = cluster.node(await activeController(cluster));
-        const node = left.has(active) ? active : [...left][0]!;
-        left.delete(node);
-        drained.push(await restart(cluster, node));
-      }
-      return drained;
-    };
-    const marks = async () => {
-      const all = await Promise.all(
-        [1, 2, 3].map(id => tool(cluster, `kafka-configs --describe --broker ${id}`)),
-      );
-      expect(all.map(({ exitCode }) => exitCode)).toEqual([0, 0, 0]);
-      return all.filter(({ stdout }) => stdout.includes('node.drained')).length;
-    };
-
-    cluster.switchTo(current);
-    expect((await restartAll())[0]).toBe(false);
-    await tool(cluster, 'node drain 1');
-    expect(await marks()).toBe(1);
-    cluster.switchTo(release);
-    await cluster.node(1).process.stop();
-    await cluster.node(1).process.start();
-    for (const { process } of cluster.nodes.slice(1)) {
-      await cluster.waitUntilHealthy(['orders']);
-      await process.stop();
-      await process.start();
-    }
-    // All nodes are rolled back, and node 1 still has its mark.
-    expect(await tool(cluster, 'node undrain 1')).toMatchObject({ exitCode: 0 });
-    cluster.switchTo(current);
-    await restartAll();
-    expect(await marks()).toBe(0);
-
-    cluster.switchTo(release);
-    expect((await restartAll())[0]).toBe(true);
-    cluster.switchTo(current);
-    await restartAll();
-    expect(await marks()).toBe(0);
-  },
-  TEST_MS,
 );

@@ -3,7 +3,7 @@ import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { buildFranzGo, fetchKcat, fetchPrometheus } from '../../support/client-tools.ts';
 import { odradek } from '../../support/odradek-process.ts';
-import { releasedOdradek } from '../../support/released-odradek.ts';
+import { LAST_RELEASE, releasedOdradek } from '../../support/released-odradek.ts';
 import { SEED } from '../../support/seed.ts';
 import { Month } from './month.ts';
 import { MONTH_MS } from './fleet.ts';
@@ -25,17 +25,16 @@ import { MONTH_MS } from './fleet.ts';
  * KafkaDiskFull watches the real file system, so `.ci/run routine` gives the check one of its own.
  *
  * `SEEDS=n` runs n seeds from `SEED` on. A seed fixes the calendar, but not the timing. `KEEP=1` keeps the timeline, the
- * logs and the disks. `UPGRADE=0` leaves all nodes on an earlier release, and so shows that the check can fail.
+ * logs and the disks. `UPGRADE=0` leaves all nodes on the last release.
  */
 
-const RELEASE = 'f678fee8';
 const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? 1) }, (_, index) => SEED + index);
 const current = process.env['UPGRADE'] === '0' ? undefined : odradek();
 
 let release: BrokerLaunch;
 
 beforeAll(async () => {
-  release = await releasedOdradek(RELEASE);
+  release = await releasedOdradek(LAST_RELEASE);
   await fetchPrometheus();
   await Promise.all([fetchKcat(), buildFranzGo('traffic'), buildFranzGo('numbered')]);
 });

@@ -8,7 +8,6 @@ import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.
 import { createTopic } from '../../support/cluster-process-admin.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { odradek } from '../../support/odradek-process.ts';
-import { releasedOdradek } from '../../support/released-odradek.ts';
 import { runTool } from '../../support/tool-runner.ts';
 import { untilPasses } from '../../support/until.ts';
 
@@ -60,7 +59,6 @@ const onOneMachine = (replicas: readonly number[]): boolean =>
 
 test.for([
   ['this version', async () => odradek()],
-  ['release 2ce9b21c', () => releasedOdradek('2ce9b21c')],
   ['Apache Kafka', () => apacheKafka()],
 ] as const)('the commands find the hosts of brokers of %s', { timeout: TEST_MS }, async ([name, launch]) => {
   const { cluster, folder, tool, json } = await started(await launch());

@@ -10,7 +10,7 @@ import { foreignMarker } from '../../../src/common/record/transaction-marker.ts'
 import { checkBrokers, RestoreTarget } from '../../../src/programs/restore/topic/restore-target.ts';
 import { launchOf, NEIGHBOURS, temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess } from '../../support/cluster-process.ts';
-import { releasedOdradek } from '../../support/released-odradek.ts';
+import { LAST_RELEASE, releasedOdradek } from '../../support/released-odradek.ts';
 import { readCommitted } from '../../support/restore-site.ts';
 import { batchOf } from '../../support/schema-records.ts';
 
@@ -23,7 +23,7 @@ function end(offset: number, isCommit: boolean): Buffer {
   return batch.bytes;
 }
 
-test('Apache Kafka and an earlier release follow a restored log, but the command refuses them', async () => {
+test('Apache Kafka and the last release follow a restored log, but the command refuses Apache Kafka', async () => {
   const [{ neighbour, release }] = NEIGHBOURS;
   const folder = temporaryFolder('restore-followers');
   onTestFinished(() => folder.remove());
@@ -32,7 +32,7 @@ test('Apache Kafka and an earlier release follow a restored log, but the command
     nodes: [
       { id: 1, roles: ['broker', 'controller'], launch: await launchOf('odradek', release) },
       { id: 2, roles: ['broker'], launch: await launchOf(neighbour, release) },
-      { id: 3, roles: ['broker'], launch: await releasedOdradek('f678fee8') },
+      { id: 3, roles: ['broker'], launch: await releasedOdradek(LAST_RELEASE) },
     ],
   });
   onTestFinished(() => cluster.dispose());
@@ -77,7 +77,7 @@ test('Apache Kafka and an earlier release follow a restored log, but the command
   );
   expect(read.sort()).toEqual(['0:1', '0:9', '1:1', '1:9']);
 
-  await expect(checkBrokers(client, 'orders')).rejects.toThrow('Upgrade or stop that broker');
+  await expect(checkBrokers(client, 'orders')).rejects.toThrow('Migrate or stop that broker');
   await cluster.node(2).process.stop();
   await expect(checkBrokers(client, 'orders')).rejects.toThrow(`:${cluster.node(3).process.port} runs`);
   await cluster.node(3).process.stop();

@@ -119,12 +119,6 @@ const CASES: readonly (readonly [string, Series, number, Readonly<Record<string,
     { KafkaDiskRefusesWrites: 'critical' },
   ],
   [
-    'the disk of an older broker is below the reserve',
-    { odradek_log_directory_free_bytes: '40000000x9' },
-    1,
-    { KafkaDiskRefusesWrites: 'critical' },
-  ],
-  [
     'a small disk has a smaller reserve',
     { odradek_log_directory_free_bytes: '40000000x9', odradek_log_directory_refuses_writes: '0x9' },
     9,

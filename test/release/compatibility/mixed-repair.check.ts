@@ -8,15 +8,15 @@ import { ClusterProcess } from '../../support/cluster-process.ts';
 import { createTopic } from '../../support/cluster-process-admin.ts';
 import { readTopic, writeTopic } from '../../support/kcat-records.ts';
 import { odradek } from '../../support/odradek-process.ts';
-import { releasedOdradek } from '../../support/released-odradek.ts';
+import { LAST_RELEASE, releasedOdradek } from '../../support/released-odradek.ts';
 
 const TEST_MS = 420_000;
 const PATIENCE = { timeout: 90_000, interval: 100 };
 const RECORDS = ['first', 'second', 'third', 'fourth'].map(value => ({ key: value, value }));
 
-/** Node 1 is this version, and node 2 is the peer. Neither of the peers serves ReadReplica. */
+/** Node 1 is this version, and node 2 is the peer. Apache Kafka does not serve ReadReplica. */
 const PEERS = [
-  { peer: 'release f678fee8', launch: () => releasedOdradek('f678fee8'), repairers: [1, 2] },
+  { peer: 'the last release', launch: () => releasedOdradek(LAST_RELEASE), repairers: [1, 2] },
   { peer: 'Apache Kafka', launch: () => apacheKafka(), repairers: [1] },
 ];
 

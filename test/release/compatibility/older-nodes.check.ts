@@ -1,30 +1,48 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { OLD_PEER_MESSAGE } from '../../../src/common/protocol/old-peers.ts';
 import { apacheKafka } from '../../support/apache-kafka.ts';
 import type { BrokerLaunch } from '../../support/broker-process.ts';
 import { temporaryFolder } from '../../support/broker-target.ts';
 import { ClusterProcess } from '../../support/cluster-process.ts';
 import { ClusterWithClients } from '../../support/mirrored-clusters.ts';
 import { odradek } from '../../support/odradek-process.ts';
-import { releasedOdradek } from '../../support/released-odradek.ts';
+import { LAST_RELEASE, releasedOdradek } from '../../support/released-odradek.ts';
 import { runTool } from '../../support/tool-runner.ts';
 
 const TEST_MS = 420_000;
 
-const PEERS = [
-  {
-    peer: 'release f678fee8',
-    launch: () => releasedOdradek('f678fee8'),
-    refusal: 'it needs a newer version',
+test.for([
+  { commit: '2ce9b21c', older: 'broker', isTooOld: true },
+  { commit: '2ce9b21c', older: 'controller', isTooOld: true },
+  { commit: '834a8d88', older: 'broker', isTooOld: true },
+  { commit: LAST_RELEASE, older: 'broker', isTooOld: false },
+  { commit: LAST_RELEASE, older: 'controller', isTooOld: false },
+] as const)(
+  'a node beside a $older of release $commit calls it too old: $isTooOld',
+  { timeout: TEST_MS },
+  async ({ commit, older, isTooOld }) => {
+    const folder = temporaryFolder('too-old');
+    const cluster = await ClusterProcess.create({
+      workDirectory: folder.path,
+      nodes: [
+        { id: 1, roles: [older === 'broker' ? 'controller' : 'broker'], launch: odradek() },
+        { id: 2, roles: [older], launch: await releasedOdradek(commit) },
+      ],
+    });
+    onTestFinished(() => cluster.dispose().then(folder.remove));
+    await cluster.start();
+    await cluster.waitUntilHealthy([]);
+    const saysSo = () => readFileSync(cluster.node(1).process.logFile, 'utf8').includes(OLD_PEER_MESSAGE);
+    await expect.poll(saysSo).toBe(isTooOld);
   },
-  { peer: 'Apache Kafka', launch: () => apacheKafka(), refusal: 'unable to register' },
-];
+);
 
-test.each(PEERS)(
-  'a mirror and a broker of $peer exclude each other, and that broker serves the promoted topics afterwards',
-  async ({ launch, refusal }) => {
-    const [older, current] = [await launch(), odradek()];
+test(
+  'a mirror and a broker of Apache Kafka exclude each other, and that broker serves the promoted topics afterwards',
+  async () => {
+    const [older, current] = [await apacheKafka(), odradek()];
     const east = await ClusterWithClients.start({ topics: { orders: 1 } });
     const folder = temporaryFolder('older-nodes');
     writeFileSync(join(folder.path, 'east.properties'), `bootstrap.servers=${east.cluster.bootstrapServers}`);
@@ -62,9 +80,7 @@ test.each(PEERS)(
     await cluster.start();
     await cluster.waitUntilHealthy([]);
     const refused = await run('mirror create east');
-    expect(refused.stdout + refused.stderr).toContain(
-      'node 2 runs Apache Kafka or a release without mirrors',
-    );
+    expect(refused.stdout + refused.stderr).toContain('node 2 runs Apache Kafka');
     expect(refused.exitCode).toBe(1);
 
     await restartAs(current);
@@ -81,7 +97,7 @@ test.each(PEERS)(
 
     await expect(restartAs(older)).rejects.toThrow('did not start (1)');
     await process.dispose();
-    expect(readFileSync(process.logFile, 'utf8')).toContain(refusal);
+    expect(readFileSync(process.logFile, 'utf8')).toContain('unable to register');
     expect(readFileSync(cluster.node(3).process.logFile, 'utf8')).toContain(
       "the topics of the mirror 'east'",
     );

@@ -5,7 +5,7 @@ import { temporaryFolder } from '../../support/broker-target.ts';
 import { CertificateAuthority } from '../../support/certificate-authority.ts';
 import { snippetWith } from '../../support/document-snippets.ts';
 import { projectRoot } from '../../support/project.ts';
-import { builtRelease } from '../../support/released-odradek.ts';
+import { builtRelease, LAST_RELEASE } from '../../support/released-odradek.ts';
 import { ControlPlane } from './control-plane.ts';
 import { CLIENT_IMAGE, Engine, IMAGE } from './engine.ts';
 import { Kubelet, NETWORK } from './kubelet.ts';
@@ -21,8 +21,7 @@ const CONTROLLERS = [2, 1, 0].map(index => `kafka-controller-${index}`);
 const UPGRADE = 'helm upgrade kafka config/helm --reuse-values';
 const WAIT = '--wait --timeout 10m';
 
-/** A release whose chart leaves upgrades to Kubernetes' rolling update. */
-const earlier = await builtRelease('f678fee8');
+const earlier = await builtRelease(LAST_RELEASE);
 const engine = await Engine.start();
 const plane = await ControlPlane.start(engine);
 const kubelet = new Kubelet(engine, plane, {
@@ -120,25 +119,6 @@ for (const [name, text] of [
 
 // No pod runs in these namespaces.
 describe('Kubernetes accepts', () => {
-  test.for([true, false])(
-    'the way from the earlier chart and back, after --server-side=%s',
-    async isServerSide => {
-      const namespace = `apply-${isServerSide}`;
-      const inNamespace = (script: string) => run(`${script} --namespace ${namespace}`);
-      const strategies = async () =>
-        (await inNamespace('kubectl get statefulsets -o jsonpath={..updateStrategy.type}')).stdout;
-      await plane.openNamespace(namespace);
-      await inNamespace(`helm install kafka ${earlier}/config/helm --server-side=${isServerSide}`);
-      if (isServerSide)
-        await expect(inNamespace(UPGRADE)).rejects.toThrow("only allowed for updateStrategy 'RollingUpdate'");
-      await inNamespace(`${UPGRADE} ${isServerSide ? '--server-side=false' : ''}`);
-      await inNamespace(`${UPGRADE} --set config.num.partitions=2`);
-      expect(await strategies()).toBe('OnDelete OnDelete');
-      await inNamespace('helm rollback kafka 1');
-      expect(await strategies()).toBe('RollingUpdate RollingUpdate');
-    },
-  );
-
   test.for(['kafka.example.com', '123', 'no', 'k'.repeat(41), 'k'.repeat(53)])(
     'the pods of the release %s, with odd names in all values',
     async release => {
@@ -272,10 +252,7 @@ describe('a release', () => {
     expect(await consume('orders')).toBe('kept\nkept\n');
   });
 
-  test('of the earlier chart is upgraded one node at a time, and only with a new image', async () => {
-    await run(`${UPGRADE} --server-side=false`);
-    await logged('kafka-rollout', /\broll\b/);
-    expect(kubelet.stops).toEqual([]);
+  test('of the earlier chart is upgraded one node at a time', async () => {
     await run(snippetWith('^# Upgrade the release'));
     expect(kubelet.stops).toEqual(inTurn(...CONTROLLERS, ...BROKERS));
     expect(await consume('orders')).toBe('kept\nkept\n');

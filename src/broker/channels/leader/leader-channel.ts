@@ -57,7 +57,7 @@ interface LeaderRequest<Req extends Message, Res extends Message, Result> {
  * A request is given up when its connection fails, when its time is over, or when its broker leads none of its
  * partitions any more: a frozen broker never answers. It is then not sent if it still waits for its connection, and its
  * answer is ignored. But it may still arrive, so `RequestFence` must refuse a request that would then do harm (R13).
- * Apache Kafka and earlier releases check no stamps, so a change of leader does not end a stamped request to them.
+ * Apache Kafka checks no stamps, so a change of leader does not end a stamped request to it.
  */
 export class LeaderChannel {
   readonly nodeId: number;

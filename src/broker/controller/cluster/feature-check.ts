@@ -27,6 +27,6 @@ export function checkFeatures(
   }
   const [mirror] = ranges.has(MIRROR_NODE_FEATURE) ? [] : mirrorsOf(configs).keys();
   if (mirror === undefined) return;
-  const text = `${node} cannot join: it would take writes to the topics of the mirror '${mirror}'. Upgrade the node, or delete the mirror`;
+  const text = `${node} cannot join: it would take writes to the topics of the mirror '${mirror}'. Run Odradek on the node, or delete the mirror`;
   throw new KafkaError(Errors.UNSUPPORTED_VERSION, text);
 }

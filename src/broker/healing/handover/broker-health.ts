@@ -158,7 +158,7 @@ export class BrokerHealth {
     return { sickBrokers, soundDirectories };
   }
 
-  /** Whether the broker's present process reports. Apache Kafka and earlier releases do not. */
+  /** Whether the broker's present process reports. Apache Kafka does not. */
   hasReported(cluster: ClusterImage, brokerId: number): boolean {
     const epoch = this.reports.get(brokerId)?.epoch;
     return epoch !== undefined && epoch === cluster.broker(brokerId)?.epoch;

@@ -11,7 +11,6 @@ import { atomicResult, type ControllerDecision } from '../../controller/controll
 import {
   drainedNodes,
   drainRecords,
-  drainTimeRecords,
   isDrained,
   nodeIdsOf,
   undrainRecords,
@@ -83,15 +82,6 @@ export class Drains {
       this.handOverQuorum();
     }
     return answer;
-  }
-
-  /** Adds and removes the start times that a controller of an earlier release has not kept. */
-  updateTimes(): void {
-    const { writer, clock } = this.parts;
-    writer.unasked('updateDrainTimes', ({ image }) => {
-      const records = drainTimeRecords(image.configs, nodeIdsOf(image, this.voterIds()), clock.wallMs());
-      if (records.length > 0) writer.append(records, true);
-    });
   }
 
   /** Resigns if this node is drained, leads no partition that could move, and another voter can win the election. */

@@ -145,7 +145,7 @@ export class BrokerRepairer {
     }
   }
 
-  /** Apache Kafka and earlier releases do not advertise ReadReplica. The client then rejects it without sending it. */
+  /** Apache Kafka does not advertise ReadReplica. The client then rejects it without sending it. */
   private async send(to: HostAndPort, request: ReadReplicaRequest): Promise<ReadReplicaResponse> {
     try {
       return await this.client.send(to, READ_REPLICA, request, { timeoutMs: READ_TIMEOUT_MS });

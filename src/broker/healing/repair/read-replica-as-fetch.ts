@@ -1,18 +1,11 @@
-/**
- * ReadReplica in the form of a Fetch with the tagged field `isRepair`, for peers that do not have the API. Earlier
- * releases send and serve that form. Apache Kafka, and releases from before the field, respond as to a consumer.
- * These functions only translate: {@link asFetch} and {@link fromFetchResponse} for the broker that repairs its
- * replica, {@link fromFetch} and {@link asFetchResponse} for the source.
- */
+/* ReadReplica translated to a Fetch for Apache Kafka, which responds as to a consumer. */
 import { INT64_MAX } from '../../../common/base/int64.ts';
-import { Errors, invalidRequest } from '../../../common/protocol/errors.ts';
 import type { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import type {
   ReadReplicaRequest,
   ReadReplicaResponse,
 } from '../../../common/protocol/messages/30006-read-replica.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
-import type { ReplicaAnswer } from './replica-reader.ts';
 
 /** From this version on, a Fetch names its topic by id. */
 export const FETCH_VERSION_MIN = 13;
@@ -25,7 +18,7 @@ export function asFetch({
   maxBytes,
 }: ReadReplicaRequest): Input<typeof FetchRequest> {
   const topics = [{ topicId, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: maxBytes }] }];
-  return { isRepair: true, ignoresDelay: true, maxWaitMs: FETCH_WAIT_MS, minBytes: 1, maxBytes, topics };
+  return { maxWaitMs: FETCH_WAIT_MS, minBytes: 1, maxBytes, topics };
 }
 
 export function fromFetchResponse({
@@ -40,24 +33,7 @@ export function fromFetchResponse({
     // A throttled response has no partition. It must not look like the end of the log.
     highWatermark: answer?.highWatermark ?? INT64_MAX,
     startOffset: answer?.logStartOffset ?? -1,
-    removals: answer?.removals ?? null,
+    removals: null,
     records: answer?.records ?? null,
   };
-}
-
-/** Throws INVALID_REQUEST unless the request names one partition, as that of every release does. */
-export function fromFetch({ topics, maxBytes }: FetchRequest): ReadReplicaRequest {
-  const [topic] = topics;
-  if (topics.length !== 1 || topic?.partitions.length !== 1)
-    throw invalidRequest('a fetch for a repair must name exactly one partition');
-  const { partition, fetchOffset: offset, partitionMaxBytes } = topic.partitions[0]!;
-  return { topicId: topic.topicId, partition, offset, maxBytes: Math.min(maxBytes, partitionMaxBytes) };
-}
-
-export function asFetchResponse(
-  { topicId, partition: partitionIndex }: ReadReplicaRequest,
-  { errorCode = Errors.NONE, highWatermark = -1, startOffset = -1, removals = null, records }: ReplicaAnswer,
-): Input<typeof FetchResponse> {
-  const answer = { partitionIndex, errorCode, highWatermark, logStartOffset: startOffset, removals };
-  return { responses: [{ topicId, partitions: [{ ...answer, records: records ?? [] }] }] };
 }

@@ -66,7 +66,7 @@ export class BrokerWatch {
   }
 
   /**
-   * The free space of a broker's fullest log directory. `undefined` for Apache Kafka and older releases, which do not
+   * The free space of a broker's fullest log directory. `undefined` for Apache Kafka, which does not
    * tell it and would not throttle the copying either.
    */
   freePercent({ cluster }: MetadataImage, brokerId: number): number | undefined {

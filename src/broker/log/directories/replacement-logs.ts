@@ -48,7 +48,7 @@ export interface ReplacementOwner {
  * ```
  *
  * `KeptFiles` deletes the old log when the replica is in sync. A repair renames it to `-delete` in step 3.
- * Apache Kafka and earlier releases also remove `-delete` directories, and keep `-stray` ones.
+ * Apache Kafka also removes `-delete` directories, and keeps `-stray` ones.
  */
 export class ReplacementLogs {
   private readonly environment: UnifiedLogEnvironment;

@@ -18,9 +18,9 @@ export interface SegmentFacts extends IndexFacts {
   readonly baseOffset: Offset;
   /** The size of the .log, if all of it was synced. */
   readonly bytes?: number | undefined;
-  /** See {@link LogSegment.recordsWrittenMs}. It holds for the size `bytes`. Earlier releases drop it. */
+  /** See {@link LogSegment.recordsWrittenMs}. It holds for the size `bytes`. */
   readonly writtenMs?: number | undefined;
-  /** Only in a log that may have gaps. It may include unsynced batches. Earlier releases drop it. */
+  /** Only in a log that may have gaps. It may include unsynced batches. */
   readonly offsetSum?: OffsetSum | undefined;
   /** Set if the segment has corruption, or waits for a check. */
   readonly foundBy?: CorruptionFinder | undefined;

@@ -119,7 +119,7 @@ export function olderNodeOf({ cluster }: MetadataImage): string | undefined {
   const nodes = [...cluster.brokers.values(), ...cluster.controllers.values()];
   const older = nodes.find(({ supportedFeatures }) => !supportedFeatures.has(MIRROR_NODE_FEATURE));
   if (older === undefined) return undefined;
-  return `node ${older.id} runs Apache Kafka or a release without mirrors. Upgrade it first, or unregister it if it is gone`;
+  return `node ${older.id} runs Apache Kafka. Migrate it first, or unregister it if it is gone`;
 }
 
 /** The copies of the request that the mirror still has. One with another topic id was discarded and begun anew. */

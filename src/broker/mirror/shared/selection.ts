@@ -74,7 +74,7 @@ export function checkSelection(selection: MirrorSelection): void {
 
 type StoredSelection = MirrorSelection & { readonly version?: number };
 
-/** An operator's selection as it is stored from now on. Earlier releases keep the version, and ignore it. */
+/** An operator's selection as it is stored. */
 export function versioned(selection: MirrorSelection): StoredSelection {
   return { ...selection, version: 1 };
 }

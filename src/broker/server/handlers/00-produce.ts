@@ -245,18 +245,9 @@ function answer(
       name,
       topicId,
       partitionResponses: partitionData.map(({ index }) => {
-        // The fields are named, because on Node 20 each property behind a spread costs about 2 µs.
-        const { errorCode, errorMessage, recordErrors, baseOffset, logAppendTimeMs, logStartOffset } =
-          results[next++]!;
-        const partition = {
-          index,
-          errorCode: knownErrorCode(errorCode, version, FIRST_VERSION_OF_STORAGE_ERROR),
-          errorMessage,
-          recordErrors,
-          baseOffset,
-          logAppendTimeMs,
-          logStartOffset,
-        };
+        const result = results[next++]!;
+        const errorCode = knownErrorCode(result.errorCode, version, FIRST_VERSION_OF_STORAGE_ERROR);
+        const partition = { ...result, index, errorCode };
         const isMoved = version >= 10 && errorCode === Errors.NOT_LEADER_OR_FOLLOWER;
         return isMoved ? { currentLeader: leaderOf(broker, name, topicId, index), ...partition } : partition;
       }),

@@ -11,7 +11,6 @@ import {
   FetchResponse,
 } from '../../../common/protocol/messages/01-fetch.ts';
 import { type Input, inVersions } from '../../../common/protocol/schema.ts';
-import { asFetchResponse, fromFetch } from '../../healing/repair/read-replica-as-fetch.ts';
 import { consumerIsolation } from '../../log/state/read-limit.ts';
 import {
   CONSUMER,
@@ -35,7 +34,6 @@ import { allowedWaitMs, type RequestContext } from '../network/request-context.t
 import { leaderIdAndEpoch } from './partition-metadata.ts';
 import { knownErrorCode } from './storage-error.ts';
 import { behindUnreadable, hasOldFormat, inOldFormat } from './01-fetch-old-formats.ts';
-import { serveReadReplica } from './30006-read-replica.ts';
 import { NARROW_PARTITIONS_MAX } from '../../replication/fetch/delayed-fetch.ts';
 
 const READ_COMMITTED = 1;
@@ -86,7 +84,6 @@ export const fetchHandler = defineHandler({
   handle(context, request, broker, rights) {
     const isConsumer = !isFromBroker(context, request);
     if (!isConsumer && !rights.allows('ClusterAction Cluster')) return refusedFollower(request);
-    if (request.isRepair) return serveEarlierRepair(context, request, broker);
     const mayRead = isConsumer ? rights.filter('Read Topic') : undefined;
     if (!isConsumer || !hasOldFormat(context.apiVersion)) return serve(context, request, broker, mayRead);
     return behindUnreadable(request, broker, mayRead).then(moved => serve(context, moved, broker, mayRead));
@@ -108,12 +105,6 @@ type MayRead = ((topic: string) => boolean) | undefined;
 function refusedFollower({ sessionEpoch, topics }: FetchRequest): FetchAnswer {
   if (sessionEpoch > INITIAL_EPOCH) return { errorCode: Errors.FETCH_SESSION_ID_NOT_FOUND };
   return failedPartitions(topics, Errors.TOPIC_AUTHORIZATION_FAILED, []);
-}
-
-/** Earlier releases send ReadReplica in the form of a Fetch. */
-async function serveEarlierRepair(context: RequestContext, request: FetchRequest, broker: BrokerServices) {
-  const read = fromFetch(request);
-  return asFetchResponse(read, await serveReadReplica(context, read, broker));
 }
 
 function failedPartitions(
@@ -219,7 +210,7 @@ function followerIdOf(context: RequestContext, request: FetchRequest): number {
 }
 
 function isFromBroker(context: RequestContext, request: FetchRequest): boolean {
-  return request.isRepair || followerIdOf(context, request) !== CONSUMER;
+  return followerIdOf(context, request) !== CONSUMER;
 }
 
 /**

@@ -1,4 +1,3 @@
-import { min64, readInt64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
   RESTORE_PARTITION,
@@ -6,7 +5,6 @@ import {
 } from '../../../common/protocol/messages/30003-restore-partition.ts';
 import { requireRestoreMark } from '../../coordinator/group/common/restore-fence.ts';
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
-import type { UnifiedLog } from '../../log/unified-log.ts';
 import { isRestoring } from '../../replication/partition/restoring-log.ts';
 import { installBatches, openTransactionsOf } from '../../replication/append/install-batches.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
@@ -14,13 +12,13 @@ import { succeeded } from '../../share-delivery/share-state-loader.ts';
 import { awaitCurrentMetadata } from './55-describe-quorum.ts';
 import { defineHandler } from './handler.ts';
 
-/** RestorePartition, 0-1: installs batches, the log start and the state of a share group in an incomplete topic. */
+/** RestorePartition, 1: installs batches, the log start and the state of a share group in an incomplete topic. */
 export const restorePartition = defineHandler({
   ...RESTORE_PARTITION,
   authorize: ['Alter Cluster', 'Write Topic', 'Read Group'],
   async handle(context, request, broker, rights) {
     const { runtime, replicaManager, quotas, shareStatePersister } = broker;
-    const { topic, mark, groupId } = request;
+    const { topic, mark, groupId, fromOffset, logStartOffset } = request;
     rights.require('Alter Cluster');
     rights.require('Write Topic', topic);
     if (groupId !== null) rights.require('Read Group', groupId);
@@ -37,7 +35,6 @@ export const restorePartition = defineHandler({
     };
     const records = Buffer.from(request.records);
     const before = restoringLog();
-    const { fromOffset, logStartOffset } = context.apiVersion === 0 ? ofVersion0(request, before) : request;
     const openTransactions = records.length === 0 ? openTransactionsOf(before) : [];
     const endOffset = await installBatches(runtime.timers, partition, {
       fromOffset,
@@ -61,13 +58,6 @@ export const restorePartition = defineHandler({
     return { throttleTimeMs, endOffset, lowWatermark: partition.lowWatermark, openTransactions };
   },
 });
-
-/** A command that sends version 0 fills the log from offset 0 on, so an empty log must not skip to its start. */
-function ofVersion0({ records, logStartOffset }: RestorePartitionRequest, log: UnifiedLog) {
-  const end = log.stagedEndOffset;
-  if (records.length < 8) return { fromOffset: end, logStartOffset: min64(logStartOffset, end) };
-  return { fromOffset: readInt64(records, 0), logStartOffset };
-}
 
 /** The group may have members: no leader loads the state before the topic is complete. */
 async function writeShareState(

@@ -84,7 +84,7 @@ function brokersOf(
     const endpoint = endpointForClient(node, context, broker) ?? broker.listeners.get(context.listenerName);
     if (endpoint === undefined) continue;
     const { host, port } = endpoint;
-    // Apache Kafka and earlier releases may have registered another listener first.
+    // Apache Kafka may have registered another listener first.
     const machine = withMachines
       ? (broker.listeners.get(node.config.interBrokerListenerName)?.host ?? hostOf(broker) ?? '')
       : '';

@@ -37,7 +37,7 @@ const ONLY_READS = { allow: 'GET, HEAD', connection: 'close' };
  * |-----------|-------------------|--------------------------------------------------------------------------|
  * | `usual`   | `/readyz`         | all have been in sync since the start                                    |
  * | `clients` | `/readyz/clients` | the same, but partitions without a leader and the catalog do not count   |
- * | `strict`  | `/readyz?strict`  | all are in sync now. Earlier releases ignore the query, and answer too   |
+ * | `strict`  | `/readyz?strict`  | all are in sync now                                                      |
  */
 export type Readiness = 'usual' | 'clients' | 'strict';
 

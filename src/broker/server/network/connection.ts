@@ -1,3 +1,5 @@
+import { SOFTWARE_NAME } from '../../../common/client/connection/client-connection.ts';
+import { isOldVersion, OLD_PEER_MESSAGE } from '../../../common/protocol/old-peers.ts';
 import type { LimitedLogger } from '../../../common/base/logger.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
 import { FrameError } from '../../../common/protocol/frame-decoder.ts';
@@ -453,9 +455,20 @@ export class Connection implements Peer {
     if (request.outcome !== undefined || COMMON_APIS.has(request.handler.apiKey)) return true;
     this.role = this.owner.router.isOfNode(request) ? 'node' : 'client';
     if (this.role === 'node') this.leaveBudget();
+    if (this.role === 'node') this.reportOldVersion(request);
     if (this.owner.onIdentified?.(this) !== false) return true;
     this.refuse();
     return false;
+  }
+
+  private reportOldVersion({ context: { clientId } }: RoutedRequest): void {
+    const { software, clientAddress: address } = this;
+    if (software?.name !== SOFTWARE_NAME || !isOldVersion(software.version)) return;
+    this.owner.logger.error(`old ${address}`, OLD_PEER_MESSAGE, {
+      address,
+      clientId,
+      version: software.version,
+    });
   }
 
   private leaveBudget(): void {

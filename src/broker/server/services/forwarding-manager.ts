@@ -152,7 +152,7 @@ export class ForwardingManager {
       { timeoutMs: this.timeoutOf(request), isTimedByController: true },
     );
     if (errorCode !== Errors.NONE || responseData === null) {
-      // Apache Kafka and earlier releases refuse the whole envelope if they do not know its API.
+      // Apache Kafka refuses the whole envelope if it does not know the API.
       const isUnknown = errorCode === Errors.INVALID_REQUEST && handler.apiKey >= OWN_APIS_FROM;
       throw new KafkaError(
         errorCode === Errors.UNSUPPORTED_VERSION || isUnknown

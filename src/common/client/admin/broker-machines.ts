@@ -49,7 +49,7 @@ export function unknownMachinesNote(brokers: readonly BrokerDescription[]): stri
 }
 
 /**
- * Adds the machines that DescribeCluster has not told, as with Apache Kafka and earlier releases, from the brokers'
+ * Adds the machines that DescribeCluster has not told, as with Apache Kafka, from the brokers'
  * configurations. A broker that is down or refuses stays without one. `inTime` limits the wait for one broker.
  */
 export async function withMachines(

@@ -157,9 +157,8 @@ export async function moveReplicas<T extends ReplicaPlace>(
   );
   return results.flatMap(({ topicName, partitions }) =>
     partitions.flatMap(({ partitionIndex, errorCode }) => {
-      // The replica is being reassigned to this broker and has not arrived yet. Odradek 0.1.0 has the second code.
-      if (errorCode === Errors.REPLICA_NOT_AVAILABLE || errorCode === Errors.NOT_LEADER_OR_FOLLOWER)
-        return [];
+      // The replica is being reassigned to this broker and has not arrived yet.
+      if (errorCode === Errors.REPLICA_NOT_AVAILABLE) return [];
       failOn(`move replica ${partitionKey(topicName, partitionIndex)} of broker ${id}`, { errorCode });
       return places.filter(({ topic, partition }) => topic === topicName && partition === partitionIndex);
     }),

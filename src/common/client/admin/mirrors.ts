@@ -152,10 +152,7 @@ export async function checkSource(
     brokers.map(([id, address], index) =>
       check(client, address, { name, kind: index === 0 ? 'survey' : 'access', selection }).catch(error => {
         if (errorCodeOf(error) !== Errors.UNSUPPORTED_VERSION) throw error;
-        throw new KafkaError(
-          Errors.UNSUPPORTED_VERSION,
-          `node ${id} runs Apache Kafka or a release without mirrors. Upgrade it first`,
-        );
+        throw new KafkaError(Errors.UNSUPPORTED_VERSION, `node ${id} runs Apache Kafka. Migrate it first`);
       }),
     ),
   );

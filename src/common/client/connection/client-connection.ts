@@ -14,6 +14,7 @@ import {
   ApiVersionsRequest,
   type ApiVersionsResponse,
 } from '../../protocol/messages/18-api-versions.ts';
+import { isOldController, OLD_PEER_MESSAGE } from '../../protocol/old-peers.ts';
 import { STAMPS_LEVEL, StampedRequestHeader } from '../../protocol/request-stamp.ts';
 import { inVersions } from '../../protocol/schema.ts';
 import type { ConnectProgress, Runtime, Socket, Timer, TlsSettings } from '../../runtime/runtime.ts';
@@ -356,6 +357,8 @@ export class ClientConnection {
     this.checksStamps = supportedFeatures.some(
       ({ name, maxVersion }) => name === SOFTWARE_NAME && maxVersion >= STAMPS_LEVEL,
     );
+    if (this.checksStamps && isOldController(ranges))
+      this.logger.error(OLD_PEER_MESSAGE, { host: this.to.host, port: this.to.port });
     if (this.options.sasl === undefined) this.becomeReady();
     else this.logIn(this.readyByMs);
   }

@@ -129,7 +129,7 @@ export class NetworkClient {
     return this.connections.get(connectionKey(to))?.peerVersions;
   }
 
-  /** Whether the node at an address is connected and does not check stamps: Apache Kafka, or an earlier release. */
+  /** Whether the node at an address is connected and does not check stamps, as Apache Kafka does not. */
   ignoresStamps(to: HostAndPort): boolean {
     return this.connections.get(connectionKey(to))?.ignoresStamps ?? false;
   }

@@ -23,7 +23,7 @@ export interface EmptyingOptions extends ExecutionOptions, PlanOptions {
 /** The cluster may place new partitions on a broker while it is being emptied. Each round moves them off again. */
 const ROUNDS_MAX = 10;
 const UNREGISTER_MS = 10_000;
-/** Apache Kafka and earlier releases try to join the voters every two seconds, by default. */
+/** Apache Kafka tries to join the voters every two seconds, by default. */
 const REJOIN_MS = 6_000;
 const POLL_MS = 200;
 /** The time for which the controller keeps the mark of a leaving broker, and the interval at which it is renewed. */

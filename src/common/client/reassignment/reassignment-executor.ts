@@ -186,7 +186,7 @@ export class ReassignmentExecutor {
     }
   }
 
-  /** Apache Kafka and earlier releases ignore `plannedFrom`. This check leaves them only a moment for a conflict. */
+  /** Apache Kafka ignores `plannedFrom`. This check leaves it only a moment for a conflict. */
   private async checkUnchanged(changes: readonly PlannedChange[]): Promise<void> {
     const { client } = this;
     const moving = new Set((await listReassignments(client)).map(nameOf));

@@ -57,7 +57,7 @@ export async function readSettledCluster(
       .filter(({ totalBytes }) => totalBytes > 0)
       .map(({ path, totalBytes, usableBytes, isCordoned, device }, index) => ({
         path,
-        // Apache Kafka and earlier releases do not name the device. Their brokers on one host are taken to share disks.
+        // Apache Kafka does not name the device. Its brokers on one host are taken to share disks.
         disk: `${host} ${totalBytes} ${device ?? `at ${index}`}`,
         totalBytes: Number(totalBytes),
         freeBytes: Number(usableBytes) - reserveBytes,

@@ -19,12 +19,8 @@ export const FetchRequest = message(
     ),
     /** Odradek's own field, for consumers such as a rehearsal: the answer also has the records that are not due yet. */
     ignoresDelay: f('bool', '12+', { tag: 30_000, tagged: '12+', ignorable: true }),
-    /** Odradek's own field: the request is a ReadReplica of an earlier release. See `read-replica-as-fetch.ts`. */
-    isRepair: f('bool', '12+', { tag: 30_001, tagged: '12+', ignorable: true }),
     /** Odradek's own field: the incarnation id of the follower's process. */
     incarnationId: f('uuid', '15+', { tag: 30_003, tagged: '15+', ignorable: true }),
-    // Tag 30_002 is reserved. Earlier releases send it before they delete a removed replica. If it is ignored, they
-    // compare the replicas by fetching, as they do with Apache Kafka.
     maxWaitMs: f('int32', '0+'),
     minBytes: f('int32', '0+'),
     maxBytes: f('int32', '3+', { default: 2147483647, ignorable: true }),
@@ -52,7 +48,6 @@ export const FetchRequest = message(
                   tagged: '18+',
                   ignorable: true,
                 }),
-                // The tags 30_001 and 30_002 are reserved: earlier releases send and read them.
               }),
             ),
             '0+',
@@ -83,7 +78,6 @@ export const FetchResponse = message(
     throttleTimeMs: f('int32', '1+', { ignorable: true }),
     errorCode: f('int16', '7+', { ignorable: true }),
     sessionId: f('int32', '7+'),
-    // Tag 30_000 is reserved: earlier releases delete a removed replica if it has certain values.
     responses: f(
       array(
         struct('FetchableTopicResponse', {
@@ -127,7 +121,6 @@ export const FetchResponse = message(
                     endOffset: f('int64', '12+'),
                     cleanOffset: f('int64', '12+'),
                     count: f('int32', '12+'),
-                    // The tags 0 and 1 are reserved: earlier releases send and read them.
                   }),
                   '12+',
                   { tag: 30_000, tagged: '12+', nullable: '12+', default: null, ignorable: true },
@@ -138,7 +131,6 @@ export const FetchResponse = message(
                   '12+',
                   { tag: 30_003, tagged: '12+', nullable: '12+', default: null, ignorable: true },
                 ),
-                // The tags 30_001 and 30_002 are reserved: earlier releases send and read them.
                 abortedTransactions: f(
                   array(
                     struct('AbortedTransaction', {

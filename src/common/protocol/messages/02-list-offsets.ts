@@ -50,7 +50,6 @@ export const ListOffsetsResponse = message(
                 timestamp: f('int64', '1+', { default: -1 }),
                 offset: f('int64', '1+', { default: -1 }),
                 leaderEpoch: f('int32', '4+', { default: -1 }),
-                // The tags 30_000 and 30_001 are reserved: earlier releases send and read them.
               }),
             ),
             '0+',

@@ -41,9 +41,9 @@ export const DescribeCausesResponse = message(
       ),
       '0+',
     ),
-    /** The version of Odradek that the broker runs; empty if it is too old to tell. */
+    /** The version of Odradek that the broker runs. */
     softwareVersion: f('string', '0+', { tag: 0, tagged: '0+', ignorable: true }),
-    /** `native`, or the codecs that run without native code, with commas between; empty if it is too old to tell. */
+    /** `native`, or the codecs that run without native code, with commas between. */
     codecs: f('string', '0+', { tag: 1, tagged: '0+', ignorable: true }),
   },
 );

@@ -6,19 +6,17 @@ export const RESTORE_BATCHES_MAX = 2_000;
 /**
  * An Odradek-only API with which `odradek topic restore` fills a partition. A request may be repeated, or arrive late.
  * One without records and share state makes the leader sync its log.
- *
- * Version 1 adds `fromOffset` and `openTransactions`. In version 0 the batches begin exactly at the end of the log.
  */
 export const RestorePartitionRequest = message(
   'RestorePartitionRequest',
-  { kind: 'request', apiKey: 30_003, versions: '0-1', flexible: '0+', listeners: ['broker'] },
+  { kind: 'request', apiKey: 30_003, versions: '1', flexible: '0+', listeners: ['broker'] },
   {
     topic: f('string', '0+', { entityType: 'topicName' }),
     partition: f('int32', '0+'),
     /** The topic's value of `backup.restore.in.progress`. */
     mark: f('string', '0+'),
     /** The request changes the log only if that ends here. With -1 it only asks for the end. */
-    fromOffset: f('int64', '1+', { default: -1 }),
+    fromOffset: f('int64', '0+', { default: -1 }),
     /** An empty log begins at this offset. The start of any other moves towards it, as far as it is committed. */
     logStartOffset: f('int64', '0+'),
     /** Batches with their offsets, from `fromOffset` on. */
@@ -44,7 +42,7 @@ export type RestorePartitionRequest = Infer<typeof RestorePartitionRequest>;
 
 export const RestorePartitionResponse = message(
   'RestorePartitionResponse',
-  { kind: 'response', apiKey: 30_003, versions: '0-1', flexible: '0+' },
+  { kind: 'response', apiKey: 30_003, versions: '1', flexible: '0+' },
   {
     throttleTimeMs: f('int32', '0+'),
     errorCode: f('int16', '0+'),
@@ -55,8 +53,8 @@ export const RestorePartitionResponse = message(
     lowWatermark: f('int64', '0+'),
     /** For a request without records: the oldest transactions that are open at `endOffset`. */
     openTransactions: f(
-      array(struct('OpenTransaction', { producerId: f('int64', '1+'), producerEpoch: f('int16', '1+') })),
-      '1+',
+      array(struct('OpenTransaction', { producerId: f('int64', '0+'), producerEpoch: f('int16', '0+') })),
+      '0+',
     ),
   },
 );

@@ -26,7 +26,7 @@ const CERTIFICATES = f(
 );
 /** The time since an event; -1 if there was none since the node's start. */
 const AGE_MS = f('int64', '0+', { default: -1 });
-/** The `broker.rack` of a controller. Null if it has none, or if a node is too old to tell. */
+/** The `broker.rack` of a controller. Null if it has none. */
 const RACK = f('string', '0+', { tag: 1, tagged: '0+', nullable: '0+', default: null, ignorable: true });
 
 const BUDGET = struct('HealthBudget', {
@@ -51,7 +51,7 @@ const VOTER = struct('VoterReport', {
   errorMessage: f('string', '0+', { nullable: '0+', default: null }),
   certificates: CERTIFICATES,
   uncleanElectionAgeMs: AGE_MS,
-  /** The `ConnectionFailure` behind the error. Empty if there is none, or if the broker is too old to tell. */
+  /** The `ConnectionFailure` behind the error. Empty if there is none. */
   failure: f('string', '0+', { tag: 0, tagged: '0+', ignorable: true }),
   rack: RACK,
   memory: MEMORY,

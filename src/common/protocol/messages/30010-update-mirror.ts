@@ -4,7 +4,7 @@ import { array, f, message, struct, type Infer } from '../schema.ts';
 /** An Odradek-only API with which brokers store what they have found at a mirror's source. It may be repeated. */
 export const UpdateMirrorRequest = message(
   'UpdateMirrorRequest',
-  { kind: 'request', apiKey: 30_010, versions: '0-1', flexible: '0+', listeners: ['controller'] },
+  { kind: 'request', apiKey: 30_010, versions: '1', flexible: '0+', listeners: ['controller'] },
   {
     name: f('string', '0+'),
     mirrorId: f('uuid', '0+'),
@@ -14,23 +14,23 @@ export const UpdateMirrorRequest = message(
     isCheckpoint: f('bool', '0+'),
     /**
      * The partitions without which a checkpoint goes on. They are sent before it commits offsets, and again with
-     * `isCheckpoint`. A controller must not ignore them, so they are no tagged field.
+     * `isCheckpoint`.
      */
     leftOutTopics: f(
       array(
         struct('LeftOutTopic', {
-          name: f('string', '1+', { entityType: 'topicName' }),
-          partitions: f(array('int32'), '1+'),
+          name: f('string', '0+', { entityType: 'topicName' }),
+          partitions: f(array('int32'), '0+'),
           /** The start of an earlier checkpoint whose marks these partitions have reached meanwhile, or -1. */
-          reachedMs: f('int64', '1+'),
+          reachedMs: f('int64', '0+'),
           /** All of these partitions have stopped. */
-          isStopped: f('bool', '1+'),
+          isStopped: f('bool', '0+'),
         }),
       ),
-      '1+',
+      '0+',
     ),
     /** With `isCheckpoint`: the groups whose offsets were not read, or not committed. */
-    leftOutGroups: f(array('string'), '1+'),
+    leftOutGroups: f(array('string'), '0+'),
     /** The copies have the settings that the source had at `timeMs`, or later. */
     hasAllSettings: f('bool', '0+'),
     /** Topics to create, and copies that get more partitions or other settings. */
@@ -93,7 +93,7 @@ export type UpdateMirrorRequest = Infer<typeof UpdateMirrorRequest>;
 
 export const UpdateMirrorResponse = message(
   'UpdateMirrorResponse',
-  { kind: 'response', apiKey: 30_010, versions: '0-1', flexible: '0+' },
+  { kind: 'response', apiKey: 30_010, versions: '1', flexible: '0+' },
   {
     throttleTimeMs: f('int32', '0+'),
     errorCode: f('int16', '0+'),

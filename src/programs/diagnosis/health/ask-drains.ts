@@ -26,7 +26,7 @@ export function sendDrain(
 
 /**
  * Finds a known address that reaches the active controller, with a request that has no revision and so changes nothing.
- * Resolves to `undefined` if the active controller, or every broker, is Apache Kafka or an earlier release.
+ * Resolves to `undefined` if the active controller, or every broker, is Apache Kafka.
  */
 export async function askDrains(
   client: ClusterClient,
@@ -48,7 +48,7 @@ export async function readDrainedNodes(client: ClusterClient): Promise<readonly 
   const brokers = (await ifGiven(enterCluster(client)))?.answer.brokers ?? [];
   const found = await askDrains(client, 'read the drained nodes', { nodeIds: [], isDrained: false });
   if (found !== undefined) return found.answer.drainedNodes;
-  // This controller knows no drains. During a rollback, newer brokers still know the drains of its predecessor.
+  // Apache Kafka's controller knows no drains. Our brokers still know those that a controller of ours has granted.
   const answers = await Promise.all(
     brokers
       .filter(({ fenced }) => !fenced)

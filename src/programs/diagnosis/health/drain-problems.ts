@@ -10,7 +10,7 @@ export function drainedNodesOf({ reports }: Survey): number[] {
   return [...new Set(ids)].sort((a, b) => a - b);
 }
 
-/** The known start times of drains, the oldest first. Brokers and controllers of 0.2.0 know none. */
+/** The known start times of drains, the oldest first. */
 export function drainTimesOf({ reports }: Survey): { nodeId: number; sinceMs: number; ageMs: number }[] {
   const times = reports.flatMap(({ health }) => given(health)?.drainTimes ?? []);
   return [...new Map(times.map(each => [each.nodeId, each])).values()]

@@ -95,7 +95,7 @@ function* gaps(survey: Survey, suggest: Suggest): Iterable<Problem> {
         ? ['this login lacks a right on the cluster', allow('describe', { cluster: true })]
         : code === Errors.UNSUPPORTED_VERSION
           ? [
-              'Apache Kafka and older versions do not report this',
+              'Apache Kafka does not report this',
               `Watch the metrics of these nodes. To see what each runs: ${suggest('odradek migrate status', [])}`,
             ]
           : [`the request has failed with ${errorName(code)}`, again];

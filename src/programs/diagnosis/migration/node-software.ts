@@ -4,7 +4,6 @@ import type { HostAndPort } from '../../../common/client/connection/network-clie
 import { FeatureName, OWN_NODE_FEATURE } from '../../../broker/metadata/features.ts';
 import { METADATA_VERSION_LATEST, metadataVersionOf } from '../../../broker/metadata/metadata-version.ts';
 import { API_VERSIONS } from '../../../common/protocol/messages/18-api-versions.ts';
-import { DescribeCausesRequest } from '../../../common/protocol/messages/30000-describe-causes.ts';
 
 export type Product = 'odradek' | 'apache-kafka';
 
@@ -25,18 +24,15 @@ export interface NodeSoftware {
  * inferred from the highest `metadata.version` that it supports. Needs no right.
  */
 export async function softwareAt(client: ClusterClient, address: HostAndPort): Promise<NodeSoftware> {
-  const { apiKeys, supportedFeatures } = await client.askAt(
+  const { supportedFeatures } = await client.askAt(
     address,
     'ask which program a node runs',
     API_VERSIONS,
     { clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: '1' },
     topLevel,
   );
-  const isOwn =
-    supportedFeatures.some(({ name }) => name === OWN_NODE_FEATURE) ||
-    // Earlier versions do not list that feature, but their brokers have this API.
-    apiKeys.some(({ apiKey }) => apiKey === DescribeCausesRequest.apiKey);
-  if (isOwn) return { product: 'odradek', version: null };
+  if (supportedFeatures.some(({ name }) => name === OWN_NODE_FEATURE))
+    return { product: 'odradek', version: null };
   const level = supportedFeatures.find(({ name }) => name === FeatureName.METADATA_VERSION)?.maxVersion ?? 0;
   const version =
     level > METADATA_VERSION_LATEST ? `after ${releaseOf(METADATA_VERSION_LATEST)}` : releaseOf(level);

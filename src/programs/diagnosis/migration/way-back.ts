@@ -50,15 +50,11 @@ async function diskObstacles(
     if (broker === undefined)
       return [{ kind: 'wait', reason: `broker ${id} is no longer listed`, names: [] }];
     const { unusedDirectories } = await askForLogDirs(client, broker, { withUnusedDirectories: true });
-    // An earlier release lists its stray replicas among all paths that have records.
-    const paths =
-      unusedDirectories ??
-      (await askForLogDirs(client, broker, { withDirectories: true })).directories?.filter(isStray);
     const { finalizedFeatures } = await askApiVersions(client);
     const level = finalizedFeatures.find(
       ({ name }) => name === FeatureName.METADATA_VERSION,
     )?.maxVersionLevel;
-    return directoryObstacles(id, paths, mayLackStrays(level ?? 0, nodes));
+    return directoryObstacles(id, unusedDirectories ?? [], mayLackStrays(level ?? 0, nodes));
   } catch (error) {
     return [obstacleOf(error)];
   }
@@ -76,15 +72,11 @@ export function mayLackStrays(level: number, nodes: readonly SurveyedNode[]): bo
   return isOld(releaseOf(level)) && (running.length === 0 || running.some(isOld));
 }
 
-function directoryObstacles(id: number, paths: readonly string[] | undefined, isOld: boolean): Obstacle[] {
+function directoryObstacles(id: number, paths: readonly string[], isOld: boolean): Obstacle[] {
   const obstacles: Obstacle[] = [];
   const failure = `Apache Kafka before 3.6.1 does not start with directories whose names end in -stray`;
-  const strays = paths?.filter(isStray) ?? [];
-  const others = paths?.filter(path => !isStray(path)) ?? [];
-  if (isOld && paths === undefined) {
-    const reason = `${failure}, and broker ${id} does not list its directories. Look for them in its log.dirs`;
-    obstacles.push({ kind: 'unknown', reason, names: [] });
-  }
+  const strays = paths.filter(isStray);
+  const others = paths.filter(path => !isStray(path));
   if (isOld && strays.length > 0) {
     const reason = `${failure}, and broker ${id} has ${someOf(strays)}. Unless you go back to a later version, move them out of log.dirs`;
     obstacles.push({ kind: 'unknown', reason, names: strays });

@@ -74,7 +74,7 @@ export async function historyOf(client: ClusterClient, type: SubjectType, name?:
 /** The {@link Journal.problem} of a node whose request has failed with `errorCode`. */
 export function journalProblem(errorCode: number): string {
   return errorCode === Errors.UNSUPPORTED_VERSION
-    ? 'keeps no journal: it is Apache Kafka, or an older version'
+    ? 'keeps no journal: it is Apache Kafka'
     : `does not answer: ${errorName(errorCode)}`;
 }
 

@@ -225,7 +225,7 @@ function add(survey: Survey, broker: number, { results, holdReasons }: DescribeL
       survey.holds.push(...ofTopic);
     }
   }
-  if (holdReasons === null) unknown(': Apache Kafka and earlier releases of Odradek do not report them');
+  if (holdReasons === null) unknown(': Apache Kafka does not report them');
   else if (unchecked > 0)
     unknown(
       ` for ${replicasText(unchecked)} opened, reconfigured or truncated since the last check. Ask again after log.retention.check.interval.ms`,

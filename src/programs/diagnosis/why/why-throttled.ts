@@ -29,7 +29,7 @@ export async function whyThrottled(
     };
   }
   const answers = Array.from(latest.values(), ({ timestamp, details }) => {
-    const { quota = 'its quota', user, clientId, bound, rate, throttleMs } = details;
+    const { quota, user, clientId, bound, rate, throttleMs } = details;
     const limited = [user && `user ${user}`, clientId && `client ${clientId}`].filter(Boolean).join(' and ');
     return (
       `${limited} used ${rate} of ${quota}, and may use ${bound}: ` +
@@ -37,8 +37,7 @@ export async function whyThrottled(
     );
   });
   const raises = [...latest.values()].flatMap(({ details: { quota, user, clientId, bound } }) => {
-    // Brokers of older versions do not name the quota.
-    if (quota === undefined || (user === undefined && clientId === undefined)) return [];
+    if (user === undefined && clientId === undefined) return [];
     const command = suggest('odradek quota set', [`${quota}=${2 * Number(bound)}`], {
       user,
       client: clientId,

@@ -95,7 +95,7 @@ function brokerReasons(reports: readonly BrokerTierReport[], suggest: Suggest): 
 function* reasonsOfBroker({ state, error }: BrokerTierReport, suggest: Suggest): Generator<Reason> {
   if (state === undefined) {
     yield error.code === Errors.UNSUPPORTED_VERSION
-      ? { answer: 'Apache Kafka and older versions do not report on their tier' }
+      ? { answer: 'Apache Kafka does not report on its tier' }
       : { answer: `no answer (${errorName(error.code)})` };
     return;
   }

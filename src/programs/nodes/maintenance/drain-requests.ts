@@ -19,7 +19,7 @@ export class DrainRequests {
     this.nodeIds = nodeIds;
   }
 
-  /** Resolves to `undefined` if the active controller, or every broker, is Apache Kafka or an earlier release. */
+  /** Resolves to `undefined` if the active controller, or every broker, is Apache Kafka. */
   async ask(isDrained: boolean): Promise<DrainNodesResponse | undefined> {
     const { client, nodeIds } = this;
     const what = `${isDrained ? 'drain' : 'undrain'} node ${nodeIds.join(', ')}`;

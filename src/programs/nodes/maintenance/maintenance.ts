@@ -134,7 +134,7 @@ export class Maintenance {
 
   /**
    * Restarts nodes that are drained or down, and returns them to service. If they do not come back, the drain ends too:
-   * the rule counts a node that is down anyway, and the next command may be of a version that knows no drains.
+   * the rule counts a node that is down anyway.
    */
   async restart(restart: Restart): Promise<void> {
     this.phase = 'restarting';

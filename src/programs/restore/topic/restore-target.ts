@@ -88,7 +88,7 @@ export async function checkBrokers(client: ClusterClient, topic: string): Promis
   }
 }
 
-/** Rejects with `ToolError` if the broker is too old. Any broker can become a leader of the topic. */
+/** Rejects with `ToolError` if the broker runs Apache Kafka. Any broker can become a leader of the topic. */
 async function request(
   client: ClusterClient,
   what: string,
@@ -96,12 +96,12 @@ async function request(
   body: Input<typeof RestorePartitionRequest>,
 ): Promise<RestorePartitionResponse> {
   try {
-    return await client.send(what, broker, RESTORE_PARTITION, body, { minVersion: 1 });
+    return await client.send(what, broker, RESTORE_PARTITION, body);
   } catch (error) {
     if (!(error instanceof KafkaError) || error.code !== Errors.UNSUPPORTED_VERSION) throw error;
     throw new ToolError(
-      `the broker at ${broker.host}:${broker.port} runs Apache Kafka or an older Odradek, which cannot restore records at ` +
-        'their offsets. Upgrade or stop that broker, and run this command again',
+      `the broker at ${broker.host}:${broker.port} runs Apache Kafka, which cannot restore records at ` +
+        'their offsets. Migrate or stop that broker, and run this command again',
     );
   }
 }

@@ -61,7 +61,7 @@ beforeEach(() => {
   take(100);
 });
 
-test('a partition that is left out keeps its time, and so does the checkpoint that earlier releases read', () => {
+test('a partition that is left out keeps its time, and so does the whole checkpoint', () => {
   take(200, [LEGACY]);
   expect(times()).toEqual([100, 200, 100]);
   expect([0, 1].map(partition => checkpointOf(mirror(), mirror().copies.get('legacy')!, partition))).toEqual([

@@ -80,9 +80,18 @@ describe('a topic with a delay', () => {
     cluster.isLinked = () => false;
     leader.append(batch(), 1);
     await cluster.run(100);
-    expect(await fetch(leader, 0, { isRepair: true })).toMatchObject({ offsets: [0, 1] });
-    expect(await fetch(follower, 0, { isRepair: true })).toMatchObject({ offsets: [0] });
-    await fetch(leader, 2, { isRepair: true });
+    const offsetsOf = async (broker: TestBroker, offset: number) => {
+      const { records } = await broker.readReplica({
+        topicId: TOPIC_ID,
+        partition: 0,
+        offset,
+        maxBytes: 10_000,
+      });
+      return Array.from(batchesOf(records ?? Buffer.alloc(0)), ({ baseOffset }) => baseOffset);
+    };
+    expect(await offsetsOf(leader, 0)).toEqual([0, 1]);
+    expect(await offsetsOf(follower, 0)).toEqual([0]);
+    await offsetsOf(leader, 2);
     expect(await endAt(leader, { ignoresDelay: true })).toBe(1);
   });
 

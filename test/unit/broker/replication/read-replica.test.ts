@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { asFetch, fromFetchResponse } from '../../../../src/broker/healing/repair/read-replica-as-fetch.ts';
+import { fromFetchResponse } from '../../../../src/broker/healing/repair/read-replica-as-fetch.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import type { ReadReplicaRequest } from '../../../../src/common/protocol/messages/30006-read-replica.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
@@ -20,16 +20,9 @@ async function started() {
   return { leader, follower };
 }
 
-describe.each([
-  { form: 'ReadReplica', send: (broker: TestBroker, body: ReadReplicaRequest) => broker.readReplica(body) },
-  {
-    form: 'the Fetch of an earlier release',
-    send: async (broker: TestBroker, body: ReadReplicaRequest) =>
-      fromFetchResponse((await broker.fetch(asFetch(body)))!),
-  },
-])('$form', ({ send }) => {
+describe('ReadReplica', () => {
   async function read(broker: TestBroker, more: Partial<ReadReplicaRequest> = {}) {
-    const { records, ...answer } = await send(broker, { ...REQUEST, ...more });
+    const { records, ...answer } = await broker.readReplica({ ...REQUEST, ...more });
     return { ...answer, offsets: Array.from(batchesOf(records ?? Buffer.alloc(0)), each => each.baseOffset) };
   }
 
@@ -81,11 +74,6 @@ describe.each([
 });
 
 describe('a repair in the form of a Fetch', () => {
-  it('must name one partition', async () => {
-    const { leader } = await started();
-    await expect(leader.fetch({ isRepair: true })).rejects.toMatchObject({ code: Errors.INVALID_REQUEST });
-  });
-
   it('does not take a throttled response for the end of the log', async () => {
     const response = { throttleTimeMs: 500, errorCode: 0, sessionId: 0, responses: [], nodeEndpoints: [] };
     expect(fromFetchResponse(response).highWatermark).toBeGreaterThan(Number.MAX_SAFE_INTEGER);

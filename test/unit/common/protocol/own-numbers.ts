@@ -34,7 +34,6 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
   'DescribeLogDirsResponse.unusedDirectories': 30_010,
   'FetchRequest.ignoresDelay': 30_000,
   'FetchRequest.incarnationId': 30_003,
-  'FetchRequest.isRepair': 30_001,
   'FetchResponse.responses.partitions.lastWrite': 30_003,
   'FetchResponse.responses.partitions.removals': 30_000,
   'ListOffsetsRequest.ignoresDelay': 30_000,
@@ -50,7 +49,7 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
 /** The tags that earlier releases send or read, and that no field has now, by their struct. */
 export const RETIRED_TAGS: Readonly<Record<string, readonly number[]>> = {
   BrokerRegistrationRequest: [10_031],
-  FetchRequest: [30_002],
+  FetchRequest: [30_001, 30_002],
   'FetchRequest.topics.partitions': [30_001, 30_002],
   FetchResponse: [30_000],
   'FetchResponse.responses.partitions': [30_001, 30_002],

@@ -40,7 +40,7 @@ export class SecureAgent extends https.Agent {
 }
 
 /**
- * Makes TLS begin its handshake only after the request has taken the socket, as it does with Node's own agent. On Node 24,
+ * Makes TLS begin its handshake only after the request has taken the socket, as it does with Node's own agent. On Node 26.15,
  * a request fails with "socket hang up" if bytes wait on its socket at that moment, and a near server answers so soon.
  */
 function connectingAgain(socket: Duplex): Duplex {

@@ -34,17 +34,12 @@ export async function checkEmptiedDisks(
       continue;
     }
     const { results, directories } = listing;
-    // An earlier release compares a removed replica with the remaining ones before it deletes it.
-    const isComparing = results.every(({ kept }) => kept === null) && directories?.some(isWaiting);
-    if (isComparing && !retry.isExpired) continue;
     const online = results.filter(({ errorCode }) => errorCode === Errors.NONE).map(({ logDir }) => logDir);
     if (directories !== null && online.length > 0)
       context.print(`Checked ${online.join(', ')}, and no disk outside log.dirs`);
     return doubtsIn(listing, node);
   }
 }
-
-const isWaiting = (path: string): boolean => path.endsWith('waiting-stray');
 
 /** Resolves with `undefined` while the broker has a log. Files that it would delete by itself are removed first. */
 async function listingOf(
@@ -69,8 +64,7 @@ function doubtsIn({ results, directories }: DescribeLogDirsResponse, node: numbe
   const doubts = results
     .filter(({ errorCode }) => errorCode !== Errors.NONE)
     .map(({ logDir }) => `The log directory ${logDir} is offline, so it was not checked.`);
-  if (directories === null)
-    doubts.push(`Broker ${node} runs Apache Kafka or an earlier release, so its disks were not checked.`);
+  if (directories === null) doubts.push(`Broker ${node} runs Apache Kafka, so its disks were not checked.`);
   else if (directories.length > 0) {
     const more = directories.length > NAMED_MAX ? ` and ${directories.length - NAMED_MAX} more` : '';
     // A `-delete` directory with set-aside files is about to become a `-stray` one.

@@ -77,7 +77,7 @@ function adviceFor(obstacle: PlanObstacle): string {
             '--cancel. Then run this again';
     case 'voter-rejoined':
       return (
-        '. It runs Apache Kafka or an earlier release with controller.quorum.auto.join.enable=true. Stop it, or restart ' +
+        '. It runs Apache Kafka with controller.quorum.auto.join.enable=true. Stop it, or restart ' +
         'it without that key. Then run this again'
       );
     case 'unknown-broker':

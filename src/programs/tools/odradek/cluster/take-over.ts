@@ -117,7 +117,7 @@ export async function beginTakeOver(
         'store is not taken over. Stop that cluster, then run this again',
     );
   };
-  // Brokers of earlier versions write backups, and no tokens.
+  // A backup may be restored from a cluster of an early release, which writes no tokens.
   for (const folder of original ? [original, ...(await recentRelativesOf(runtime, original, root))] : []) {
     const cluster =
       folder === original

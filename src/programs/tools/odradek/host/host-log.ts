@@ -25,8 +25,7 @@ function jsonOutput(context: ToolContext): NodeOutput {
 }
 
 /**
- * Gives each line of a node its priority and the node's id. The nodes write JSON, which an earlier version does too
- * after a rollback.
+ * Gives each line of a node its priority and the node's id. The nodes write JSON.
  */
 function journalOutput(context: ToolContext): NodeOutput {
   return {

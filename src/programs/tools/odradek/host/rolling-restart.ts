@@ -34,7 +34,7 @@ export async function restartInTurn(
     throw new ToolError("none of the brokers runs: start them with 'odradek host start'");
   if (supervisorOf(context, nodes[0]!) === undefined) {
     throw new ToolError(
-      "the brokers run without 'odradek host start', or under an earlier version of it, so nothing would start this " +
+      "the brokers run without 'odradek host start', so nothing would start this " +
         'version in their place. Stop what runs them and start it again; for a service: systemctl restart odradek',
     );
   }

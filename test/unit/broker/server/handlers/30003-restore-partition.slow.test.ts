@@ -11,10 +11,6 @@ import { TestBroker, type TestBrokerOptions } from '../../../../support/test-bro
 import { runTool } from '../../../../support/tool-runner.ts';
 import { createTopics } from '../../../../../src/common/client/admin/topics.ts';
 import { batchOf } from '../../../../support/schema-records.ts';
-import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import { RESTORE_PARTITION } from '../../../../../src/common/protocol/messages/30003-restore-partition.ts';
-import { ControlRecordType, encodeControlRecord } from '../../../../../src/common/record/control-records.ts';
-import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { foreignMarker } from '../../../../../src/common/record/transaction-marker.ts';
 import { TestCluster } from '../../../../support/test-cluster.ts';
 import { awaitPropagation } from '../../../../../src/common/client/admin/metadata-propagation.ts';
@@ -90,27 +86,6 @@ test('a broker installs no batch that its replicas could not read, or that a run
     'INVALID_REQUEST',
   );
   expect(await target.send(0, {})).toMatchObject({ endOffset: 0 });
-});
-
-test('version 0 fills a log from offset 0 on, as the commands of earlier releases do', async () => {
-  const { run, client } = await start({});
-  await run(`topic create jobs ${MARKED}`);
-  const leader = (await client.brokers()).get(1)!;
-  const send = (...batches: Buffer[]) => {
-    const body = { topic: 'jobs', mark: 'mine', logStartOffset: 5, records: Buffer.concat(batches) };
-    return client.send('restore', leader, RESTORE_PARTITION, body, { maxVersion: 0 });
-  };
-  const commit = encodeControlRecord({ type: ControlRecordType.COMMIT, coordinatorEpoch: 0 });
-  const filler = new RecordBatchBuilder({ isControlBatch: true })
-    .append({ timestamp: 0, ...commit }, 4)
-    .build();
-  expect(await send()).toMatchObject({ errorCode: Errors.NONE, endOffset: 0 });
-  for (const _ of ['first', 'repeated'])
-    expect(await send(filler, job(5))).toMatchObject({
-      errorCode: Errors.NONE,
-      endOffset: 6,
-      lowWatermark: 5,
-    });
 });
 
 test('followers get the start, the gaps and the open transactions, and the next leader continues', async () => {

@@ -247,9 +247,9 @@ describe('a client that may describe one topic and one group', () => {
     expect(others.clusterAuthorizedOperations).toBe(0);
   });
 
-  test.each([{ replicaId: 2 }, { isRepair: true }])('cannot pass for a broker with %j', async claim => {
+  test('cannot pass for a broker with a replica id', async () => {
     const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }];
-    const body = { ...claim, maxWaitMs: 0, minBytes: 0, topics: [{ topic: 'orders', partitions }] };
+    const body = { replicaId: 2, maxWaitMs: 0, minBytes: 0, topics: [{ topic: 'orders', partitions }] };
     const full = await asked(1, FETCH, 12, { ...body, sessionId: 0, sessionEpoch: 0 });
     expect(full.sessionId).toBe(0);
     expect(full.responses[0]!.partitions[0]!.errorCode).toBe(Errors.TOPIC_AUTHORIZATION_FAILED);
