@@ -8,6 +8,7 @@ import {
   isDeleted,
   legacyFetchOffsetsBefore,
   offsetByTimestamp,
+  readsRecords,
   type TimestampAndOffset,
 } from './read/log-offset-lookup.ts';
 import { type ReadSteps, runInTurns } from './segment/read-steps.ts';
@@ -66,7 +67,12 @@ export class LogQueries {
     target: Timestamp,
     isolation: FetchIsolation,
   ): TimestampAndOffset | undefined | Promise<TimestampAndOffset | undefined> {
-    return runInTurns(this.offsetByTimestamp(target, isolation));
+    const steps = this.offsetByTimestamp(target, isolation);
+    if (!readsRecords(target)) return runInTurns(steps);
+    const { timeSearches } = this.local.dir;
+    if (!timeSearches.hasFree) return timeSearches.run(async () => runInTurns(steps));
+    const found = runInTurns(steps);
+    return found instanceof Promise ? timeSearches.run(() => found) : found;
   }
 
   private *offsetByTimestamp(

@@ -7,6 +7,11 @@ export class Slots {
     this.free = count;
   }
 
+  /** Whether {@link run} would start its work at once. */
+  get hasFree(): boolean {
+    return this.free > 0;
+  }
+
   async run<T>(work: () => Promise<T>): Promise<T> {
     if (this.free > 0) this.free--;
     else await new Promise<void>(resolve => this.waiting.push(resolve));

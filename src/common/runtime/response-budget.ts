@@ -28,8 +28,8 @@ export class ResponseBudget {
   encryptionRoomBytes: number;
   private readonly waiting = new Set<() => void>();
   private bytes = 0;
-  /** Resolves when the last of the queued long lists is encoded. */
-  private lastList: Promise<void> | undefined;
+  /** For each kind of long list: resolves when the last of the queued ones is made. */
+  private readonly lastLists = new Map<string, Promise<void>>();
 
   constructor(part: ElasticPart) {
     this.part = part;
@@ -73,15 +73,15 @@ export class ResponseBudget {
   }
 
   /**
-   * Waits until a long list may be encoded. Its size is unknown until its end, so only one at a time is in the making,
-   * and only while the budget has room. The caller must call the result at the end of the list.
+   * Waits until a long list may be encoded. Its size is unknown until its end, so only one of a kind is in the making,
+   * and none while large answers that cannot shrink fill the budget. Call the result at the end of the list.
    */
-  async beginList(): Promise<() => void> {
-    const earlier = this.lastList;
+  async beginList(kind: string): Promise<() => void> {
+    const earlier = this.lastLists.get(kind);
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.lastList = promise;
+    this.lastLists.set(kind, promise);
     await earlier;
-    while (this.isFull) await new Promise<void>(wake => this.wait(wake));
+    while (this.isFull && this.largeApis.size > 0) await new Promise<void>(wake => this.wait(wake));
     return resolve;
   }
 

@@ -7,6 +7,7 @@ import { WaitingRemovals } from './waiting-removals.ts';
 
 const MANIFEST_WRITES_AT_ONCE = 16;
 const IDLE_SYNCS_AT_ONCE = 1;
+const TIME_SEARCHES_AT_ONCE = 8;
 
 /** The state of one log directory, shared by the logs in it. */
 export class LogDirectoryState {
@@ -21,6 +22,8 @@ export class LogDirectoryState {
   readonly manifestWrites = new Slots(MANIFEST_WRITES_AT_ONCE);
   /** Limits the syncs of topic ids and tokens that nothing waits for, so that they leave the threads to appends. */
   readonly idleSyncs = new Slots(IDLE_SYNCS_AT_ONCE);
+  /** Each search for a timestamp holds a whole batch in memory while it waits for the disk. */
+  readonly timeSearches = new Slots(TIME_SEARCHES_AT_ONCE);
   readonly waitingRemovals = new WaitingRemovals();
   private readonly onFailure: (error: Error) => void;
   private failure: Error | undefined;

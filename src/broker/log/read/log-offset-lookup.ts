@@ -22,6 +22,11 @@ export const ListOffsetsTimestamp = {
   EARLIEST_PENDING_UPLOAD: -6,
 } as const;
 
+/** Whether records must be read to find the offset. */
+export function readsRecords(timestamp: Timestamp): boolean {
+  return timestamp >= 0 || timestamp === ListOffsetsTimestamp.MAX_TIMESTAMP;
+}
+
 /**
  * See {@link UnifiedLog.fetchOffsetByTimestamp}. `bound` is the exclusive upper bound of the offsets that the reader
  * may see. If the log changes between two steps, throws {@link SegmentGoneError}, or any error of a failed read.

@@ -1,5 +1,5 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/int64.ts';
-import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
+import { ListOffsetsTimestamp, readsRecords } from '../../log/read/log-offset-lookup.ts';
 import { type FetchIsolation, consumerIsolation, isLimited } from '../../log/state/read-limit.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
@@ -110,11 +110,6 @@ export const listOffsetsHandler = defineHandler({
 
 function forbidden({ partitionIndex }: RequestedPartition): ListedPartition {
   return { ...NONE, partitionIndex, errorCode: Errors.TOPIC_AUTHORIZATION_FAILED };
-}
-
-/** Whether records must be read to find the offset. */
-function readsRecords(timestamp: Timestamp): boolean {
-  return timestamp >= 0 || timestamp === MAX_TIMESTAMP;
 }
 
 function readsTier(timestamp: Timestamp, log: UnifiedLog | undefined): boolean {

@@ -1,4 +1,5 @@
 import { LIST_TRANSACTIONS } from '../../../common/protocol/messages/66-list-transactions.ts';
+import { inListTurn } from './encoded-lists.ts';
 import { defineHandler } from './handler.ts';
 
 /**
@@ -10,7 +11,9 @@ export const listTransactions = defineHandler({
   authorize: ['Describe TransactionalId'],
   async handle(_context, request, broker, rights) {
     await broker.transactionCoordinator.confirmAll();
-    const answer = await broker.transactionCoordinator.listTransactions(request);
+    const answer = await inListTurn(broker.runtime, 'transactions', () =>
+      broker.transactionCoordinator.listTransactions(request),
+    );
     const transactionStates = answer.transactionStates?.filter(({ transactionalId }) =>
       rights.allowsQuietly('Describe TransactionalId', transactionalId),
     );

@@ -14,6 +14,21 @@ export function entryMessageOf(response: Message, ...path: string[]): Message {
   return { ...response, name: [response.name, ...path].join('.'), fields };
 }
 
+/** Makes an answer that lists all things of one kind. Many clients may ask at once, so they take turns. */
+export async function inListTurn<Answer>(
+  { turns, memory }: Pick<Runtime, 'turns' | 'memory'>,
+  kind: string,
+  list: () => Answer | Promise<Answer>,
+): Promise<Answer> {
+  const endTurn = await memory.responses.beginList(kind);
+  try {
+    await turns.answers.pause();
+    return await list();
+  } finally {
+    endTurn();
+  }
+}
+
 /** Encodes a list that can take many megabytes, over several turns. `entry` is from {@link entryMessageOf}. */
 export async function encodeList(
   { turns: { answers: share }, memory }: Pick<Runtime, 'turns' | 'memory'>,
@@ -29,7 +44,7 @@ export async function encodeList(
   try {
     for (const item of items) {
       if (endTurn === undefined && flushedBytes + writer.size > LONG_BYTES)
-        endTurn = await memory.responses.beginList();
+        endTurn = await memory.responses.beginList(entry.name);
       if (share.isOver) {
         flushedBytes += writer.size;
         if (writer.size > 0) list.chunks.push(writer.concat());

@@ -54,6 +54,15 @@ describe('a look-up by time', () => {
     expect(reads.bytes).toBeGreaterThan(300 * BATCH_BYTES);
   });
 
+  it('waits without a read while eight others read aside', async () => {
+    const { log, runtime } = await logOf([5000, ...range(300).map(() => 1000), 5002]);
+    const running = range(8).map(() => log.fetchOffsetByTimestamp(5001));
+    const reads = countReads(runtime);
+    const waiting = range(20).map(() => log.fetchOffsetByTimestamp(5001));
+    expect([reads.bytes, log.fetchOffsetByTimestamp(-1)]).toMatchObject([0, { offset: 302 }]);
+    for (const found of [...running, ...waiting]) expect(await found).toMatchObject({ offset: 301 });
+  });
+
   it('answers for the log as it is in the end, if it was cut meanwhile', async () => {
     const { log, runtime } = await logOf([5000, ...range(300).map(() => 1000), 5002]);
     const found = log.fetchOffsetByTimestamp(5001, 'logEnd');

@@ -64,6 +64,7 @@ class Server {
     const endpoint = { host: 'here', port: 9092 };
     const broker = { id: 1, fenced: false, listeners: new Map([['PLAINTEXT', endpoint]]) };
     return {
+      runtime: this.harness.clock,
       groupCoordinator: this.harness.coordinator,
       metadata: () => ({
         topics: { topic: find('name'), topicById: find('id') },

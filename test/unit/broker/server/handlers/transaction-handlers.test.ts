@@ -60,6 +60,7 @@ class Server {
     body: Input<Q>,
   ): Promise<Infer<A>> {
     const services = {
+      runtime: this.harness.clock,
       transactionCoordinator: this.harness.coordinator,
       groupCoordinator: { partitionFor: (groupId: string) => groupId.length },
       metadata: () => this.image,
