@@ -31,7 +31,7 @@ export class SchemasFeed {
   constructor(broker: CheckingBroker) {
     this.broker = broker;
     this.pauses = new Sleepers(broker.runtime.timers);
-    broker.runtime.memory.schemas.usedBytes = () => this.copy?.store.heapBytes ?? 0;
+    broker.runtime.memory.schemas.usedBytes = () => (this.copy?.isLoaded ? this.copy.store.heapBytes : 0);
     void this.follow();
   }
 
