@@ -37,7 +37,7 @@ const RANKS: readonly (readonly string[])[] = [
   ['broker/server'],
   ['programs/nodes'],
   ['programs/restore', 'programs/console', 'programs/support'],
-  ['programs/registry'],
+  ['programs/registry', 'programs/erasure'],
   ['programs/local-cluster'],
   ['programs/tools', 'cluster'],
 ];
@@ -61,6 +61,7 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     [OWN_FILES],
     ['cleaner'],
     ['directories'],
+    ['erasure'],
   ],
   'src/broker/server': [['quotas'], ['network'], ['services'], ['handlers', 'metrics'], ['wiring']],
   'src/broker/healing': [['corruption', 'health'], ['handover'], ['repair', 'replacement'], [OWN_FILES]],

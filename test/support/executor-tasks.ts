@@ -1,4 +1,5 @@
 import { CLEANER_TASK, cleanLogStep } from '../../src/broker/log/cleaner/cleaner-task.ts';
+import { SEARCH_TASK, searchFile } from '../../src/broker/log/erasure/search-task.ts';
 import { SCAN_BATCHES_TASK, scanBatches } from '../../src/broker/log/append/batch-offloader.ts';
 import { SCAN_BATCH_TASK, scanBatch } from '../../src/broker/log/append/large-batches.ts';
 import { READ_KEYS_TASK, readKeysOfBatch } from '../../src/broker/share-delivery/record-keys.ts';
@@ -9,6 +10,7 @@ import { turnReads } from './turn-reads.ts';
 /** What the workers of a server know. */
 const executorTasks = new Map<string, ExecutorTask>([
   [CLEANER_TASK, cleanLogStep],
+  [SEARCH_TASK, searchFile],
   [SCAN_BATCH_TASK, scanBatch],
   [SCAN_BATCHES_TASK, scanBatches],
   [READ_KEYS_TASK, readKeysOfBatch],

@@ -1,4 +1,3 @@
-import { crc32c } from '../../common/base/bytes/crc32c.ts';
 import type { Offset } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import {
@@ -7,6 +6,7 @@ import {
   type RepairSource,
   UnfitSourceError,
 } from '../healing/repair/repair-source.ts';
+import { StoreError } from '../tiered/store/object-store.ts';
 import type { BackupFolder, BackupState } from './format/backup-folder.ts';
 import { entryKey } from './format/backup-format.ts';
 
@@ -29,12 +29,13 @@ export function backupRepairSource(
         ?.pieces.find(each => each.endOffset > offset);
       if (piece === undefined || piece.startOffset > offset)
         throw new AbsentError(offset, piece?.startOffset);
-      const key = folder.objectKey(piece.object);
-      const bytes = Buffer.allocUnsafeSlow(piece.sizeInBytes);
-      await folder.store.readRange(key, piece.position, bytes);
-      if (crc32c(bytes, 0, bytes.length) !== piece.crc)
-        throw new UnfitSourceError(`${folder.placeOf(key)} is corrupt`);
-      return { records: bytes };
+      try {
+        return { records: await folder.readPiece(piece) };
+      } catch (error) {
+        throw error instanceof StoreError && error.failure === 'corrupt'
+          ? new UnfitSourceError(error.message)
+          : error;
+      }
     },
   };
 }

@@ -29,6 +29,7 @@ import {
   NEW_SEGMENT_FILES,
   type SegmentCutPoint,
   type SegmentFiles,
+  maxSegmentMs,
 } from './segment/log-segment.ts';
 import { openSegment } from './segment/log-segments.ts';
 import type { ReadSteps } from './segment/read-steps.ts';
@@ -119,14 +120,16 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   }
 
   /**
-   * Whether the active segment is older than `segment.ms`, both by this broker's clock and by the timestamps of its
+   * Whether the active segment is older than {@link maxSegmentMs}, both by this broker's clock and by the timestamps of its
    * records. With only one of the two, a topic that is filled with old records would get a new segment at every check.
    */
   isRollDue(nowMs: number): boolean {
     const { active } = this.segments;
     if (active.writtenBytes === 0) return false;
-    const limitMs = this.config.segmentMs - active.rollJitterMs;
+    const limitMs = maxSegmentMs(this.config) - active.rollJitterMs;
     if (nowMs - active.createdMs <= limitMs) return false;
+    // The timestamps of the records may lie in the future.
+    if (this.config.cleanupPolicy.has('compact') && nowMs - active.knownWrittenMs > limitMs) return true;
     return this.dir.onDisk(
       () => active.prepareFirstTimestamp() && active.timeWaitedForRoll(nowMs, nowMs) > limitMs,
     );

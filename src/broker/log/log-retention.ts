@@ -57,9 +57,8 @@ export function deletableSegments(log: LogState, nowMs: number, upTo: Offset): D
     // The remote part goes with the segment. Its timestamps may be later, but it was written before the segment.
     const tooOld = looksOld && !isAgeless && (!hasRemotePart || isLongAgo(segment));
     const tooMuch = excessBytes >= segment.writtenBytes && excessBytes > 0;
-    // As in Kafka, the active segment stays until it is closed. But no append closes it while the disk refuses records.
-    const belowStart =
-      endOffset <= log.logStartOffset && (next !== undefined || log.dir.space?.isLow === true);
+    // Unlike in Kafka, the active segment goes too: on a quiet topic, no append would close it.
+    const belowStart = endOffset <= log.logStartOffset;
     if (!tooOld && !tooMuch && !belowStart) {
       // A tiered log is checked often, and local retention frees its disk regardless of the timestamps.
       const expires = byPolicy && config.retentionMs >= 0 && !config.remoteStorageEnable;

@@ -1,4 +1,5 @@
 import type { Offset } from '../../common/base/int64.ts';
+import { allowsCompaction } from '../../common/config/topic/log-config.ts';
 import type { LocalLog } from './local-log.ts';
 import { ProducerSnapshotFile } from './producers/producer-snapshot-file.ts';
 
@@ -63,10 +64,18 @@ export class LogRoller {
     local.dir.onDiskWithRoom(() => producerState.snapshots.add(active.baseOffset, content));
   }
 
-  /** Begins a new segment if `segment.ms` is over, even without an append, so that the old one can go. */
+  /**
+   * Begins a new segment even without an append, so that the old one can be deleted or compacted: if `segment.ms` or
+   * `max.compaction.lag.ms` is over, or if the compaction of some of its records was requested.
+   */
   rollIfDue(): void {
     const { local } = this;
     local.checkOnline();
-    if (local.isRollDue(local.environment.runtime.clock.wallMs())) this.roll();
+    const { dueOffset } = local.manifest;
+    const isRequested =
+      local.segments.active.baseOffset < dueOffset &&
+      dueOffset <= local.highWatermark &&
+      allowsCompaction(local.config);
+    if (isRequested || local.isRollDue(local.environment.runtime.clock.wallMs())) this.roll();
   }
 }

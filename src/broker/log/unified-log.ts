@@ -446,6 +446,19 @@ export class UnifiedLog {
     return this.local.dir.onDisk(() => applyRetention(this.local, this.holds, this.cutter, this.roller));
   }
 
+  /**
+   * Has the records below `offset` compacted as soon as the holds and `min.compaction.lag.ms` allow it, however few they
+   * are. A restart keeps the request.
+   */
+  requestCompaction(offset: Offset): void {
+    const { manifest } = this.local;
+    if (offset <= (this.cleanerCheckpoint ?? 0) || offset === manifest.dueOffset) return;
+    // An earlier request beyond the end may be for records that this log will never get.
+    if (offset < manifest.dueOffset && manifest.dueOffset <= this.logEndOffset) return;
+    manifest.dueOffset = offset;
+    void manifest.write();
+  }
+
   // Durability.
 
   /**

@@ -34,11 +34,20 @@ export interface Emptying {
   readonly offsets: Int64;
   /** Whether records may be waiting for `delivery.delay.ms`. */
   readonly isDelayed: boolean;
+  /** Whether later records are meant to stay. */
+  readonly isPartial: boolean;
   readonly warnings: readonly string[];
 }
 
-/** Changes nothing. Rejects with `ToolError` if the topic cannot be emptied, and `KafkaError` if a leader is away. */
-export async function planEmptying(client: ClusterClient, topic: TopicState): Promise<Emptying> {
+/**
+ * Changes nothing. The records from `before` on stay. Rejects with `ToolError` if the topic cannot be emptied, and
+ * `KafkaError` if a leader is away.
+ */
+export async function planEmptying(
+  client: ClusterClient,
+  topic: TopicState,
+  before?: Offset,
+): Promise<Emptying> {
   const { name } = topic;
   if (topic.isInternal || name === InternalTopic.REMOTE_LOG_METADATA || name === SCHEMAS_TOPIC)
     throw new ToolError(`The cluster keeps its own state in ${name}, so that topic cannot be emptied.`);
@@ -54,10 +63,11 @@ export async function planEmptying(client: ClusterClient, topic: TopicState): Pr
         'cleanup.policy=compact,delete first. With that policy, retention.ms and retention.bytes delete records too.',
     );
   }
-  const cuts = await cutsOf(client, topic);
+  const whole = await cutsOf(client, topic);
+  const cuts = whole.map(each => ({ ...each, cut: max64(each.start, min64(each.cut, before ?? each.cut)) }));
   const waiting = (await waitingOffsets(client, [topic]))(topic);
   const isDelayed = waiting === null ? Number(delay) > 0 : waiting > 0;
-  const held = cuts.filter(({ cut, end }) => cut < end);
+  const held = whole.filter(({ cut, end }) => cut < min64(end, before ?? end));
   const warnings = [
     held.length > 0 &&
       `An open transaction keeps ${counted(total(held, 'cut', 'end'), 'offset')} in ${namesOf(held)}: its first ` +
@@ -73,12 +83,14 @@ export async function planEmptying(client: ClusterClient, topic: TopicState): Pr
     cuts,
     offsets: total(cuts, 'start', 'cut'),
     isDelayed,
+    isPartial: before !== undefined,
     warnings: warnings.filter(each => typeof each === 'string'),
   };
 }
 
 /** Deletes the offsets of the plan, and no later ones. Resolves to sentences on what has gone and what is left. */
-export async function emptyTopic(client: ClusterClient, { topic, cuts, offsets }: Emptying): Promise<string> {
+export async function emptyTopic(client: ClusterClient, plan: Emptying): Promise<string> {
+  const { topic, cuts, offsets } = plan;
   const wanted = cuts.filter(({ start, cut }) => start < cut);
   const points = wanted.map(({ topic, partition, cut }) => ({ topic, partition, offset: cut }));
   const results = await orRefusal(deleteRecords(client, points));
@@ -95,6 +107,7 @@ export async function emptyTopic(client: ClusterClient, { topic, cuts, offsets }
     throw new KafkaError(code, `${message}. ${reason}`);
   }
   const deleted = `Deleted ${counted(offsets, 'offset')} of ${topic.name}.`;
+  if (plan.isPartial) return deleted;
   const waiting = (await waitingOffsets(client, [topic]))(topic);
   if (waiting) return `${deleted} The records that were not due are kept: ${waiting} still waiting.`;
   const now = await ifGiven(cutsOf(client, topic));

@@ -256,6 +256,7 @@ export const CASES: Readonly<Record<string, ApiCase>> = {
     values: ({ topics }) => ({ topic: topics[0]!.name, partition: 0 }),
   },
   RemoveKeptFiles: {},
+  FindKey: { values: ({ topics }) => ({ topic: topics[0]!.name, keys: [{ bytes: Buffer.from('key') }] }) },
   ReadReplica: { values: ({ topics }) => ({ topicId: topics[0]!.topicId, partition: 0, offset: 0 }) },
   OffsetDelete: { values: () => ({ groupId: 'offsets' }) },
   DeleteRecords: { values: () => ({ offset: 1, timeoutMs: 60_000 }) },

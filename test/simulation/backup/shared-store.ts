@@ -118,6 +118,11 @@ export class SharedStore implements NodeStore {
       .flatMap(path => (path.includes('/.uploads/') ? [] : path.slice(STORE_ROOT.length + 1)));
   }
 
+  contentOf(key: string): Buffer {
+    const { place } = this;
+    return place instanceof MemoryStore ? place.objects.get(key)! : place.contentOf(`${STORE_ROOT}/${key}`);
+  }
+
   /** When the rounds of a backup that began up to `capturedMs` had all read their logs. */
   endOfRounds(backup: string, capturedMs: number): number {
     const rounds = this.rounds.filter(each => each.backup === backup && each.capturedMs <= capturedMs);
@@ -134,8 +139,9 @@ export class SharedStore implements NodeStore {
   rewrite(key: string, change: (content: Buffer) => Buffer): void {
     const { place } = this;
     const path = `${STORE_ROOT}/${key}`;
-    if (place instanceof MemoryStore) place.objects.set(key, change(Buffer.from(place.objects.get(key)!)));
-    else place.storage.setContent(path, change(Buffer.from(place.contentOf(path))));
+    const content = change(Buffer.from(this.contentOf(key)));
+    if (place instanceof MemoryStore) place.objects.set(key, content);
+    else place.storage.setContent(path, content);
   }
 
   private onUpload(key: string): void {

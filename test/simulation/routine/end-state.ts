@@ -1,4 +1,5 @@
 import type { CauseJournal } from '../../../src/common/base/cause-journal.ts';
+import type { Uuid } from '../../../src/common/base/uuid.ts';
 import { type DiskListing, deletedBytes, unusedPaths } from '../../support/leftovers.ts';
 import type { ClusterNode } from '../sim-node.ts';
 import type { World } from '../world.ts';
@@ -25,6 +26,10 @@ export function directoriesOfDeletedTopics(world: World): string[] {
       .filter(name => !topics.has(name.replace(/-\d+(\..*)?$/, '')))
       .map(name => `broker ${broker} has kept ${root}/${name} of a deleted topic`),
   );
+}
+
+export function topicIdsIn(world: World): Set<Uuid> {
+  return new Set(Array.from(world.metadata()?.topics.topics() ?? [], ({ id }) => id));
 }
 
 export function deletedBytesIn(world: World, deleted: ReadonlySet<string>): string[] {

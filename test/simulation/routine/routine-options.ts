@@ -36,7 +36,7 @@ export function drawRoutineOptions(random: SimRandom): WorldOptions {
   properties.set('metadata.max.idle.interval.ms', '2000');
   properties.set('replica.high.watermark.checkpoint.interval.ms', '2000');
   properties.set('log.flush.offset.checkpoint.interval.ms', '3000');
-  properties.delete('log.retention.check.interval.ms');
+  properties.set('log.retention.check.interval.ms', '3000');
   const theme = random.chance(0.5) ? 'longAbsence' : undefined;
   return {
     ...drawn,

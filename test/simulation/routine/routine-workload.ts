@@ -1,10 +1,9 @@
 import { History } from '../checkers/history.ts';
-import { HOUSEHOLD_TOPIC } from '../checkers/compaction.ts';
 import { ClusterClient } from '../clients/cluster-client.ts';
 import type { Workload } from '../simulation-types.ts';
 import type { World } from '../world.ts';
-import { alertingActs, blockedHealing, deletedBytesIn, unusedPathsIn } from './end-state.ts';
-import { SimHousekeeper, VISITING_TOPIC } from './sim-housekeeper.ts';
+import { alertingActs, blockedHealing, deletedBytesIn, topicIdsIn, unusedPathsIn } from './end-state.ts';
+import { HOUSEKEEPER_TOPICS, SimHousekeeper } from './sim-housekeeper.ts';
 
 /** A node that ends forgets its acts, so they are looked at often. */
 const LOOK_MS = 20;
@@ -25,21 +24,16 @@ export function withRoutineEnd(world: World, workload: Workload): Workload {
       metadataMaxAgeMs: 500,
       onProtocolError: message => world.violation({ invariant: 'protocol', message }),
     },
-    [HOUSEHOLD_TOPIC, VISITING_TOPIC],
+    HOUSEKEEPER_TOPICS,
   );
   const brokers = world.nodes.filter(({ isBroker }) => isBroker).map(({ id }) => id);
+  const housekeeper = new SimHousekeeper(cluster, { thinkMs: 60, brokers }, new History(() => world.nowMs));
   const deleted = (): Set<string> => {
-    const topics = new Set(Array.from(world.metadata()?.topics.topics() ?? [], ({ id }) => id));
-    const gone = [...housekeeper.visitors].filter(([id]) => topics.size > 0 && !topics.has(id));
-    if (gone.length > 0) world.sometimes('a topic with records was deleted');
-    return new Set([...housekeeper.deletedKeys, ...gone.map(([, tracer]) => tracer)]);
+    const tracers = housekeeper.deletedTracers(topicIdsIn(world));
+    if (tracers.values().some(each => each.includes('topic')))
+      world.sometimes('a topic with records was deleted');
+    return tracers;
   };
-  const isOnDisk = (tracers: ReadonlySet<string>): boolean => deletedBytesIn(world, tracers).length > 0;
-  const housekeeper = new SimHousekeeper(
-    cluster,
-    { thinkMs: 60, brokers, isOnDisk },
-    new History(() => world.nowMs),
-  );
   let isRoutine = true;
   world.onPeriod(LOOK_MS, () => {
     const [message] = isRoutine ? world.nodes.flatMap(alertingActs) : [];

@@ -1,5 +1,6 @@
 import { clusterIdInKeys } from '../../tiered/layout/deletion-notes.ts';
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
+import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { TierConfig } from '../../../common/config/tier/tier-config.ts';
 import { backupPrefixOf } from '../../tiered/layout/open-segment-store.ts';
@@ -11,6 +12,7 @@ import {
   type Manifest,
   OBJECT_MAX_BYTES,
   type PartitionEntry,
+  type Piece,
 } from './backup-format.ts';
 import { chooseState } from './point-choice.ts';
 import {
@@ -164,6 +166,15 @@ export class BackupFolder {
   async putPoint(name: string, content: PointContent): Promise<string> {
     await this.store.put(this.prefix + name, encodePoint(content));
     return this.prefix + name;
+  }
+
+  /** Returns the batches of a piece. Rejects with `StoreError`, also if their checksum is wrong. */
+  async readPiece({ object, position, sizeInBytes, crc }: Piece): Promise<Buffer> {
+    const key = this.objectKey(object);
+    const bytes = Buffer.allocUnsafeSlow(sizeInBytes);
+    await this.store.readRange(key, position, bytes);
+    if (crc32c(bytes) !== crc) throw new StoreError('corrupt', `${this.placeOf(key)} is corrupt`);
+    return bytes;
   }
 
   /** Removes the whole backup. The manifests go first, so that no restore takes what is left for a backup. */

@@ -85,6 +85,10 @@ const PartitionEntry = message('PartitionEntry', FORM, {
     '0+',
     { tag: 1, tagged: '0+' },
   ),
+  /** The pieces have no record that a later one below this offset replaces. */
+  cleanOffset: f('int64', '0+', { tag: 2, tagged: '0+' }),
+  /** The pieces were read when the log had lost its expired tombstones and markers below this offset. */
+  removedOffset: f('int64', '0+', { tag: 3, tagged: '0+' }),
   /** The finished remote segments of the log; `null` if they are not known. See named-segments.ts. */
   segmentIds: f(array('uuid'), '0+', { nullable: '0+', default: null, tag: 10, tagged: '0+' }),
   /** The offset after the last of these segments; -1 if there is none. */
@@ -130,6 +134,8 @@ export function failedEntry({ topicId, partition }: EntryId): PartitionEntry {
     isLeftOut: false,
     isTransactional: false,
     cleanedTo: 0,
+    cleanOffset: 0,
+    removedOffset: 0,
     earlierStarts: [],
     segmentIds: null,
     tieredEndOffset: -1,
@@ -168,10 +174,15 @@ export function framed(body: readonly Buffer[]): Buffer {
   return bytes;
 }
 
+/** Whether an object begins as a manifest or the metadata does. No offset of a batch is that high. */
+export function isFramed(bytes: Buffer): boolean {
+  return bytes.subarray(0, MAGIC.length).equals(MAGIC);
+}
+
 /** Returns the body of a frame. Throws `MalformedError`. */
 export function unframed(bytes: Buffer): Buffer {
   const end = bytes.length - CRC_BYTES;
-  if (end < HEAD_BYTES || !bytes.subarray(0, MAGIC.length).equals(MAGIC))
+  if (end < HEAD_BYTES || !isFramed(bytes))
     throw new MalformedError('it does not begin like an object of a backup');
   if (bytes.readUInt32BE(end) !== crc32c(bytes, 0, end)) throw new MalformedError('its checksum is wrong');
   const version = bytes.readInt16BE(MAGIC.length);

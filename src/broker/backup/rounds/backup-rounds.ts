@@ -21,8 +21,10 @@ import { lostObjects, type ObjectPart } from '../format/lost-objects.ts';
 import { LostRecords } from './lost-records.ts';
 import { type Gap, NextEntries, type Surveyed } from './next-entries.ts';
 import { type LedPartition, PartitionUploader } from '../upload/partition-uploader.ts';
-import { keepSettingsOf } from '../points/point-keeping.ts';
+import { keepSettingsOf, periodOf } from '../points/point-keeping.ts';
+import { StaleObjects } from '../upload/stale-objects.ts';
 import { UnpublishedPieces } from '../upload/unpublished-pieces.ts';
+import { StoreError } from '../../tiered/store/object-store.ts';
 import { Uploads } from './uploads.ts';
 import { RESTORE_MARK_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 
@@ -52,6 +54,7 @@ export class BackupRounds {
   private readonly context: BackupContext;
   private readonly leaderships: Leaderships;
   private readonly unpublished = new UnpublishedPieces();
+  private readonly stale: StaleObjects;
   private coveredAtMs = -Infinity;
   /** The ids of the topics that the last complete round has left out, because they were being restored. */
   private restoring: readonly Uuid[] = [];
@@ -77,6 +80,8 @@ export class BackupRounds {
     this.leaderships = leaderships;
     this.lostRecords = new LostRecords(context);
     this.uploads = new Uploads(context);
+    const { config } = context;
+    this.stale = new StaleObjects(periodOf(keepSettingsOf(config), config.int('backup.interval.ms')));
   }
 
   /** The store has the partitions of this broker up to this time, on the monotonic clock. */
@@ -128,6 +133,9 @@ export class BackupRounds {
       await pause();
     }
     const missing = await lostObjects(survey, [...own, ...piecesOf(entries)], pause);
+    const { topics } = this.context.metadata();
+    const isLive = ({ topicId }: PartitionEntry): boolean => topics.topicById(topicId) !== undefined;
+    await this.stale.update(survey, isLive, this.context.runtime.clock.monotonicMs(), pause);
     if (number < this.surveyed.number) return survey;
     if (this.round === undefined) this.resume(survey);
     this.dateFrom(survey, led);
@@ -192,6 +200,12 @@ export class BackupRounds {
       capturedMs,
       missing,
       unpublished,
+      stale: this.stale.due,
+      load: piece =>
+        folder.readPiece(piece).catch((error: unknown) => {
+          if (error instanceof StoreError) return undefined;
+          throw error;
+        }),
       nextName: () => {
         named.push(uploads.nextName(round));
         return named.at(-1)!;

@@ -4,7 +4,7 @@ import type { Hold } from '../../log/state/holds.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
-import { type Compaction, hasTransactions, RECENT_MS } from './upload-plan.ts';
+import { type CleanerProgress, type Compaction, hasTransactions, RECENT_MS } from './upload-plan.ts';
 import type { CapturedStart } from './earlier-starts.ts';
 
 /** As a rule, a restore turns a log back by less than one interval and this time. */
@@ -30,6 +30,7 @@ interface Capture {
   /** The limit of the cleaner during the round. */
   readonly limit: Offset;
   readonly isSettled: boolean;
+  readonly progress: CleanerProgress;
   readonly start: CapturedStart;
   /** The log start in the backup when the round began. */
   readonly backedUpStart: Offset;
@@ -126,7 +127,9 @@ export class CleanerHolds {
         isNew,
       };
       const backedUpStart = last?.start.offset ?? (isNew ? 0 : offset);
-      captures.set(log, { life, highWatermark, limit, isSettled, start, backedUpStart, isOverrun: false });
+      const progress = { cleanOffset: log.cleanerCheckpoint ?? 0, removedOffset: log.removals.endOffset };
+      const capture = { life, highWatermark, limit, isSettled, progress, start, backedUpStart };
+      captures.set(log, { ...capture, isOverrun: false });
     }
     this.captures = captures;
     this.endedMs = undefined;
@@ -141,6 +144,7 @@ export class CleanerHolds {
   compactionOf(log: UnifiedLog): Compaction {
     const capture = this.captureOf(log);
     return {
+      ...(capture?.progress ?? { cleanOffset: 0, removedOffset: 0 }),
       knownTo: max64(this.watch(log).cleanedTo, log.cleanerCheckpoint ?? 0),
       upperBound: this.upperBound(log),
       isSettled: capture?.isSettled ?? false,

@@ -8,12 +8,14 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { Lineage } from '../../tiered/lineage.ts';
 import { type PartitionEntry, type Piece, SEALED } from '../format/backup-format.ts';
-import { type UploadPlan, hasTransactions, planUpload, TOP_LEVEL } from './upload-plan.ts';
+import { type UploadPlan, hasTransactions, isCleanerBehind, planUpload, TOP_LEVEL } from './upload-plan.ts';
 import type { CleanerHolds } from './cleaner-holds.ts';
 import { startsOf } from './earlier-starts.ts';
 import { namedSegments } from '../format/named-segments.ts';
 import { followsGap } from './offset-gaps.ts';
-import type { Batches, UnpublishedPieces } from './unpublished-pieces.ts';
+import { type Batches, matchPiece } from './piece-match.ts';
+import { firstNeededOffset } from './stale-objects.ts';
+import type { UnpublishedPieces } from './unpublished-pieces.ts';
 import { mapLimited } from '../../../common/base/slots.ts';
 
 const READ_BYTES = 1024 * 1024;
@@ -22,6 +24,8 @@ const WRITES_AT_ONCE = 4;
 /** The most bytes of a topic in one round that share objects with other topics. A purge cannot free them. */
 const MIXED_MAX_BYTES = 256 * 1024;
 const ALL_TOPICS = '';
+/** A round moves pieces of about this size at most, so that it does not end late. */
+const MOVED_MAX_BYTES = 64 * 1024 * 1024;
 
 /** The simulator lowers these sizes, because its logs are small. */
 export const uploadSizes = {
@@ -49,6 +53,10 @@ export interface UploadRound {
   readonly capturedMs: number;
   readonly missing: ReadonlySet<string>;
   readonly unpublished: UnpublishedPieces;
+  /** The objects that have bytes which no entry needs. Their pieces move to new objects. */
+  readonly stale: ReadonlySet<string>;
+  /** Returns the bytes of a piece; `undefined` if the store cannot give them now. */
+  load(piece: Piece): Promise<Buffer | undefined>;
   /** Returns the name of a new object. */
   nextName(): string;
   put(name: string, content: Buffer): Promise<void>;
@@ -71,9 +79,10 @@ interface SharedObject {
 /** Uploads the records of one round into objects. Small pieces share objects, but a busy topic gets its own. */
 export class PartitionUploader {
   private readonly round: UploadRound;
-  /** The objects that are being filled, by topic id or {@link ALL_TOPICS}. */
+  /** The objects that are being filled, by level and by topic id or {@link ALL_TOPICS}. */
   private readonly shared = new Map<string, SharedObject>();
   private unwrittenBytes = 0;
+  private movedBytes = 0;
   /** The size of all small pieces of each topic. */
   private readonly smallBytes = new Map<Uuid, number>();
 
@@ -104,12 +113,14 @@ export class PartitionUploader {
         Errors.REPLICA_NOT_AVAILABLE,
         'it is not known yet which segments are in the tier',
       );
-    const request = { log, lineage, highWatermark, isTransactional, previous, missing: round.missing };
+    const { level, missing, capturedMs: nowMs } = round;
     const compaction = round.holds.compactionOf(log);
     const deleted = starts && { ...starts, isSameEpoch: previous?.leaderEpoch === led.leaderEpoch };
-    const planAt = (level: number): UploadPlan =>
-      planUpload({ ...request, compaction, deleted, level, nowMs: round.capturedMs });
-    let plan = planAt(round.level);
+    const facts = { log, lineage, highWatermark, isTransactional, previous, missing };
+    const request = { ...facts, compaction, deleted, level, nowMs };
+    if (isCleanerBehind(request)) log.requestCompaction(previous!.cleanOffset);
+    const planAt = (level: number): UploadPlan => planUpload({ ...request, level });
+    let plan = planAt(level);
     let chunk = await this.read(log, plan.from, plan.endOffset);
     const isLarge = chunk.bytes.length >= uploadSizes.sealedMinBytes;
     if (isLarge && plan.kept.length > 0 && plan.kept.at(-1)!.level !== SEALED) {
@@ -117,12 +128,22 @@ export class PartitionUploader {
       plan = planAt(TOP_LEVEL);
       chunk = await this.read(log, plan.from, plan.endOffset);
     }
-    let uploaded = await this.uploadFrom(chunk, led, plan);
+    let uploaded = await this.uploadFrom(chunk, led, plan, previous);
     if (uploaded === undefined) {
       plan = { ...plan, kept: [], from: starts?.readableFrom ?? plan.baseOffset };
-      uploaded = (await this.uploadFrom(await this.read(log, plan.from, plan.endOffset), led, plan))!;
+      uploaded = (await this.uploadFrom(
+        await this.read(log, plan.from, plan.endOffset),
+        led,
+        plan,
+        previous,
+      ))!;
     }
     const cleanedTo = uploaded.hasGap ? this.cleanedTo(log) : plan.kept.length > 0 ? previous!.cleanedTo : 0;
+    const { cleanOffset, removedOffset } = plan.kept.length > 0 ? previous! : compaction;
+    const earlierStarts = allStarts?.earlierStarts ?? [];
+    const neededFrom = firstNeededOffset({ earlierStarts, logStartOffset });
+    const all = [...plan.kept, ...uploaded.pieces];
+    const pieces = round.stale.size === 0 ? all : await this.moveStale(led.topicId, all, neededFrom);
     if (!led.isStillLed()) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
     assertPieces(plan, uploaded.pieces, round.missing);
     const { baseOffset } = plan;
@@ -135,9 +156,11 @@ export class PartitionUploader {
       baseOffset,
       endOffset,
       epochs,
-      pieces: [...plan.kept, ...uploaded.pieces],
+      pieces,
       cleanedTo,
-      earlierStarts: allStarts?.earlierStarts ?? [],
+      cleanOffset,
+      removedOffset,
+      earlierStarts,
       ...namedSegments(lineage, { logStartOffset, baseOffset }, previous),
     };
   }
@@ -164,6 +187,8 @@ export class PartitionUploader {
       epochs: [...log.epochEntries],
       pieces: [],
       cleanedTo: 0,
+      cleanOffset: 0,
+      removedOffset: 0,
       earlierStarts: [],
       epochStartOffset,
       pinnedLosses: [],
@@ -187,12 +212,17 @@ export class PartitionUploader {
 
   /**
    * Stores `first` and the rest of the plan. Resolves with `undefined` if the new pieces cannot follow the kept ones:
-   * compaction may have removed a tombstone or a marker that the kept records need.
+   * compaction may have removed a tombstone or a marker that the kept records need. A log that is read from its start
+   * again saves the upload of each large piece of `previous` that has not changed.
    */
-  private async uploadFrom(first: Chunk, led: LedPartition, plan: UploadPlan) {
+  private async uploadFrom(first: Chunk, led: LedPartition, plan: UploadPlan, previous?: PartitionEntry) {
     const { log } = led;
-    const { unpublished, capturedMs } = this.round;
+    const { unpublished, capturedMs, missing, level } = this.round;
     const isLarge = first.bytes.length >= uploadSizes.sealedMinBytes;
+    const former = (isLarge && plan.kept.length === 0 ? (previous?.pieces ?? []) : []).filter(
+      each =>
+        each.level === SEALED && each.sizeInBytes >= uploadSizes.sealedMinBytes && !missing.has(each.object),
+    );
     const pieces: Piece[] = [];
     let hasGap = false;
     for (let chunk = first; ; chunk = await this.read(log, pieces.at(-1)!.endOffset, plan.endOffset)) {
@@ -200,12 +230,31 @@ export class PartitionUploader {
       hasGap ||= chunk.hasGap && !log.isTiered;
       if (hasGap && plan.kept.length > 0) return undefined;
       if (chunk.bytes.length === 0) return { pieces, hasGap };
-      const { head, piece } = unpublished.match(led, chunk);
-      pieces.push(
-        piece === undefined ? await this.store(led.topicId, head, isLarge) : { ...piece, capturedMs },
-      );
+      const match = unpublished.match(led, chunk);
+      const { head, piece } = match.piece === undefined ? matchPiece(former, match.head) : match;
+      const stored = piece ?? (await this.store(led.topicId, head, isLarge ? SEALED : level));
+      pieces.push({ ...stored, capturedMs });
       unpublished.add(led, pieces.at(-1)!);
     }
+  }
+
+  /**
+   * Copies the pieces in stale objects to new ones, without the batches below `neededFrom`. The bytes come from the
+   * store, so the entry means the same as before, whatever has become of the log.
+   */
+  private async moveStale(topicId: Uuid, pieces: readonly Piece[], neededFrom: Offset): Promise<Piece[]> {
+    const moved = [...pieces];
+    for (const [slot, piece] of pieces.entries()) {
+      if (!this.round.stale.has(piece.object) || this.movedBytes >= MOVED_MAX_BYTES) continue;
+      this.movedBytes += piece.sizeInBytes;
+      const bytes = await this.round.load(piece);
+      const first = bytes && Iterator.from(storedBatchesOf(bytes)).find(each => each.nextOffset > neededFrom);
+      if (first === undefined) continue;
+      const startOffset = max64(piece.startOffset, neededFrom);
+      const rest = { bytes: bytes!.subarray(first.position), startOffset, endOffset: piece.endOffset };
+      moved[slot] = { ...(await this.store(topicId, rest, piece.level)), capturedMs: piece.capturedMs };
+    }
+    return moved;
   }
 
   /** Call it after the last read of an upload that has gaps. */
@@ -222,24 +271,19 @@ export class PartitionUploader {
   private async store(
     topicId: Uuid,
     { bytes, startOffset, endOffset }: Batches,
-    isSealed: boolean,
-  ): Promise<Piece> {
+    level: number,
+  ): Promise<Omit<Piece, 'capturedMs'>> {
     const { round } = this;
-    const piece = {
-      sizeInBytes: bytes.length,
-      crc: crc32c(bytes),
-      startOffset,
-      endOffset,
-      capturedMs: round.capturedMs,
-    };
-    if (isSealed) {
+    const piece = { sizeInBytes: bytes.length, crc: crc32c(bytes), startOffset, endOffset, level };
+    if (level === SEALED) {
       const object = round.nextName();
       await round.put(object, bytes);
-      return { ...piece, object, position: 0, level: SEALED };
+      return { ...piece, object, position: 0 };
     }
     const smallBytes = (this.smallBytes.get(topicId) ?? 0) + bytes.length;
     this.smallBytes.set(topicId, smallBytes);
-    const owner = smallBytes > MIXED_MAX_BYTES ? topicId : ALL_TOPICS;
+    // The pieces of one level are merged in the same round, so that their object is freed as a whole.
+    const owner = `${level} ${smallBytes > MIXED_MAX_BYTES ? topicId : ALL_TOPICS}`;
     const shared = this.shared.get(owner) ?? { name: round.nextName(), parts: [], sizeInBytes: 0 };
     this.shared.set(owner, shared);
     const position = shared.sizeInBytes;
@@ -248,7 +292,7 @@ export class PartitionUploader {
     this.unwrittenBytes += bytes.length;
     if (this.unwrittenBytes >= uploadSizes.objectBytes)
       await this.write([...this.shared].reduce((a, b) => (b[1].sizeInBytes > a[1].sizeInBytes ? b : a)));
-    return { ...piece, object: shared.name, position, level: round.level };
+    return { ...piece, object: shared.name, position };
   }
 
   /** Reads the batches from `startOffset` on that begin below `limit`, up to about the size of an object. */

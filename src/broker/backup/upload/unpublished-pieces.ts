@@ -1,14 +1,6 @@
-import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import type { Offset } from '../../../common/base/int64.ts';
-import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import { entryKey, type Piece } from '../format/backup-format.ts';
-
-/** Whole batches of a log. */
-export interface Batches {
-  readonly bytes: Buffer;
-  readonly startOffset: Offset;
-  readonly endOffset: Offset;
-}
+import { type Batches, type Match, matchPiece } from './piece-match.ts';
 
 type Term = Parameters<typeof entryKey>[0] & { readonly leaderEpoch: number };
 
@@ -47,19 +39,10 @@ export class UnpublishedPieces {
     this.stored.add(object);
   }
 
-  /** Cuts `chunk` where an uploaded piece begins or ends. `piece` is set if the store has the bytes of `head`. */
-  match(term: Term, chunk: Batches): { readonly head: Batches; readonly piece: Piece | undefined } {
-    const { startOffset } = chunk;
-    const next = this.byTerm.get(termKey(term))?.find(({ endOffset }) => endOffset > startOffset);
-    if (next === undefined) return { head: chunk, piece: undefined };
-    const head = headOf(chunk, next.startOffset > startOffset ? next.startOffset : next.endOffset);
-    const isSame =
-      this.stored.has(next.object) &&
-      next.startOffset === startOffset &&
-      next.endOffset === head.endOffset &&
-      next.sizeInBytes === head.bytes.length &&
-      next.crc === crc32c(head.bytes);
-    return { head, piece: isSame ? next : undefined };
+  /** See {@link matchPiece}. */
+  match(term: Term, chunk: Batches): Match {
+    const { head, piece } = matchPiece(this.byTerm.get(termKey(term)) ?? [], chunk);
+    return { head, piece: piece && this.stored.has(piece.object) ? piece : undefined };
   }
 
   /** Forgets the pieces of other leaderships, and those that retention has passed. */
@@ -79,13 +62,4 @@ export class UnpublishedPieces {
       else this.byTerm.delete(term);
     }
   }
-}
-
-/** The batches of `chunk` up to `limit`; all of them if no batch ends there. */
-function headOf(chunk: Batches, limit: Offset): Batches {
-  if (limit >= chunk.endOffset) return chunk;
-  for (const { nextOffset, end } of storedBatchesOf(chunk.bytes)) {
-    if (nextOffset === limit) return { ...chunk, bytes: chunk.bytes.subarray(0, end), endOffset: limit };
-  }
-  return chunk;
 }

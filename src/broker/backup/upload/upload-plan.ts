@@ -31,8 +31,11 @@ export type PlannedLog = Pick<
   'logStartOffset' | 'localLogStartOffset' | 'logEndOffset' | 'epochEntries' | 'sizeInBytes'
 > & { readonly config: Pick<LogConfig, 'cleanupPolicy'> };
 
+/** What the cleaner had finished when a round began. All that the round reads is at least as clean. */
+export type CleanerProgress = Pick<PartitionEntry, 'cleanOffset' | 'removedOffset'>;
+
 /** How far a log is compacted. Each offset is exclusive, and bounds the records that have replaced older ones. */
-export interface Compaction {
+export interface Compaction extends CleanerProgress {
   /** The cleanings that this replica knows of. */
   readonly knownTo: Offset;
   /** All cleanings that there may have been, on any replica. */
@@ -55,7 +58,7 @@ export interface DeletedRecords {
 
 export interface UploadRequest {
   readonly log: PlannedLog;
-  readonly compaction: Pick<Compaction, 'knownTo' | 'isSettled'>;
+  readonly compaction: Pick<Compaction, 'knownTo' | 'isSettled'> & CleanerProgress;
   /** The finished remote segments; `undefined` if the topic is not tiered. */
   readonly lineage: Pick<Lineage, 'chain' | 'firstMissingFrom'> | 'not-loaded' | undefined;
   /** `undefined` if the topic is tiered. `isSameEpoch`: whether this leader has written `previous`. */
@@ -99,11 +102,12 @@ export function planUpload(request: UploadRequest): UploadPlan {
     (piece.level < level || level === TOP_LEVEL) &&
     max64(piece.startOffset, keptFrom) >= (deleted?.readableFrom ?? log.localLogStartOffset);
   // Until the compaction is settled, the records in the store are safer than those in the log.
-  if (compaction.isSettled || kept.filter(({ level }) => level !== SEALED).length > 2 * UNMERGED_MAX) {
+  const isSettled = compaction.isSettled && !isCleanerBehind(request);
+  if (isSettled || kept.filter(({ level }) => level !== SEALED).length > 2 * UNMERGED_MAX) {
     // A cleaned part of the log may have lost a tombstone or a marker that the pieces before it need.
     const stays = (piece: Piece): boolean => !isMerged(piece) || piece.startOffset < compaction.knownTo;
     kept = kept.every(isMerged) ? [] : kept.slice(0, kept.findLastIndex(stays) + 1);
-    if (isWasteful(request, kept)) kept = [];
+    if (hasRemovedRecords(request, kept) || isWasteful(request, kept)) kept = [];
   }
   return {
     baseOffset,
@@ -158,6 +162,23 @@ function baseOf(request: UploadRequest, pieces: readonly Piece[], committed: Off
  */
 function lastMarkerMs({ maxTimestamp, changedMs }: RemoteSegment): number {
   return Number(changedMs < 0 ? maxTimestamp : min64(maxTimestamp, changedMs));
+}
+
+/** Whether a new leader's log still has records that its predecessor has removed from the backup. */
+export function isCleanerBehind({ log, compaction, previous }: UploadRequest): boolean {
+  const cleanOffset = previous?.cleanOffset ?? 0;
+  return (
+    log.config.cleanupPolicy.has('compact') &&
+    cleanOffset > max64(compaction.cleanOffset, log.logStartOffset) &&
+    isInLog(cleanOffset, previous!, log)
+  );
+}
+
+/** Whether the log was compacted since the pieces were read. */
+function hasRemovedRecords({ compaction, previous }: UploadRequest, kept: readonly Piece[]): boolean {
+  const hasPassed = (field: keyof CleanerProgress): boolean =>
+    compaction[field] > max64(previous![field], kept[0]!.startOffset);
+  return kept.length > 0 && (hasPassed('cleanOffset') || hasPassed('removedOffset'));
 }
 
 /** Whether the pieces of a compacted log take so much room that it is copied from its start. */

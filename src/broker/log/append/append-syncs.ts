@@ -204,6 +204,10 @@ export class AppendSyncs implements JournaledLog {
 
   // Tokens.
 
+  get topic(): string {
+    return this.log.topicPartition.topic;
+  }
+
   /** Creates a token, whose name is not durable yet. Returns `undefined` if the journal or the disk has no room. */
   private join(): JournalMember | undefined {
     const { journal, log } = this;

@@ -23,6 +23,7 @@ import { emptyBatch } from '../../../common/record/record-batch-builder.ts';
 import { RecordCursor } from '../../../common/record/record-cursor.ts';
 import { type UnreadableBatch, unreadableBatchOf } from '../../../common/record/unreadable-batch.ts';
 import type { CleanedTransactions } from './cleaned-transactions.ts';
+import { type Horizons, joinHorizons } from './horizons.ts';
 import type { LastBatches } from './last-batches.ts';
 import type { OffsetMap } from './offset-map.ts';
 
@@ -62,6 +63,8 @@ export class BatchFilter {
   recordsKept = 0;
   /** The offset after the last tombstone or marker that was removed for its age; 0 if there was none. */
   removedEnd: Offset = 0;
+  /** Of the tombstones that were kept. */
+  horizons: Horizons | undefined;
   /** The unreadable batches that were kept, except those below the log start offset. */
   readonly unreadable: UnreadableBatch[] = [];
   private readonly rules: RetentionRules;
@@ -117,6 +120,10 @@ export class BatchFilter {
     const isClean = batch.lastOffset <= rules.map.state.latestOffset;
     const getsHorizon =
       deleteHorizonMs === undefined && isClean && (isControlBatch ? isUseless : this.hasTombstones);
+    if (this.hasTombstones && !isControlBatch && isClean) {
+      const ms = Number(deleteHorizonMs ?? this.horizonMs());
+      this.horizons = joinHorizons(this.horizons, { firstMs: ms, lastMs: ms });
+    }
     if (kept === batch.count && !getsHorizon) return batch.bytes;
     return getsHorizon
       ? this.withHorizon(batch, cursor.buffer, kept)

@@ -1,4 +1,4 @@
-import { diff64, min64, type Offset } from '../../../common/base/int64.ts';
+import { diff64, min64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { MAX_RELATIVE_OFFSET, type LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
@@ -13,7 +13,7 @@ export interface CleanableRange {
   readonly cleanableBytes: number;
   /** The share of `cleanableBytes` in the size of all segments that a cleaning would read. */
   readonly cleanableRatio: number;
-  /** Whether a dirty record is older than `max.compaction.lag.ms`. */
+  /** Whether the range is compacted whatever its share: for `max.compaction.lag.ms`, on request, or for tombstones. */
   readonly isOverdue: boolean;
 }
 
@@ -50,20 +50,41 @@ export function cleanableRange(log: UnifiedLog, nowMs: number): CleanableRange {
     for (const segment of segments.overlapping(firstDirtyOffset, firstUncleanableOffset))
       cleanableBytes += segment.writtenBytes;
   }
+  const { dueOffset } = log.compaction.manifest;
+  const isRequested = firstDirtyOffset < dueOffset && dueOffset <= firstUncleanableOffset;
   return {
     firstDirtyOffset,
     firstUncleanableOffset,
     cleanableBytes,
     cleanableRatio: cleanableBytes === 0 ? 0 : cleanableBytes / (cleanBytes + cleanableBytes),
-    isOverdue: cleanableBytes > 0 && isOverdue(dirty, nowMs - config.maxCompactionLagMs),
+    isOverdue: cleanableBytes > 0 && (isRequested || isOverdue(dirty, nowMs - config.maxCompactionLagMs)),
   };
 }
 
-/** Whether one of the segments starts with a record that is older than `oldestMs`. */
+/**
+ * Returns the range of the cleaning that `log` needs now, if any. One for expired tombstones takes in no dirty segment:
+ * its tombstones would call for the next such cleaning, and so on for as long as the log is written.
+ */
+export function dueRange(log: UnifiedLog, nowMs: number): CleanableRange | undefined {
+  const range = cleanableRange(log, nowMs);
+  const { firstDirtyOffset, firstUncleanableOffset, cleanableRatio } = range;
+  if (range.isOverdue || cleanableRatio > log.config.minCleanableDirtyRatio) return range;
+  const { segments, logStartOffset, compaction } = log;
+  if (nowMs < (compaction.manifest.tombstonesDueMs ?? Infinity) || firstDirtyOffset <= logStartOffset)
+    return undefined;
+  const lastClean = sub64(firstDirtyOffset, 1);
+  const segment = segments.floor(lastClean);
+  if (segment === undefined || segment.baseOffset >= firstUncleanableOffset) return undefined;
+  const end = segments.endOf(segment, log.logEndOffset);
+  return { ...range, firstDirtyOffset: lastClean, firstUncleanableOffset: end, isOverdue: true };
+}
+
+/** Whether one of the segments starts with a record that is older than `oldestMs`, or was last written before. */
 function isOverdue(segments: readonly LogSegment[], oldestMs: number): boolean {
   // Without `max.compaction.lag.ms` no segment is overdue. Do not read any.
   if (oldestMs <= 0) return false;
   return segments.some(segment => {
+    if (segment.writtenBytes > 0 && segment.knownWrittenMs < oldestMs) return true;
     const timestamp = segment.prepareFirstTimestamp() ? segment.firstBatchTimestamp() : undefined;
     return timestamp !== undefined && timestamp > 0 && timestamp < oldestMs;
   });

@@ -2,6 +2,7 @@ import type { Offset } from '../../../common/base/int64.ts';
 import type { UnreadableBatch } from '../../../common/record/unreadable-batch.ts';
 import type { OffsetSum } from '../segment/offset-sum.ts';
 import type { CleanedTransactionsState } from './cleaned-transactions.ts';
+import type { Horizons } from './horizons.ts';
 import type { OffsetMapState } from './offset-map.ts';
 
 /*
@@ -97,6 +98,8 @@ export interface CopyResult extends StepProgress {
   readonly recordsKept: number;
   /** See `BatchFilter.removedEnd`. */
   readonly removedEnd: Offset;
+  /** See `BatchFilter.horizons`. */
+  readonly horizons: Horizons | undefined;
   /** See `BatchFilter.unreadable`. */
   readonly unreadable: readonly UnreadableBatch[];
 }

@@ -199,6 +199,7 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
       recordsRead: filter.recordsRead,
       recordsKept: filter.recordsKept,
       removedEnd: filter.removedEnd,
+      horizons: filter.horizons,
       unreadable: filter.unreadable,
     };
   } finally {

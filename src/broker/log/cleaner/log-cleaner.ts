@@ -5,7 +5,8 @@ import { Sleepers } from '../../../common/runtime/waits.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 import { type Hold, WHOLE_LOG } from '../state/holds.ts';
 import type { UnifiedLog } from '../unified-log.ts';
-import { type CleanableRange, cleanableRange } from './cleanable-log.ts';
+import type { Horizons } from './horizons.ts';
+import { type CleanableRange, dueRange } from './cleanable-log.ts';
 import type { CleanerConfig } from './cleaner-config.ts';
 import { CleanerThrottle } from './cleaner-throttle.ts';
 import {
@@ -30,8 +31,7 @@ export interface CleanedLogs {
 
 /**
  * Compacts the logs with `cleanup.policy=compact`. The next log is the one with the highest dirty share, if that
- * exceeds `min.cleanable.dirty.ratio` or a record is older than `max.compaction.lag.ms`. `log.cleaner.threads` logs are
- * compacted at the same time.
+ * exceeds `min.cleanable.dirty.ratio` or the log is overdue. `log.cleaner.threads` logs are compacted at the same time.
  *
  * A log with records that cannot be read in a sound batch is logged once, and skipped until the next start.
  */
@@ -86,6 +86,11 @@ export class LogCleaner {
     this.throttled.wakeAll();
   }
 
+  /** Looks for due logs now, and not after `log.cleaner.backoff.ms`. */
+  wake(): void {
+    this.idle.wakeAll();
+  }
+
   /** Stops all cleanings after their current step. Nothing is written to the log directories afterwards. */
   async shutdown(): Promise<void> {
     this.stopped = true;
@@ -119,12 +124,9 @@ export class LogCleaner {
       if (isOver()) await turns.background.next();
       if (!this.isWanted(log)) continue;
       const range = this.rangeOf(log);
-      if (range === undefined || range.cleanableBytes === 0) continue;
-      const { cleanableRatio, isOverdue } = range;
-      if (!isOverdue && cleanableRatio <= log.config.minCleanableDirtyRatio) continue;
-      if (cleanableRatio <= highestRatio) continue;
+      if (range === undefined || range.cleanableRatio <= highestRatio) continue;
       dirtiest = log;
-      highestRatio = cleanableRatio;
+      highestRatio = range.cleanableRatio;
     }
     return dirtiest;
   }
@@ -141,7 +143,8 @@ export class LogCleaner {
 
   private rangeOf(log: UnifiedLog): CleanableRange | undefined {
     try {
-      return cleanableRange(log, this.environment.runtime.clock.wallMs());
+      if (!log.disk.hasNoRoom && !log.holds.isStopped('compaction')) log.roller.rollIfDue();
+      return dueRange(log, this.environment.runtime.clock.wallMs());
     } catch (error) {
       const storageError = log.dir.storageError(error);
       // An error in one log must not stop the compaction of others.
@@ -153,7 +156,7 @@ export class LogCleaner {
   private start(log: UnifiedLog): void {
     // Check the range again, since the log may have changed while others were checked.
     const range = this.isWanted(log) && allowsCompaction(log.config) ? this.rangeOf(log) : undefined;
-    if (range === undefined || range.cleanableBytes === 0) return;
+    if (range === undefined) return;
     let isNoted: Promise<boolean> | undefined;
     if (log.compaction.cleanerCheckpoint === undefined) {
       // Compaction leaves gaps between segments. An entry in the checkpoint tells recovery that they are not lost
@@ -189,9 +192,13 @@ export class LogCleaner {
   }
 
   private finish(log: UnifiedLog, range: CleanableRange, summary: CleaningSummary, startMs: number): void {
-    const { endOffset, ...counts } = summary;
+    const { endOffset, horizons, ...counts } = summary;
+    const { manifest } = log.compaction;
     log.compaction.cleanerCheckpoint = endOffset;
     void this.logs.writeCheckpoint(log.logDirectory);
+    manifest.tombstonesDueMs = horizons && this.tombstonesDueMs(log, horizons);
+    void manifest.write();
+    log.readers.listener?.onCompacted?.();
     this.logger.info('a log was compacted', {
       log: log.directory,
       dirtyFrom: String(range.firstDirtyOffset),
@@ -199,6 +206,16 @@ export class LogCleaner {
       ...counts,
       ms: Math.round(this.environment.runtime.clock.monotonicMs() - startMs),
     });
+  }
+
+  /**
+   * The usual cleanings of a busy log remove its tombstones before this time comes. If a hold has kept expired ones, the
+   * pause doubles with each attempt.
+   */
+  private tombstonesDueMs(log: UnifiedLog, { firstMs, lastMs }: Horizons): number {
+    const nowMs = this.environment.runtime.clock.wallMs();
+    const dueMs = Math.min(lastMs, firstMs + log.config.deleteRetentionMs);
+    return dueMs > nowMs ? dueMs : nowMs + Math.max(this.config().backoffMs, nowMs - dueMs);
   }
 
   private fail(log: UnifiedLog, error: unknown): void {

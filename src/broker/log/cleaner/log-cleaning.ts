@@ -20,8 +20,9 @@ import type {
 } from './cleaner-steps.ts';
 import { CLEANER_TASK } from './cleaner-task.ts';
 import type { CleanerThrottle } from './cleaner-throttle.ts';
+import { type Horizons, joinHorizons } from './horizons.ts';
 import { LastBatches } from './last-batches.ts';
-import { OFFSET_MAP_ENTRY_BYTES, type OffsetMapState } from './offset-map.ts';
+import { OFFSET_MAP_ENTRY_BYTES, OffsetMap, type OffsetMapState } from './offset-map.ts';
 import { drawSecret } from './key-hash.ts';
 
 /** The most bytes to read in one step. */
@@ -81,6 +82,8 @@ export interface CleaningSummary {
   readonly bytesAfter: number;
   readonly recordsRead: number;
   readonly recordsKept: number;
+  /** Of the tombstones that were kept. */
+  readonly horizons: Horizons | undefined;
 }
 
 /**
@@ -103,6 +106,7 @@ export class LogCleaning {
   private bytesAfter = 0;
   private recordsRead = 0;
   private recordsKept = 0;
+  private horizons: Horizons | undefined;
   /** The offset after the last tombstone or marker that the copy of the current group lacks; 0 if it has all. */
   private removedEnd: Offset = 0;
   /** The first offset of the first unreadable batch. Tombstones and markers stay from there on. */
@@ -137,8 +141,8 @@ export class LogCleaning {
     const segments = log.segments.overlapping(log.segments.first!.baseOffset, endOffset);
     for (const group of groupSegments(segments, range.firstUncleanableOffset, log.config))
       await this.cleanGroup(group, { map, lastBatches });
-    const { bytesBefore, bytesAfter, recordsRead, recordsKept } = this;
-    return { endOffset, bytesBefore, bytesAfter, recordsRead, recordsKept };
+    const { bytesBefore, bytesAfter, recordsRead, recordsKept, horizons } = this;
+    return { endOffset, bytesBefore, bytesAfter, recordsRead, recordsKept, horizons };
   }
 
   private check(): void {
@@ -223,6 +227,8 @@ export class LogCleaning {
       const end = dirty[slot + 1]?.baseOffset ?? firstUncleanableOffset;
       map.latestOffset = max64(map.latestOffset, sub64(end, 1));
     }
+    // No step has run if the segments are empty.
+    if (clearMap) new OffsetMap(map).clear();
     if (map.latestOffset < firstDirtyOffset) {
       throw new UncleanableLogError(
         `the ${map.slots * OFFSET_MAP_ENTRY_BYTES} bytes of a cleaner's share of log.cleaner.dedupe.buffer.size do not ` +
@@ -358,6 +364,7 @@ export class LogCleaning {
       ({ target, sourceSum } = result);
       this.recordsRead += result.recordsRead;
       this.recordsKept += result.recordsKept;
+      this.horizons = joinHorizons(this.horizons, result.horizons);
       this.removedEnd = max64(this.removedEnd, result.removedEnd);
       this.unreadableFrom ??= result.unreadable[0]?.firstOffset;
       for (const batch of result.unreadable) log.unreadable.report(batch);

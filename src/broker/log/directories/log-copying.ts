@@ -88,6 +88,8 @@ export function takeOver(log: UnifiedLog, from: UnifiedLog): void {
   log.completeness.lacksCommittedRecords = from.completeness.lacksCommittedRecords;
   log.completeness.hasAllConfirmed = from.completeness.hasAllConfirmed;
   log.updateHighWatermark(from.highWatermark);
+  log.requestCompaction(from.compaction.manifest.dueOffset);
+  log.compaction.manifest.tombstonesDueMs = from.compaction.manifest.tombstonesDueMs;
   if (from.readers.readLimit !== undefined) log.readers.readLimit?.takeOver(from.readers.readLimit);
 }
 

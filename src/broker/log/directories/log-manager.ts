@@ -738,6 +738,17 @@ export class LogManager {
     await this.directories.checkpoint('writeLogStartOffsets', logDirs);
   }
 
+  /** Has all records that `log` has now compacted, as soon as the holds allow it. */
+  compactNow(log: UnifiedLog): void {
+    log.requestCompaction(log.logEndOffset);
+    this.cleaner?.wake();
+  }
+
+  /** The tokens of the logs of other topics in the journal of `logDir`, in hexadecimal digits. */
+  journalTokensBeside(logDir: string, topic: string): ReadonlySet<string> {
+    return this.journals.get(logDir)?.tokensBeside(topic) ?? new Set();
+  }
+
   /** Applies `flush.ms`: fsyncs the logs whose last fsync is longer ago than that. */
   async flushDirtyLogs(): Promise<void> {
     const { background } = this.runtime.turns;

@@ -198,6 +198,12 @@ export function parseLogDirectoryName(name: string): LogDirectory | undefined {
   return { topicPartition: { topic: base.slice(0, dash), partition: Number(digits) }, kind };
 }
 
+/** Whether a directory of this name may have records of `topic`. The topic in a name of full length may be cut short. */
+export function mayBeOfTopic(name: string, topic: string): boolean {
+  const named = parseLogDirectoryName(name)?.topicPartition.topic;
+  return named === topic || (named !== undefined && name.length === NAME_MAX && topic.startsWith(named));
+}
+
 /** Whether `path` is `root`, or lies in the directory `root`. */
 export function isAtOrBelow(path: string, root: string): boolean {
   return (path.length === root.length || path[root.length] === '/') && path.startsWith(root);

@@ -50,6 +50,7 @@ const NO_TOKEN = Buffer.alloc(ID_BYTES);
 
 /** A log whose batches are in a journal. */
 export interface JournaledLog {
+  readonly topic: string;
   /** Makes the written records durable in the log's own files. Rejects with a `DiskError`. */
   syncFiles(): Promise<void>;
 }
@@ -129,6 +130,12 @@ export class DirectoryJournal {
     const member = { log, token: this.runtime.random.bytes(ID_BYTES) };
     this.members.getOrInsert(log, []).push(member);
     return member;
+  }
+
+  /** The tokens of the logs of other topics, in hexadecimal digits. */
+  tokensBeside(topic: string): Set<string> {
+    const others = this.members.values().flatMap(all => all.filter(({ log }) => log.topic !== topic));
+    return new Set(others.map(({ token }) => token.toString('hex')));
   }
 
   leave(member: JournalMember): void {

@@ -41,6 +41,10 @@ export interface LogFacts {
   readonly hasGaps?: boolean | undefined;
   /** See {@link LogManifest.replacing}. Earlier releases do not record it. */
   readonly replacing?: readonly Offset[] | undefined;
+  /** See {@link LogManifest.dueOffset}. */
+  readonly dueOffset?: Offset | undefined;
+  /** See {@link LogManifest.tombstonesDueMs}. */
+  readonly tombstonesDueMs?: number | undefined;
   /** See {@link LogCorruption.unsyncedFrom}. */
   readonly unsyncedFrom?: Offset | undefined;
   /** Up to this offset, a startup has read the starts of leader epochs from a log with corruption. */
@@ -87,6 +91,10 @@ export function parseFacts(content: Buffer): LogFacts | undefined {
 export class LogManifest {
   /** The base offsets of the segments that the cleaner may have replaced, so that their recorded sizes show no loss. */
   replacing: readonly Offset[] = [];
+  /** See `UnifiedLog.requestCompaction`. It is met when the cleaner's checkpoint has reached it. */
+  dueOffset: Offset;
+  /** When the log is compacted again for the sake of the tombstones that the last cleaning has kept. Wall clock, ms. */
+  tombstonesDueMs: number | undefined;
   /** Whether the file must be written soon: the last write has failed, or the file is missing or outdated. */
   isOwed: boolean;
   private readonly log: ManifestOwner;
@@ -109,6 +117,8 @@ export class LogManifest {
     this.startOffset = facts.startOffset;
     this.hasGaps = facts.hasGaps === true;
     this.learnedUpTo = facts.learnedUpTo;
+    this.dueOffset = facts.dueOffset ?? 0;
+    this.tombstonesDueMs = facts.tombstonesDueMs;
     this.keptStart = facts.keptStart;
     this.stored = facts.stored;
     this.isOwed = facts.isOwed;
@@ -232,6 +242,8 @@ export class LogManifest {
       syncsAppends,
       hasGaps,
       replacing,
+      dueOffset: this.dueOffset || undefined,
+      tombstonesDueMs: this.tombstonesDueMs,
       unsyncedFrom,
       learnedUpTo,
       startOffset: startOffset > log.segments.first!.baseOffset ? startOffset : undefined,

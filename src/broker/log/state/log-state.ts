@@ -24,6 +24,8 @@ export interface LogOffsetsListener {
   onHighWatermarkUpdated?(): void;
   /** `logStartOffset` has increased. */
   onLogStartOffsetIncremented?(): void;
+  /** A cleaning has ended. */
+  onCompacted?(): void;
   /** The read limit has risen, or a read that returned `pending` may be repeated. */
   onReadable?(): void;
   /** See `UnifiedLog.stopIfBroken`. */

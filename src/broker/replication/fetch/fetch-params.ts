@@ -70,6 +70,8 @@ export interface FetchPartitionResult {
   readonly isAtEnd: boolean;
   /** Only for a follower that reads the compacted part of the log. */
   readonly removals?: Removals;
+  /** Only for a follower that has not been told yet how far the log is compacted. */
+  readonly cleanOffset?: Offset;
   /** Only for a follower that reads old records. */
   readonly lastWrite?: LastWrite;
 }

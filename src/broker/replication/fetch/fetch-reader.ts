@@ -258,7 +258,9 @@ export class FetchReader {
     let result = resultOf(log, data, fetchOffset >= log.logEndOffset);
     const lastWrite = result.isAtEnd ? undefined : lastWriteAt(log, fetchOffset, this.clock.wallMs());
     if (lastWrite !== undefined) result = { lastWrite, ...result };
-    const isPast = fetchOffset >= log.removals.endOffset && fetchOffset >= (log.cleanerCheckpoint ?? 0);
+    const cleanOffset = log.cleanerCheckpoint ?? 0;
+    if (cleanOffset > target.cleanOffset) result = { cleanOffset, ...result };
+    const isPast = fetchOffset >= log.removals.endOffset && fetchOffset >= cleanOffset;
     return isPast ? result : { removals: removalsOf(log), ...result };
   }
 

@@ -47,6 +47,8 @@ export class FetchTarget implements PartitionWatcher {
   isIdle = false;
   /** In a session: the last read had no news for the fetcher, and nothing has changed since. */
   isKnown = false;
+  /** How far the log was compacted when a follower was last told. */
+  cleanOffset: Offset = 0;
   private load: PendingLoad | undefined;
   private highWatermark: Int64 = -1;
   private logStartOffset: Int64 = -1;
@@ -101,6 +103,7 @@ export class FetchTarget implements PartitionWatcher {
       result.errorCode !== Errors.NONE ||
       result.divergingEpoch !== undefined ||
       result.preferredReadReplica >= 0 ||
+      result.cleanOffset !== undefined ||
       result.highWatermark !== this.highWatermark ||
       result.logStartOffset !== this.logStartOffset
     );
@@ -125,6 +128,7 @@ export class FetchTarget implements PartitionWatcher {
     // After an error the next result is always sent, because the client has dropped its state.
     this.highWatermark = result.errorCode === Errors.NONE ? result.highWatermark : -1;
     this.logStartOffset = result.logStartOffset;
+    this.cleanOffset = result.errorCode === Errors.NONE ? (result.cleanOffset ?? this.cleanOffset) : 0;
     this.isKnown = false;
   }
 }

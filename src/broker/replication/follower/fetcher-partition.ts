@@ -147,7 +147,7 @@ export class FetcherPartition {
     invariant(!isLeader && leaderEpoch === this.leaderEpoch, 'R2', 'a replica follows an earlier leader');
   }
 
-  /** Applies the leader's high watermark and log start offset. */
+  /** Applies the leader's high watermark and log start offset, and follows its compaction. */
   onLeaderOffsets(leader: FetchedPartition): void {
     const { log } = this;
     const { highWatermark } = leader;
@@ -157,6 +157,7 @@ export class FetcherPartition {
     else if (committed > log.highWatermark) log.maybeIncrementHighWatermark(committed);
     const start = min64(leader.logStartOffset, log.highWatermark);
     log.maybeIncrementLogStartOffset(start, 'the log start of the leader');
+    if (leader.cleanOffset > 0) log.requestCompaction(leader.cleanOffset);
   }
 
   /**

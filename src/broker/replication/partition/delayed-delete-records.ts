@@ -16,7 +16,7 @@ export interface DeleteRecordsEntry {
 /** The DeleteRecords result of one partition. */
 export interface DeleteRecordsResult {
   errorCode: number;
-  /** The smallest log start offset of the live replicas; -1 with an error, except with REQUEST_TIMED_OUT. */
+  /** See `Partition.lowWatermark`; -1 with an error, except with REQUEST_TIMED_OUT. */
   lowWatermark: Offset;
 }
 
@@ -39,7 +39,7 @@ type Deletions = Map<number, { partition: Partition; offset: Offset }>;
 
 /**
  * A DeleteRecords request (KIP-107). The local log start offsets advance first, and are saved. The request then
- * waits until every live replica has advanced its own. REQUEST_TIMED_OUT does not undo the deletion.
+ * waits until every replica that is live or may lead next has advanced its own. REQUEST_TIMED_OUT does not undo that.
  */
 export class DelayedDeleteRecords {
   private readonly options: DeleteRecordsOptions;

@@ -147,14 +147,16 @@ export class Partition implements LogOffsetsListener {
   }
 
   /**
-   * The smallest saved log start of the replicas on live brokers, without unhealthy ones outside the ISR; -1 while one
-   * is not known. A returning replica advances its own before it rejoins the ISR. Throws what {@link leaderLog} throws.
+   * The smallest saved log start of the replicas that may lead next, and of the healthy ones on live brokers; -1 while
+   * one is not known. Any other replica advances its own before it rejoins the ISR. Throws what {@link leaderLog} throws.
    */
   get lowWatermark(): Offset {
     let low = this.leaderLog().start.savedStartOffset;
-    for (const replica of this.replicas.values()) {
-      const isLive = this.context.cluster().broker(replica.brokerId)?.fenced === false;
-      if (isLive && !this.isr.isSickOutside(replica.brokerId)) low = min64(low, replica.logStartOffset);
+    for (const { brokerId, logStartOffset } of this.replicas.values()) {
+      // Below `min.insync.replicas`, former members of the ISR stay eligible, and only the controller knows which.
+      const mayLead = this.isUnderMinIsr || this.isr.state.maximalIsr.includes(brokerId);
+      const isLive = this.context.cluster().broker(brokerId)?.fenced === false;
+      if (mayLead || (isLive && !this.isr.isSickOutside(brokerId))) low = min64(low, logStartOffset);
     }
     return low;
   }
@@ -488,6 +490,11 @@ export class Partition implements LogOffsetsListener {
 
   onLogStartOffsetIncremented(): void {
     this.waits.onLogStart();
+  }
+
+  /** The followers' sessions tell them of the new clean offset. */
+  onCompacted(): void {
+    this.waits.onLogEnd();
   }
 
   private checkLowWatermark(): void {

@@ -381,8 +381,9 @@ function partitionOf(context: RequestContext, answer: PartitionAnswer, broker: B
     preferredReadReplica: result.preferredReadReplica,
     records,
   };
-  const { removals, lastWrite } = result;
-  if (removals !== undefined || lastWrite !== undefined) return { removals, lastWrite, ...partition };
+  const { removals, lastWrite, cleanOffset } = result;
+  if ((removals ?? lastWrite ?? cleanOffset) !== undefined)
+    return { removals, lastWrite, cleanOffset, ...partition };
   if (result.divergingEpoch !== undefined) return { divergingEpoch: result.divergingEpoch, ...partition };
   const isMoved = errorCode === Errors.NOT_LEADER_OR_FOLLOWER || errorCode === Errors.FENCED_LEADER_EPOCH;
   if (!isMoved || context.apiVersion < FIRST_VERSION_OF_CURRENT_LEADER) return partition;

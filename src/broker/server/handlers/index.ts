@@ -111,6 +111,7 @@ import { updateMirror } from './30010-update-mirror.ts';
 import { commitMirrorOffsets } from './30011-commit-mirror-offsets.ts';
 import { drainNodes } from './30012-drain-nodes.ts';
 import { claimVoter } from './30013-claim-voter.ts';
+import { findKey } from './30014-find-key.ts';
 import { restorePartition } from './30003-restore-partition.ts';
 
 /** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
@@ -221,6 +222,7 @@ export const ownHandlers: readonly Handler<BrokerServices>[] = [
   removeKeptFiles,
   describeHealth,
   readReplica,
+  findKey,
   forwarded(alterMirror),
   describeMirrors,
   checkMirror,

@@ -61,6 +61,7 @@ export function protocolDocument(
     'needs Describe or ClusterAction. Brokers send `UpdateMirror` and `CommitMirrorOffsets`, which need ClusterAction.',
     '`DrainNodes`, with the key 30012, drains nodes or ends their drain. It needs Alter or ClusterAction on the cluster.',
     '`ClaimVoter`, with the key 30013, tells a controller whether another process uses its node id. It needs ClusterAction.',
+    "`FindKey`, with the key 30014, looks for a key in a broker's files, and starts compaction. It needs Read and Delete on the topic.",
     '',
     'The lists of one request have at most `socket.request.max.entries` entries in all, 100,000 by default. A request with',
     'more has no effect: its first 1,000 entries are answered INVALID_REQUEST, and the broker logs a warning. Requests that',

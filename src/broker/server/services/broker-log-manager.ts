@@ -1,3 +1,4 @@
+import { KeyFinder } from '../../log/erasure/key-finder.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { CORRUPTION_HOLDS, CorruptionWatch } from '../../healing/corruption/corruption-watch.ts';
@@ -25,6 +26,7 @@ export interface BrokerLogManagerOptions extends LogManagerOptions {
 /** The one place where the checks for corruption, the delay, the restore and the tier join the logs of a broker. */
 export class BrokerLogManager extends LogManager {
   readonly corruption: CorruptionWatch;
+  readonly keyFinder = new KeyFinder(this);
   /** One for each log directory that was online at the start. */
   readonly scrubbers: LogScrubber[] = [];
   private readonly scrubConfig: (() => ScrubConfig) | undefined;

@@ -1,4 +1,5 @@
 import { CLEANER_TASK, CLEANER_TASK_LOCATION } from '../../log/cleaner/cleaner-task.ts';
+import { SEARCH_TASK, SEARCH_TASK_LOCATION } from '../../log/erasure/search-task.ts';
 import { SCAN_BATCHES_TASK, SCAN_BATCHES_TASK_LOCATION } from '../../log/append/batch-offloader.ts';
 import { SCAN_BATCH_TASK, SCAN_BATCH_TASK_LOCATION } from '../../log/append/large-batches.ts';
 import { READ_TLS_TASK, READ_TLS_TASK_LOCATION } from '../../../common/security/tls/read-tls-task.ts';
@@ -12,6 +13,7 @@ import type { TaskLocation } from '../../../common/runtime/node/workers/worker-t
 /** The tasks that worker threads of a server can run. */
 export const WORKER_TASKS: ReadonlyMap<string, TaskLocation> = new Map<string, TaskLocation>([
   [CLEANER_TASK, CLEANER_TASK_LOCATION],
+  [SEARCH_TASK, SEARCH_TASK_LOCATION],
   [SCAN_BATCH_TASK, SCAN_BATCH_TASK_LOCATION],
   [SCAN_BATCHES_TASK, SCAN_BATCHES_TASK_LOCATION],
   [READ_TLS_TASK, READ_TLS_TASK_LOCATION],

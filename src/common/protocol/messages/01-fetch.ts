@@ -131,6 +131,8 @@ export const FetchResponse = message(
                   '12+',
                   { tag: 30_003, tagged: '12+', nullable: '12+', default: null, ignorable: true },
                 ),
+                /** Odradek's own field, for followers: the leader has compacted its log up to this offset. */
+                cleanOffset: f('int64', '12+', { tag: 30_004, tagged: '12+', ignorable: true }),
                 abortedTransactions: f(
                   array(
                     struct('AbortedTransaction', {

@@ -30,6 +30,8 @@ export function entry(pieces: Piece[], more: Partial<PartitionEntry> = {}): Part
     epochs: [{ epoch: 0, startOffset: 0 }],
     pieces,
     cleanedTo: 0,
+    cleanOffset: 0,
+    removedOffset: 0,
     earlierStarts: [],
     epochStartOffset: -1,
     pinnedLosses: [],

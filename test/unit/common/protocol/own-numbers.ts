@@ -34,6 +34,7 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
   'DescribeLogDirsResponse.unusedDirectories': 30_010,
   'FetchRequest.ignoresDelay': 30_000,
   'FetchRequest.incarnationId': 30_003,
+  'FetchResponse.responses.partitions.cleanOffset': 30_004,
   'FetchResponse.responses.partitions.lastWrite': 30_003,
   'FetchResponse.responses.partitions.removals': 30_000,
   'ListOffsetsRequest.ignoresDelay': 30_000,
@@ -73,4 +74,5 @@ export const OWN_APIS: Readonly<Record<string, number>> = {
   CommitMirrorOffsets: 30_011,
   DrainNodes: 30_012,
   ClaimVoter: 30_013,
+  FindKey: 30_014,
 };

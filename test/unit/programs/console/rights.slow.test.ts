@@ -51,13 +51,25 @@ test('users log in by each mechanism with a password, and are listed', async () 
   ).toMatchObject({ status: 400 });
 });
 
-test('a session ends when a broker refuses its login on a new connection', async () => {
-  const api = new ConsoleClient(cluster.consoleUrl!);
-  await api.call('POST /api/login', { user: 'short', password: 'short-secret', mechanism: 'SCRAM-SHA-256' });
+test('the sessions of a deleted user end, on open connections as on new ones', async () => {
+  const [reader, searcher] = [new ConsoleClient(cluster.consoleUrl!), new ConsoleClient(cluster.consoleUrl!)];
+  for (const api of [reader, searcher])
+    await api.call('POST /api/login', {
+      user: 'short',
+      password: 'short-secret',
+      mechanism: 'SCRAM-SHA-256',
+    });
+  await reader.call('GET /api/topics', {});
   await alterScramCredentials(client, [], [{ name: 'short', mechanism: 1 }]);
   await awaitPropagation(client);
-  expect(await api.problem('POST /api/search', { topic: 'any' })).toMatchObject({ code: 'no-session' });
-  expect((await api.call('GET /api/session', {})).active).toBeNull();
+  expect(await searcher.problem('POST /api/search', { topic: 'any' })).toMatchObject({ code: 'no-session' });
+  const codeOfList = () =>
+    reader.problem('GET /api/topics', {}).then(
+      ({ code }) => code,
+      () => 'served',
+    );
+  await expect.poll(codeOfList).toBe('no-session');
+  for (const api of [reader, searcher]) expect((await api.call('GET /api/session', {})).active).toBeNull();
 });
 
 // This test comes last, because it uses up the logins of this address.

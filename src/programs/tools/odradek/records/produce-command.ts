@@ -4,7 +4,7 @@ import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { command } from '../../frame/command.ts';
 import { INCOMPLETE } from '../../frame/exit-codes.ts';
 import { keyValues } from '../../frame/key-values.ts';
-import type { ToolContext } from '../../frame/tool-context.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { asUtf8, linesOf } from '../../frame/input-lines.ts';
 import { plainLine } from '../../frame/plain-text.ts';
 import { streamsOf } from '../../frame/process-streams.ts';
@@ -31,6 +31,12 @@ export const produceCommand = command({
   options: {
     ...ADMIN_OPTIONS,
     key: { alias: 'k', type: 'string', describe: 'The key of all records' },
+    tombstone: {
+      type: 'boolean',
+      default: false,
+      describe:
+        'Write records without a value: one for --key, or else one for each value or line, as its key',
+    },
     'key-separator': {
       alias: 'K',
       type: 'string',
@@ -71,6 +77,7 @@ export const produceCommand = command({
   },
   async run(context, args) {
     const { clock } = context.runtime;
+    const values = valuesOf(args);
     const headers = Array.from(keyValues('--header', args.header), ([key, value]) => ({
       key,
       value: Buffer.from(value),
@@ -89,6 +96,8 @@ export const produceCommand = command({
         return encoder
           ? encodedRecordOfJson(encoder, line, lineNumber, nowMs)
           : recordOfJson(line, lineNumber, nowMs);
+      if (args.tombstone)
+        return { timestamp: nowMs, key: encoder?.key?.encodeText(line.toString()) ?? line, value: null };
       const record = recordOfLine(line, args.keySeparator, nowMs);
       return encoder ? encodedRecord(encoder, record, lineNumber) : record;
     };
@@ -106,7 +115,7 @@ export const produceCommand = command({
       const compression = compressionTypeOf(args.compression)!;
       const producer = new RecordProducer(client, args.topic, { compression });
       const route = router(context, args.topic, args.partition);
-      const input = inputOf(context, args.values ?? [], args.json);
+      const input = inputOf(context, values, args.json);
       const checksOrder = args.json && !args.anyOrder;
       async function* groups() {
         for await (const lines of checksOrder ? inRisingOrder(context.runtime.timers, input) : input) {
@@ -127,6 +136,21 @@ export const produceCommand = command({
     return exitCode;
   },
 });
+
+/** The lines that the command line gives. With `--tombstone` they are keys. */
+function valuesOf(args: {
+  readonly values?: readonly string[] | undefined;
+  readonly key?: string | undefined;
+  readonly keySeparator?: string | undefined;
+  readonly tombstone: boolean;
+  readonly json: boolean;
+}): readonly string[] {
+  const { values = [], key, keySeparator, tombstone, json } = args;
+  if (!tombstone) return values;
+  if (json || keySeparator !== undefined || (key !== undefined && values.length > 0))
+    throw new ToolError('a tombstone has no value: give --tombstone only with --key, or with a list of keys');
+  return key === undefined ? values : [key];
+}
 
 function inputOf(
   context: ToolContext,

@@ -1,5 +1,6 @@
 import { copyRecordOf } from '../../../../broker/metadata/mirrors.ts';
 import { InternalTopic } from '../../../../broker/metadata/topic-name.ts';
+import { parseInt64 } from '../../../../common/base/int64.ts';
 import { MIRROR_STATE_KEY } from '../../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
 import { alterConfigs, ConfigType, describeConfigs, isSet } from '../../../../common/client/admin/configs.ts';
@@ -23,6 +24,7 @@ import { heading, printJson, printTable } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { keyValues, OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { checkLimits, CROWDING_OPTION, MOVE_OPTIONS } from '../cluster/move-limits.ts';
+import { DECODER_OPTIONS, FORMAT_OPTIONS } from '../records/decoder-options.ts';
 import { printTier } from './print-tier.ts';
 import { incompleteTopics } from '../../../diagnosis/incomplete-topics.ts';
 
@@ -252,10 +254,26 @@ const empty = command({
   usage: 'empty <topic>',
   summary: 'delete the records of a topic, and keep the topic; shows the plan unless --execute is given',
   positionals: { topic: { type: 'string', demandOption: true, describe: 'The name' } },
-  options: { ...ADMIN_OPTIONS, execute: { type: 'boolean', default: false, describe: 'Do it' } },
+  options: {
+    ...ADMIN_OPTIONS,
+    before: {
+      type: 'string',
+      describe: 'PARTITION:OFFSET: delete only the records of that partition below the offset',
+    },
+    execute: { type: 'boolean', default: false, describe: 'Do it' },
+  },
   async run(context, args) {
+    const [, partition, digits] = /^(\d{1,9}):(\d{1,18})$/.exec(args.before ?? '') ?? [];
+    if (args.before !== undefined && digits === undefined)
+      throw new ToolError(`--before ${args.before}: it must be a partition and an offset, as 0:1500`);
     await withCluster(context, args, async client => {
-      const plan = await planEmptying(client, (await describeTopics(client, [args.topic]))[0]!);
+      const topic = (await describeTopics(client, [args.topic]))[0]!;
+      const partitions = topic.partitions.filter(
+        each => each.partition === Number(partition ?? each.partition),
+      );
+      if (partitions.length === 0) throw new ToolError(`${topic.name} has no partition ${partition}`);
+      const before = digits === undefined ? undefined : parseInt64(digits);
+      const plan = await planEmptying(client, { ...topic, partitions }, before);
       printTable(
         context,
         ['partition', 'start', 'new start', 'end'],
@@ -267,6 +285,36 @@ const empty = command({
       );
     });
     return 0;
+  },
+});
+
+const erase = command({
+  usage: 'erase <topic> [file]',
+  summary: 'show where the records of a key lie; with --execute, erase them from a compacted topic',
+  positionals: {
+    topic: { type: 'string', demandOption: true, describe: 'The name' },
+    file: { type: 'string', describe: "A broker's configuration, to search the tier and the backup too" },
+  },
+  options: {
+    ...READ_OPTIONS,
+    key: {
+      alias: 'k',
+      type: 'string',
+      demandOption: true,
+      describe: "The whole key, as for 'odradek search'",
+    },
+    'key-format': {
+      ...FORMAT_OPTIONS['key-format'],
+      describe: "As for 'odradek search'; hex for binary keys",
+    },
+    ...DECODER_OPTIONS,
+    execute: { type: 'boolean', default: false, describe: 'Do it' },
+    wait: { type: 'number', default: 600, describe: 'The longest wait for compaction, in seconds' },
+    override: OVERRIDE_OPTION,
+  },
+  async run(context, args) {
+    if (!(args.wait >= 0)) throw new ToolError('--wait: it must be a number of seconds');
+    return await (await import('./erase-key.ts')).eraseKeyCommand(context, args);
   },
 });
 
@@ -328,4 +376,13 @@ const restore = command({
   },
 });
 
-export const TOPIC_COMMANDS: readonly Command[] = [list, describe, create, alter, empty, remove, restore];
+export const TOPIC_COMMANDS: readonly Command[] = [
+  list,
+  describe,
+  create,
+  alter,
+  empty,
+  erase,
+  remove,
+  restore,
+];

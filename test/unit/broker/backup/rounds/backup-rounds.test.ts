@@ -158,6 +158,8 @@ describe('a complete backup', () => {
       capturedMs: 1,
       missing: new Set(),
       unpublished: new UnpublishedPieces(),
+      stale: new Set(),
+      load: async () => undefined,
       nextName: () => '1-1-1',
       put: async () => {},
       pause: async () => {},

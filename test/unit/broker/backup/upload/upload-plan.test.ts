@@ -12,6 +12,7 @@ import { Lineage } from '../../../../../src/broker/tiered/lineage.ts';
 import { type RemoteSegment, SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
 import { entry, NOW_MS, piece } from '../backup-samples.ts';
 
+const UNCLEANED = { cleanOffset: 0, removedOffset: 0 };
 const EPOCHS = [{ epoch: 0, startOffset: 0 }];
 const DAY_MS = 86_400_000;
 const PIECES = [piece(0, 10), piece(10, 20), piece(20, 30)];
@@ -29,7 +30,7 @@ function plan(log: Partial<PlannedLog> = {}, more: Partial<UploadRequest> = {}) 
       config: { ...COMPACTED, cleanupPolicy: new Set(['delete']) },
       ...log,
     },
-    compaction: { knownTo: 0, isSettled: true },
+    compaction: { ...UNCLEANED, knownTo: 0, isSettled: true },
     lineage: undefined,
     highWatermark: 40,
     isTransactional: false,
@@ -190,12 +191,12 @@ describe('a compacted partition', () => {
 
   test('merges its cleaned records only together with all before them', () => {
     const previous = entry([piece(0, 10, { level: 1 }), piece(10, 20), piece(20, 30)]);
-    const request = { previous, compaction: { knownTo: 15, isSettled: true } };
+    const request = { previous, compaction: { ...UNCLEANED, knownTo: 15, isSettled: true } };
     expect([1, 2].map(level => plan({ config: COMPACTED }, { ...request, level }).from)).toEqual([20, 0]);
   });
 
   test('is copied anew when the pieces that cannot be merged are many, or old', () => {
-    const compaction = { knownTo: 100, isSettled: true };
+    const compaction = { ...UNCLEANED, knownTo: 100, isSettled: true };
     const log = { config: COMPACTED, logEndOffset: 100, sizeInBytes: 10_000 };
     const many = entry(Array.from({ length: 65 }, (_, offset) => piece(offset, offset + 1)));
     expect(plan(log, { compaction }).from).toBe(30);
@@ -204,7 +205,7 @@ describe('a compacted partition', () => {
   });
 
   test('keeps all its pieces while a restore could go back behind its compaction', () => {
-    const request = { compaction: { knownTo: 0, isSettled: false }, level: TOP_LEVEL };
+    const request = { compaction: { ...UNCLEANED, knownTo: 0, isSettled: false }, level: TOP_LEVEL };
     expect(plan({ config: COMPACTED, sizeInBytes: 1 }, request).from).toBe(30);
   });
 });

@@ -165,6 +165,81 @@ describe('LogCleaner', () => {
     expect(opened.log.segments.active.baseOffset).toBeGreaterThan(baseOffset as number);
   });
 
+  it.each([
+    ['now', 0],
+    ['in the future', 3_000_000],
+  ])(
+    'keeps max.compaction.lag.ms on a quiet log whose timestamps are %s, and ends its tombstones',
+    async (_, aheadMs) => {
+      const opened = await openCompacted({ minCleanableDirtyRatio: 1, maxCompactionLagMs: 60_000 });
+      const values = async () => (await readKeyed(opened.log)).map(({ value }) => value);
+      const timestamp = NOW_MS + aheadMs;
+      appendKeyed(
+        opened,
+        [
+          ['a', 'personal'],
+          ['b', 'other'],
+          ['a', null],
+        ],
+        { timestamp },
+      );
+      await clean(opened);
+      expect(await values()).toEqual(['personal', 'other', null]);
+      opened.runtime.advance(60_000);
+      await clean(opened);
+      expect(await values()).toEqual(['other', null]);
+      opened.runtime.advance(60_000);
+      await clean(opened);
+      expect(await values()).toEqual(['other']);
+      expect(opened.log.compaction.manifest.tombstonesDueMs).toBeUndefined();
+    },
+  );
+
+  it('compacts on request, and keeps the request and the time of its tombstones over restarts', async () => {
+    const config = { minCleanableDirtyRatio: 1 };
+    const restart = async (opened: OpenedLog) => {
+      await closeManager(opened);
+      return await openCompacted(config, opened.runtime);
+    };
+    let opened = await openCompacted(config);
+    const values = async () => (await readKeyed(opened.log)).map(({ value }) => value);
+    appendKeyed(opened, [
+      ['a', 'personal'],
+      ['b', 'other'],
+      ['a', null],
+    ]);
+    opened.log.requestCompaction(3);
+    opened = await restart(opened);
+    await clean(opened);
+    expect(await values()).toEqual(['other', null]);
+    opened = await restart(opened);
+    opened.runtime.advance(60_000);
+    await clean(opened);
+    expect(await values()).toEqual(['other']);
+  });
+
+  it('takes in no dirty segment for the sake of expired tombstones, and tries ever more rarely while they are held', async () => {
+    const logger = new MemoryLogger();
+    const opened = await openCompacted({ minCleanableDirtyRatio: 1 }, undefined, {}, logger);
+    const cleanings = () => logger.entries.filter(({ message }) => message === 'a log was compacted').length;
+    let heldFrom: number | undefined = 0;
+    opened.manager.holds.push({ stops: ['tombstones'], reason: 'a test', from: () => heldFrom });
+    appendKeyed(opened, [
+      ['a', 'personal'],
+      ['a', null],
+    ]);
+    opened.log.requestCompaction(2);
+    await clean(opened);
+    fill(opened, 20, 2);
+    for (let second = 0; second < 600; second++) await opened.runtime.pass(1000);
+    expect(cleanings()).toBeGreaterThan(2);
+    expect(cleanings()).toBeLessThan(14);
+    heldFrom = undefined;
+    opened.runtime.advance(1_200_000);
+    await clean(opened);
+    expect((await readKeyed(opened.log)).length).toBe(40);
+  });
+
   it('removes tombstones, but not before delete.retention.ms has passed since their cleaning', async () => {
     const opened = await openCompacted();
     fill(opened, 10, 4);

@@ -93,8 +93,11 @@ class Absence {
     this.put('replaced', 'new');
     this.put('committed', 'v', 7, 1);
     this.end(7, true);
-    await this.cluster.run(2_000);
-    await this.cluster.publish();
+    // The other follower learns of the smaller ISR before a tombstone expires.
+    for (let step = 0; step < 20; step++) {
+      await this.cluster.run(100);
+      await this.cluster.publish();
+    }
     return this;
   }
 

@@ -178,15 +178,34 @@ describe('DeleteRecords', () => {
     expect(again.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 3 });
   });
 
-  it('does not wait for a follower whose broker is fenced, also if that happens meanwhile', async () => {
-    const cluster = await clusterOf([1, 2], 4);
+  /** Cuts all followers off, fences their brokers during a request, and then takes them out of the ISR. */
+  async function deleteWithoutFollowers(minInsyncReplicas: number) {
+    const cluster = await clusterOf([1, 2, 3], 4, { logConfig: { minInsyncReplicas } });
     cluster.isLinked = () => false;
     const outcome = deleteRecords(cluster.broker(1), 3);
+    for (const id of [2, 3]) cluster.broker(id).fields = { fenced: true };
     await cluster.run(200);
-    expect(outcome.result).toBeUndefined();
-    cluster.broker(2).fields = { fenced: true };
     await cluster.publish();
+    expect(outcome.result).toBeUndefined();
+    await cluster.elect(1, [1]);
+    await cluster.run(200);
+    return { cluster, outcome };
+  }
+
+  it('does not wait for a follower whose broker is fenced, once that cannot lead any more', async () => {
+    const { outcome } = await deleteWithoutFollowers(1);
     expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 3 });
+  });
+
+  it('does not succeed below min.insync.replicas, where a follower that is down may lead next', async () => {
+    const { cluster, outcome } = await deleteWithoutFollowers(2);
+    expect(outcome.result).toBeUndefined();
+    cluster.broker(2).fields = { fenced: false };
+    cluster.isLinked = from => from === 2;
+    await cluster.publish();
+    await cluster.run(5_000);
+    expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 3 });
+    expect(cluster.broker(2).log.logStartOffset).toBe(3);
   });
 
   it('goes on through a new epoch of the leader, and ends with NOT_LEADER_OR_FOLLOWER under another one', async () => {

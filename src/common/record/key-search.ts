@@ -1,0 +1,69 @@
+import { MalformedError } from '../base/bytes/byte-reader.ts';
+import { max64, type Offset } from '../base/int64.ts';
+import type { RecordBatch } from './record-batch.ts';
+import { inFormatV2, storedBatchAt } from './stored-batch.ts';
+
+/** A larger batch, or one that decompresses to more, counts as unreadable. */
+export const SEARCHED_BATCH_MAX_BYTES = 128 * 1024 * 1024;
+
+/** What some stored bytes have of a key. Aborted and uncommitted records count too. */
+export interface KeyHits {
+  /** The records with a value. */
+  records: number;
+  /** The offset of the last such record; -1 if there is none. */
+  lastOffset: Offset;
+  tombstones: number;
+  /** Bytes that are no valid batches. They may have the key too. */
+  unreadableBytes: number;
+}
+
+export function noKeyHits(): KeyHits {
+  return { records: 0, lastOffset: -1, tombstones: 0, unreadableBytes: 0 };
+}
+
+export function addKeyHits(sum: KeyHits, hits: KeyHits): KeyHits {
+  sum.records += hits.records;
+  sum.lastOffset = max64(sum.lastOffset, hits.lastOffset);
+  sum.tombstones += hits.tombstones;
+  sum.unreadableBytes += hits.unreadableBytes;
+  return sum;
+}
+
+/** Adds the records of `batch` that have one of `keys` to `hits`. */
+export function searchBatch(batch: RecordBatch, keys: readonly Uint8Array[], hits: KeyHits): void {
+  try {
+    if (!batch.isValid()) throw new MalformedError('the checksum is wrong');
+    if (batch.isControlBatch) return;
+    if (!batch.isCompressed && !keys.some(key => batch.bytes.includes(key))) return;
+    const records = inFormatV2(batch, undefined, SEARCHED_BATCH_MAX_BYTES).records(SEARCHED_BATCH_MAX_BYTES);
+    for (const { key, value, offset } of records) {
+      if (key === null || !keys.some(each => key.equals(each))) continue;
+      if (value === null) hits.tombstones++;
+      else addKeyHits(hits, { ...noKeyHits(), records: 1, lastOffset: offset });
+    }
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+    hits.unreadableBytes += batch.sizeInBytes;
+  }
+}
+
+/** Searches the whole batches at the start of `bytes`, and returns the position after them. */
+export function searchBatches(bytes: Buffer, keys: readonly Uint8Array[], hits: KeyHits): number {
+  let end = 0;
+  try {
+    for (let batch = storedBatchAt(bytes, 0); batch !== undefined; batch = storedBatchAt(bytes, end)) {
+      searchBatch(batch, keys, hits);
+      end = batch.end;
+    }
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+  }
+  return end;
+}
+
+/** As {@link searchBatches}, for bytes that should all be batches. */
+export function searchAll(bytes: Buffer, keys: readonly Uint8Array[], hits = noKeyHits()): KeyHits {
+  const end = searchBatches(bytes, keys, hits);
+  hits.unreadableBytes += bytes.length - end;
+  return hits;
+}

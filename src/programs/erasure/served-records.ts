@@ -1,0 +1,80 @@
+import { ToolError } from '../../common/base/tool-error.ts';
+import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
+import type { Decoders } from '../decoding/decoders.ts';
+import { counted } from '../diagnosis/counted.ts';
+import { search } from '../search/search.ts';
+import type { SearchEnd, SearchProgress } from '../search/search-events.ts';
+import type { HeaderCondition } from '../search/search-query.ts';
+import type { ServedRecords } from './erasure-report.ts';
+
+export interface KeyQuery {
+  readonly topic: string;
+  /** As the search shows it. */
+  readonly key: string;
+  readonly keyFormat: string | undefined;
+  readonly headers?: readonly HeaderCondition[];
+}
+
+/** What the leaders serve of a key. */
+export interface Served {
+  readonly partitions: readonly ServedRecords[];
+  /** The stored forms of the key, by their hexadecimal digits. A key with a schema has one for each version. */
+  readonly forms: ReadonlyMap<string, { readonly partitions: ReadonlySet<number> }>;
+  /** Why some records were not searched. */
+  readonly problems: readonly string[];
+}
+
+/** The bytes of a key that is stored as it is written. */
+export function plainKeyOf({ key, keyFormat }: KeyQuery): Buffer {
+  if (keyFormat !== 'hex') return Buffer.from(key);
+  if (!/^([0-9a-f]{2})+$/.test(key))
+    throw new ToolError(`--key ${key}: with --key-format hex it must be pairs of the digits 0-9 and a-f`);
+  return Buffer.from(key, 'hex');
+}
+
+/** Searches all partitions, with aborted and open transactions. Rejects as {@link search} does. */
+export async function findServed(
+  client: ClusterClient,
+  decoders: Decoders,
+  query: KeyQuery,
+  onProgress: (progress: SearchProgress) => void,
+): Promise<Served> {
+  const plain = plainKeyOf(query);
+  const partitions = new Map<number, ServedRecords>();
+  const forms = new Map<string, { partitions: Set<number> }>();
+  let problems: string[] = [];
+  for await (const event of search(client, decoders, {
+    ...query,
+    valueFormat: 'hex',
+    onlyCommitted: false,
+  })) {
+    if (event.type === 'progress') onProgress(event);
+    if (event.type === 'end') problems = problemsOf(event);
+    if (event.type !== 'hit') continue;
+    const { partition, offset, timestamp, key, value } = event.record;
+    // The search takes a text for the digits of a binary key too. An erasure must not.
+    if (event.key.format === 'hex' && !plain.equals(key!)) {
+      if (query.keyFormat !== undefined) continue;
+      throw new ToolError(
+        `${query.topic} has a binary key with the digits ${query.key}. Say which key you mean, with --key-format hex or --key-format text`,
+      );
+    }
+    const form = forms.getOrInsert(key!.toString('hex'), { partitions: new Set() });
+    if (value === null) continue;
+    form.partitions.add(partition);
+    const { records = 0, firstOffset = offset, lastTimestamp = -1 } = partitions.get(partition) ?? {};
+    const last = { lastOffset: offset, lastTimestamp: Math.max(lastTimestamp, Number(timestamp)) };
+    partitions.set(partition, { partition, records: records + 1, firstOffset, ...last });
+  }
+  return { partitions: [...partitions.values()].sort((a, b) => a.partition - b.partition), forms, problems };
+}
+
+function problemsOf({ unread, undecodable, firstUndecodable, waitingOffsets }: SearchEnd): string[] {
+  return [
+    ...unread.map(({ partition, reason }) => `partition ${partition} cannot be read: ${reason}`),
+    ...(undecodable > 0
+      ? [`${counted(undecodable, 'key')} cannot be decoded: ${firstUndecodable?.reason}`]
+      : []),
+    ...(waitingOffsets > 0 ? [`delivery.delay.ms still hides ${counted(waitingOffsets, 'record')}`] : []),
+  ];
+}
