@@ -98,21 +98,23 @@ export class StoreSearch {
     const history = await BackupHistory.read(folder);
     const having: Range[] = [];
     const byObject = Map.groupBy(await this.rangesIn(history), ({ object }) => object);
-    await mapLimited([...byObject], DOWNLOADS_AT_ONCE, ([name, ranges]) =>
-      unlessRemoved(async () => {
-        const key = folder.objectKey(name);
-        const bytes = await folder.store.get(key, OBJECT_MAX_BYTES);
-        // The metadata of a round whose manifest is gone, or still to come.
-        if (isFramed(bytes)) return;
-        for (const range of ranges) {
-          const hits = searchAll(
-            bytes.subarray(range.position, range.position + range.sizeInBytes),
-            this.query.keys,
-          );
-          if (this.count(hits, range.sizeInBytes, folder.placeOf(key))) having.push(range);
-        }
-      }),
-    );
+    const newest = new Set(history.newestNeeds.objects());
+    await mapLimited([...byObject], DOWNLOADS_AT_ONCE, async ([name, ranges]) => {
+      const key = folder.objectKey(name);
+      const bytes = await unlessRemoved(() => folder.store.get(key, OBJECT_MAX_BYTES));
+      // Its records may have moved to an object that is younger than the listing.
+      if (bytes === undefined && newest.has(name))
+        this.unchecked.push({ place: PLACE, reason: `${folder.placeOf(key)} was removed during the search` });
+      // The metadata of a round whose manifest is gone, or still to come, has no records.
+      if (bytes === undefined || isFramed(bytes)) return;
+      for (const range of ranges) {
+        const hits = searchAll(
+          bytes.subarray(range.position, range.position + range.sizeInBytes),
+          this.query.keys,
+        );
+        if (this.count(hits, range.sizeInBytes, folder.placeOf(key))) having.push(range);
+      }
+    });
     if (having.length + this.notes.length > 0) await this.nameKeepers(history, having);
   }
 
@@ -162,7 +164,13 @@ export class StoreSearch {
         ),
         ...this.notes.filter(note => needs.needs(note)),
       ]);
-    const partitionsAt = async (point: Point | Pin) => partitionsIn(await history.needsOf(point));
+    const partitionsAt = (point: Point | Pin): Promise<number[]> =>
+      history.needsOf(point).then(partitionsIn, async (error: unknown) => {
+        // A sweep may have removed the point meanwhile.
+        const listed = [...(await folder.listPoints()).points, ...(await folder.listPins())];
+        if (listed.some(({ key }) => key === point.key)) throw error;
+        return [];
+      });
     const found: Remainder[] = [];
     const add = (
       place: string,
@@ -219,10 +227,11 @@ export class StoreSearch {
 }
 
 /** The brokers go on removing objects during the search. */
-async function unlessRemoved(read: () => Promise<void>): Promise<void> {
+async function unlessRemoved<T>(read: () => Promise<T>): Promise<T | undefined> {
   try {
-    await read();
+    return await read();
   } catch (error) {
     if (!(error instanceof StoreError && error.failure === 'not-found')) throw error;
+    return undefined;
   }
 }

@@ -31,6 +31,13 @@ async function open(count: number, store?: readonly string[]) {
     ...(store ?? []),
   ];
   const address = await site.configure(files, 'data', [...QUICK, ...(store === undefined ? [] : ofStore)]);
+  for (const path of files.map(file => join(site.root, file))) {
+    const withVoters = readFileSync(path, 'utf8').replace(
+      /bootstrap.servers=(.*)/,
+      (_, addresses: string) => `voters=${addresses.split(',').map((each, index) => `${index + 1}@${each}`)}`,
+    );
+    writeFileSync(path, withVoters);
+  }
   site.format('cluster');
   const servers = await site.start('cluster');
   const run = (line: string) => site.run(`odradek ${line} -b ${address}`);
@@ -90,7 +97,10 @@ test('a key is erased on three nodes with a backup, of which one is down, and no
   const first = await erase('customers cluster/1.properties --key c7 --execute');
   expect(first.written.map(({ partition }) => partition).sort()).toEqual([0, 1]);
   expect(first.gone).toEqual(['what consumers can read', 'broker 1', 'broker 2']);
-  expect(first.unchecked).toEqual([{ place: 'broker 3', reason: expect.stringContaining('not running') }]);
+  expect(first.unchecked).toContainEqual({
+    place: 'broker 3',
+    reason: expect.stringContaining('not running'),
+  });
   expect(first.places).toContain('the pin audit');
   expect(having().filter(path => /data\/[12]\//.test(path))).toEqual([]);
   expect(having().some(path => path.includes('data/3/'))).toBe(true);
@@ -105,7 +115,7 @@ test('a key is erased on three nodes with a backup, of which one is down, and no
   });
   await expect.poll(async () => (await check()).isGone, SOON).toBe(true);
   expect(having()).toEqual([]);
-  expect(await check()).toMatchObject({
+  await expect.poll(check, SOON).toMatchObject({
     gone: ['what consumers can read', 'broker 1', 'broker 2', 'broker 3', 'the store'],
     tombstones: ['broker 1', 'broker 2', 'broker 3', 'the store'],
   });
