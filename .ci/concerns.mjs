@@ -30,6 +30,7 @@ export const PROGRAMS = [
   ...programs(
     'nodes',
     'restore',
+    'erasure',
     'diagnosis',
     'decoding',
     'search',

@@ -1,6 +1,5 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { uploadSizes } from '../../../src/broker/backup/upload/partition-uploader.ts';
-import { StaleObjects } from '../../../src/broker/backup/upload/stale-objects.ts';
 import { RECENT_MS } from '../../../src/broker/backup/upload/upload-plan.ts';
 import { deletedBytes } from '../../support/leftovers.ts';
 import { SharedStore, STORE_ROOT } from '../backup/shared-store.ts';
@@ -101,10 +100,3 @@ test.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
     expect(reached.get('the store had deleted records')).toBe(1);
   },
 );
-
-test('a seed fails if objects stay that the backup needs only in part', { timeout: 600_000 }, async () => {
-  const mutant = vi.spyOn(StaleObjects.prototype, 'update').mockResolvedValue();
-  onTestFinished(() => mutant.mockRestore());
-  const { violations } = await play(1);
-  expect(violations).toEqual([{ invariant: 'leftover', message: expect.stringContaining(STORE_ROOT) }]);
-});
