@@ -11,7 +11,8 @@ export const BOOTS = `${INSTALLS}, and boots machines in namespaces`;
  */
 export function checks(selection, afterwards) {
   const { paths, without = [], env = {} } = selection;
-  const args = ['run', 'check', '--', ...paths, ...without.flatMap(file => ['--exclude', file])];
+  const excluded = without.flatMap(path => ['--exclude', path.endsWith('/') ? `${path}**` : path]);
+  const args = ['run', 'check', '--', ...paths, ...excluded];
   return {
     checks: selection,
     run: async (run, seed, flags = []) => {

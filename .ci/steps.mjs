@@ -190,7 +190,15 @@ const FULL = [
     isQuiet: true,
     needsRoot: MOUNTS,
     concerns: [...BROKER, ...tests('faults/overload')],
-    ...checks({ paths: ['test/faults/overload/'] }),
+    ...checks({ paths: ['test/faults/overload/'], without: ['test/faults/overload/memory/'] }),
+  },
+  {
+    name: 'memory',
+    summary: 'clients try to fill brokers that have a memory limit',
+    limitMinutes: 20,
+    needsRoot: 'creates cgroups',
+    concerns: [...BROKER, ...tests('faults/overload/memory')],
+    ...checks({ paths: ['test/faults/overload/memory/'] }),
   },
   {
     name: 'soak',

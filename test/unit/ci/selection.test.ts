@@ -161,7 +161,7 @@ test('every check belongs to exactly one step, but for the long runs of npm run 
         ({ tier, checks }) =>
           tier !== 'wide' &&
           checks?.paths.some(path => file.startsWith(path)) &&
-          !checks.without?.includes(file),
+          !checks.without?.some(path => file.startsWith(path)),
       ).map(step => step.shardOf ?? step.name),
     ).size;
   expect(files.filter(file => stepCount(file) !== 1).sort()).toEqual([

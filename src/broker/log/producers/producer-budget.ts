@@ -27,7 +27,9 @@ export class ProducerBudget extends StateGate implements ProducerAccount {
 
   /** Checks a client's new batch. `entry` is the state of its producer in the partition. Throws `KafkaError`. */
   admit(batch: RecordBatch, entry: ProducerStateEntry | undefined): void {
-    if (entry?.isGrown === true || this.hasRoom()) return;
+    // A new epoch replaces the remembered batches.
+    if (entry !== undefined && (entry.isGrown || entry.producerEpoch !== batch.producerEpoch)) return;
+    if (this.hasRoom()) return;
     if (entry !== undefined || batch.isTransactional || this.isKnown(batch.producerId))
       this.admitGrowth(`more state of producer ${batch.producerId}`);
     else this.admitNew(`the state of new producer ${batch.producerId}`);

@@ -44,7 +44,7 @@ const CONSUMER_PROTOCOL_TYPE = 'consumer';
 
 /** The memory of an empty group, and of a member or a pending member id with their timers, without their data. */
 const GROUP_BYTES = 1_250;
-const MEMBER_BYTES = 1_200;
+const MEMBER_BYTES = 800;
 const PENDING_MEMBER_BYTES = 700;
 
 /** The fields of a group that is loaded or downgraded. */

@@ -160,10 +160,10 @@ export abstract class ModernGroup<
     return this.fields.bytes + heapBytesOf(data) - heapBytesOf(old);
   }
 
-  /** The data counts twice, for the indexes of partitions and tasks. Members share their lists of topics. */
+  /** Members share their lists of topics, so those count elsewhere. */
   private memberBytesOf(member: Member | undefined): number {
     if (member === undefined) return 0;
-    return MEMBER_BYTES + textBytesOf(this.groupId) + 2 * heapBytesOf({ ...member, subscribedTopics: null });
+    return MEMBER_BYTES + textBytesOf(this.groupId) + heapBytesOf({ ...member, subscribedTopics: null });
   }
 
   /** The member maps after a member has changed from `old` to `member`. `undefined`: it joins or leaves. */

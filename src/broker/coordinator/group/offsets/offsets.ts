@@ -9,7 +9,7 @@ export type OffsetsByTopic = TimelineMap<string, OffsetsByPartition>;
 
 /** The memory of an entry with an empty map, and of an offset, without their texts. */
 const MAP_BYTES = 280;
-const OFFSET_BYTES = 150;
+const OFFSET_BYTES = 130;
 
 export const mapBytesOf = (name: string): number => MAP_BYTES + textBytesOf(name);
 export const offsetBytesOf = ({ metadata }: OffsetAndMetadata): number => OFFSET_BYTES + 2 * metadata.length;

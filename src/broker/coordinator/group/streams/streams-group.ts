@@ -45,6 +45,9 @@ interface Fields extends ModernGroupFields<StreamsMember, MemberTasks> {
   readonly processes: PersistentMap<string, number>;
 }
 
+/** The memory of the entries for one task of a member, without its ids. */
+const TASK_BYTES = 280;
+
 const NEW_GROUP: Fields = {
   ...newGroupFields(),
   metadata: {
@@ -172,6 +175,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, MemberTasks, Fields
     if (keepsTasks) return this.change(changed);
     return this.change({
       ...changed,
+      bytes: changed.bytes + indexBytesOf(member) - indexBytesOf(old),
       owners: owners.mutate(draft => {
         for (const key of old === undefined ? [] : ownedKeys(old)) {
           // In a compacted log, the new owner's record can come before the record in which the old owner revokes.
@@ -208,6 +212,18 @@ const GONE = {
 
 const processKey = (role: TaskRole, task: string, processId: string): string =>
   `${role}\0${processId}\0${task}`;
+
+/** The memory of a member's entries in `owners` and `processes`. */
+function indexBytesOf(member: StreamsMember | undefined): number {
+  let bytes = 0;
+  for (const tasks of member === undefined ? [] : [member.assigned, member.pendingRevocation]) {
+    for (const role of TASK_ROLES) {
+      for (const [subtopologyId, { length }] of tasks[role])
+        bytes += length * (TASK_BYTES + 2 * subtopologyId.length + member!.processId.length);
+    }
+  }
+  return bytes;
+}
 
 function* ownedKeys({ assigned, pendingRevocation }: StreamsMember): IterableIterator<string> {
   yield* taskKeysOf(assigned.active);
