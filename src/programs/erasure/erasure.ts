@@ -16,7 +16,7 @@ import { KafkaError } from '../../common/protocol/errors.ts';
 import { FileKind } from '../../common/protocol/messages/30014-find-key.ts';
 import { SCHEMAS_TOPIC } from '../../common/schemas/topic/topic-records.ts';
 import type { Decoders } from '../decoding/decoders.ts';
-import { mirrorOf } from '../diagnosis/copies.ts';
+import { copyText, mirrorOf } from '../diagnosis/copies.ts';
 import { counted } from '../diagnosis/counted.ts';
 import { ifGiven } from '../diagnosis/refusals.ts';
 import type { Suggest } from '../diagnosis/suggest.ts';
@@ -139,7 +139,10 @@ export class Erasure {
         value: null,
       })),
     );
-    if (records.length === 0 || (await mirrorOf(client, topic)) !== undefined) return [];
+    if (records.length === 0) return [];
+    const mirror = await mirrorOf(client, topic);
+    if (mirror !== undefined && this.found.hasLiveValue) throw new ToolError(copyText(topic, mirror));
+    if (mirror !== undefined) return [];
     const batches = await new RecordProducer(client, topic).send(records);
     return batches.map(({ partition, firstOffset }) => ({ partition, offset: firstOffset }));
   }
@@ -163,7 +166,7 @@ export class Erasure {
     await Promise.all(all.map(each => each.run(running.get(each.id), report)));
   }
 
-  /** Closes the segments with the key, so that they can be compacted, or deleted with a known number of other records. */
+  /** Closes the segments with the key, so that they can be compacted, or deleted at a known cost. */
   private async closeAndWait(written: ErasureReport['written']): Promise<void> {
     const { client, waitMs, onProgress } = this.request;
     const { clock } = client.runtime;

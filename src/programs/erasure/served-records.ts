@@ -20,6 +20,8 @@ export interface Served {
   readonly partitions: readonly ServedRecords[];
   /** The stored forms of the key, by their hexadecimal digits. A key with a schema has one for each version. */
   readonly forms: ReadonlyMap<string, { readonly partitions: ReadonlySet<number> }>;
+  /** Whether some record has no tombstone behind it. */
+  readonly hasLiveValue: boolean;
   /** Why some records were not searched. */
   readonly problems: readonly string[];
 }
@@ -42,6 +44,7 @@ export async function findServed(
   const plain = plainKeyOf(query);
   const partitions = new Map<number, ServedRecords>();
   const forms = new Map<string, { partitions: Set<number> }>();
+  const live = new Set<string>();
   let problems: string[] = [];
   for await (const event of search(client, decoders, {
     ...query,
@@ -59,14 +62,17 @@ export async function findServed(
         `${query.topic} has a binary key with the digits ${query.key}. Say which key you mean, with --key-format hex or --key-format text`,
       );
     }
-    const form = forms.getOrInsert(key!.toString('hex'), { partitions: new Set() });
+    const digits = key!.toString('hex');
+    const form = forms.getOrInsert(digits, { partitions: new Set() });
+    live[value === null ? 'delete' : 'add'](`${partition} ${digits}`);
     if (value === null) continue;
     form.partitions.add(partition);
     const { records = 0, firstOffset = offset, lastTimestamp = -1 } = partitions.get(partition) ?? {};
     const last = { lastOffset: offset, lastTimestamp: Math.max(lastTimestamp, Number(timestamp)) };
     partitions.set(partition, { partition, records: records + 1, firstOffset, ...last });
   }
-  return { partitions: [...partitions.values()].sort((a, b) => a.partition - b.partition), forms, problems };
+  const sorted = [...partitions.values()].sort((a, b) => a.partition - b.partition);
+  return { partitions: sorted, forms, hasLiveValue: live.size > 0, problems };
 }
 
 function problemsOf({ unread, undecodable, firstUndecodable, waitingOffsets }: SearchEnd): string[] {

@@ -8,8 +8,8 @@ export function firstNeededOffset(entry: Pick<PartitionEntry, 'earlierStarts' | 
 }
 
 /**
- * Finds the objects that the newest state needs only in part: shared ones from which a piece has been dropped, and those
- * in which a log starts now. Their other bytes may be deleted records, which would stay as long as the object.
+ * Finds the objects that the newest state needs only in part: shared ones that have lost a piece, and those in which a
+ * log starts now. Their other bytes may be deleted records, which would stay as long as the object.
  */
 export class StaleObjects {
   /** The objects that have been so for `patienceMs`. Most end sooner, when their other pieces are merged or deleted. */

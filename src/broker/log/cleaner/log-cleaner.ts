@@ -209,8 +209,8 @@ export class LogCleaner {
   }
 
   /**
-   * The usual cleanings of a busy log remove its tombstones before this time comes. If a hold has kept expired ones, the
-   * pause doubles with each attempt.
+   * The usual cleanings of a busy log remove its tombstones before this time comes. If a hold has kept expired ones,
+   * the pause doubles with each attempt.
    */
   private tombstonesDueMs(log: UnifiedLog, { firstMs, lastMs }: Horizons): number {
     const nowMs = this.environment.runtime.clock.wallMs();

@@ -11,6 +11,7 @@ import { listTopicFiles, type TopicFile } from './topic-files.ts';
 /** A request begins no further read of a log after this time. */
 const READ_MS = 2_000;
 const KEYS_MAX = 16;
+const KEY_MAX_BYTES = 1024 * 1024;
 
 /** Serves FindKey. It reads for one request at a time, so that it occupies one worker at most. */
 export class KeyFinder {
@@ -23,8 +24,8 @@ export class KeyFinder {
 
   /** Rejects with INVALID_REQUEST or KAFKA_STORAGE_ERROR. */
   async find({ topic, keys, read, closedPartitions }: FindKeyRequest) {
-    if (keys.length > KEYS_MAX)
-      throw new KafkaError(Errors.INVALID_REQUEST, `it has more than ${KEYS_MAX} keys`);
+    if (keys.length > KEYS_MAX || keys.some(({ bytes }) => bytes.length > KEY_MAX_BYTES))
+      throw new KafkaError(Errors.INVALID_REQUEST, `it has more than ${KEYS_MAX} keys, or one of over 1 MiB`);
     const copies = keys.map(({ bytes }) => new Uint8Array(bytes));
     const positions = new Map(read.map(({ id, position }) => [id, position]));
     const { background } = this.logs.environment.runtime.turns;

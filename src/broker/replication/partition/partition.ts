@@ -148,7 +148,7 @@ export class Partition implements LogOffsetsListener {
 
   /**
    * The smallest saved log start of the replicas that may lead next, and of the healthy ones on live brokers; -1 while
-   * one is not known. Any other replica advances its own before it rejoins the ISR. Throws what {@link leaderLog} throws.
+   * one is not known. Any other advances its own before it rejoins the ISR. Throws what {@link leaderLog} throws.
    */
   get lowWatermark(): Offset {
     let low = this.leaderLog().start.savedStartOffset;

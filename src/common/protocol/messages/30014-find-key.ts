@@ -58,7 +58,7 @@ export const FindKeyResponse = message(
           unreadableBytes: f('float64', '0+'),
           /** The offset after a segment; -1 for other files. */
           endOffset: f('int64', '0+'),
-          /** By then retention will have deleted a segment, or a kept file will have expired; -1 if it has no such time. */
+          /** By then retention has deleted a segment, or a kept file has expired; -1 if it has no such time. */
           expiresInMs: f('float64', '0+'),
           /** Why a segment is not compacted or deleted, although that is due. */
           hold: f('string', '0+', { nullable: '0+', default: null }),

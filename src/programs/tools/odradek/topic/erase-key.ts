@@ -14,6 +14,8 @@ import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 import { type DecoderArguments, loadDecoders } from '../records/decoder-options.ts';
 
 const PROGRESS_MS = 3_000;
+/** Early in the year 9999. */
+const DATE_MAX_MS = 2.534e14;
 
 export interface EraseArguments extends AdminArguments, DecoderArguments {
   readonly topic: string;
@@ -59,7 +61,7 @@ export async function eraseKeyCommand(context: ToolContext, args: EraseArguments
 
 /** A retention of centuries has no date. */
 function timeOf(ms: number | null): string | undefined {
-  return ms === null || !(ms < Date.UTC(9999, 0)) ? undefined : formatTime(Math.ceil(ms / 1000) * 1000);
+  return ms === null || !(ms < DATE_MAX_MS) ? undefined : formatTime(Math.ceil(ms / 1000) * 1000);
 }
 
 function printReport(
