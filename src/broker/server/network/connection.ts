@@ -302,6 +302,8 @@ export class Connection implements Peer {
 
   private mayBuffer(messageBytes: number): boolean {
     if (!this.hasSmallTlsBuffers || messageBytes < LARGE_MESSAGE_BYTES) return true;
+    // This may be the first request of a follower, which is never refused.
+    if (this.role === 'unknown' && this.reader.frames.partialApiKey !== ApiKeys.PRODUCE) return true;
     this.hasSmallTlsBuffers = false;
     return this.owner.onLargeTlsMessage?.(this) !== false;
   }

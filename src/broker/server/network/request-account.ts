@@ -84,7 +84,7 @@ export class RequestAccount implements WaitingFrame {
   }
 
   get waitsToDecode(): boolean {
-    return this.decodingQueue !== undefined;
+    return this.decodingQueue?.undecoded.has(this.holder.wake) === true;
   }
 
   get frameBytes(): number {
@@ -196,7 +196,7 @@ export class RequestAccount implements WaitingFrame {
     const isInTheWay =
       this.unstartedBytes + this.parkedBytes > OWN_BYTES &&
       this.admissionQueue === undefined &&
-      this.decodingQueue === undefined &&
+      !this.waitsToDecode &&
       (isReading || this.runningBytes === 0) &&
       this.budget.hasWaiting;
     this.holdingSweeps = isInTheWay ? this.holdingSweeps + 1 : 0;

@@ -36,7 +36,7 @@ export class Lane {
 
 export function kindOf(apiKey: number | undefined): RequestKind {
   if (apiKey === ApiKeys.PRODUCE) return 'produce';
-  return apiKey === ApiKeys.FETCH ? 'fetch' : 'other';
+  return apiKey === ApiKeys.FETCH || apiKey === ApiKeys.OFFSET_FOR_LEADER_EPOCH ? 'fetch' : 'other';
 }
 
 /**

@@ -98,8 +98,8 @@ export class SocketServer {
   /** Settles when the latest limits apply. `undefined` if they have applied at once. */
   private limitsLookUp: Promise<void> | undefined;
   private readonly budget: RequestBudget;
-  /** The clients that may give way, the longest idle last. Searched for at most once between two sweeps. */
-  private idle: Connection[] | undefined;
+  /** The arguments of {@link closeIdle} since the last sweep, with the clients that may go, the longest idle last. */
+  private readonly idle = new Map<string | undefined, Connection[]>();
   private sweepTimer: Timer | undefined;
   private accepted = 0;
   private serving = false;
@@ -303,7 +303,9 @@ export class SocketServer {
 
   private admit(address: string, listenerName: string): 'admitted' | ConnectionLimitName {
     const verdict = this.limits.admit(address, listenerName);
-    if ((verdict !== 'memory' && verdict !== 'open files') || !this.closeIdle()) return verdict;
+    if (verdict !== 'memory' && verdict !== 'open files') return verdict;
+    // Only a connection of the same listener frees as much memory as the new one takes.
+    if (!this.closeIdle(this.limits.memory.hasRoom(listenerName) ? undefined : listenerName)) return verdict;
     this.limits.add(address, listenerName);
     return 'admitted';
   }
@@ -320,12 +322,18 @@ export class SocketServer {
     this.limitedLogger.warn(`refused ${reason}`, 'a connection is refused', fields);
   }
 
-  /** Returns false if no client has been idle for long enough. */
-  private closeIdle(): boolean {
+  /** Closes a client of one listener, or of any. Returns false if none has been idle for long enough. */
+  private closeIdle(listenerName: string | undefined): boolean {
     const sinceMs = this.runtime.clock.monotonicMs() - GIVE_WAY_MS;
-    const mayGo = (each: Connection): boolean => this.connections.has(each) && each.isIdleSince(sinceMs);
-    this.idle ??= [...this.connections.keys()].filter(mayGo).sort((a, b) => b.activeMs - a.activeMs);
-    for (let oldest = this.idle.pop(); oldest !== undefined; oldest = this.idle.pop()) {
+    const mayGo = (each: Connection): boolean =>
+      this.connections.has(each) &&
+      each.listenerName === (listenerName ?? each.listenerName) &&
+      each.isIdleSince(sinceMs);
+    const idle =
+      this.idle.get(listenerName) ??
+      [...this.connections.keys()].filter(mayGo).sort((a, b) => b.activeMs - a.activeMs);
+    this.idle.set(listenerName, idle);
+    for (let oldest = idle.pop(); oldest !== undefined; oldest = idle.pop()) {
       if (!mayGo(oldest)) continue;
       this.connections.delete(oldest);
       oldest.drop('an idle connection is closed to make room for another', { address: oldest.clientAddress });
@@ -338,7 +346,7 @@ export class SocketServer {
   private enlarge(connection: Connection): boolean {
     const { memory } = this.limits;
     const { peerRole, listenerName, clientAddress } = connection;
-    if (peerRole === 'node' || memory.hasRoom(listenerName) || this.closeIdle()) {
+    if (peerRole === 'node' || memory.hasRoom(listenerName) || this.closeIdle(listenerName)) {
       memory.addBuffers(connection);
       return true;
     }
@@ -459,7 +467,7 @@ export class SocketServer {
     memoryPool.freeBytesMax = this.runtime.memory.responses.limitBytes / 4;
     memoryPool.trimSometimes(now);
     this.budget.followMemory();
-    this.idle = undefined;
+    this.idle.clear();
     for (const connection of this.connections.keys()) connection.checkDeadlines(now);
     this.sweepTimer = this.runtime.timers.after(SWEEP_MS, () => this.sweep());
   }
