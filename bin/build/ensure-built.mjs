@@ -116,7 +116,8 @@ function takeLock() {
 }
 
 /**
- * Whether node_modules matches package-lock.json, according to npm's record there. Packages for other platforms are missing.
+ * Whether node_modules matches package-lock.json, according to npm's record there.
+ * Packages for other platforms are missing.
  */
 function isInstalled(withDev) {
   let installed;

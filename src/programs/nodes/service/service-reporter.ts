@@ -11,8 +11,6 @@ export type StatusChannel = (status: ServiceStatus, needsTime: boolean) => Promi
 const STARTING_LOOK_MS = 50;
 const LOOK_MS = 1_000;
 const REPEAT_MS = 5_000;
-/** Before version 246, systemd drops a message of a `systemd-notify` that has already ended. */
-const READY_REPEATS = 3;
 const EXTENSION_MS = 90_000;
 /** A stop whose status has not changed for this long is stuck, and is left to the timeout of the unit. */
 const STOP_STEP_MS_MAX = 600_000;
@@ -48,7 +46,6 @@ export class ServiceReporter {
   private sent: NodeStatus | undefined;
   private sentMs = Number.NEGATIVE_INFINITY;
   private changedMs = 0;
-  private readyCount = 0;
   private hasFailed = false;
   private isEnded = false;
   private timer: Timer | undefined;
@@ -90,7 +87,7 @@ export class ServiceReporter {
   private isDue({ phase, text }: NodeStatus, sinceSentMs: number): boolean {
     if (phase !== this.sent?.phase) return true;
     if (text !== this.sent.text) return sinceSentMs >= LOOK_MS;
-    return sinceSentMs >= REPEAT_MS && (phase !== 'up' || this.readyCount < READY_REPEATS);
+    return sinceSentMs >= REPEAT_MS && phase !== 'up';
   }
 
   private async send(status: NodeStatus, nowMs: number): Promise<void> {
@@ -107,6 +104,5 @@ export class ServiceReporter {
     this.hasFailed = false;
     this.sent = status;
     this.sentMs = nowMs;
-    if (phase === 'up') this.readyCount++;
   }
 }

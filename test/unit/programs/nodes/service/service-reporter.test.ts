@@ -41,9 +41,9 @@ test('a start extends its timeout for as long as it takes, and shows its progres
   expect(await service.after(2)).toEqual([`STATUS=2 logs ${EXTENSION}`]);
 });
 
-test('a node that is up repeats that a few times, and then reports only changes', async () => {
+test('a node that is up says so once, and then reports only changes', async () => {
   const service = new Service({ phase: 'up', text: 'serving' });
-  expect(await service.after(100)).toEqual(Array(3).fill('READY=1 STATUS=serving'));
+  expect(await service.after(100)).toEqual(['READY=1 STATUS=serving']);
   service.status = { phase: 'up', text: 'no quorum' };
   expect(await service.after(100)).toEqual(['READY=1 STATUS=no quorum']);
   await service.reporter.end('stopped');
