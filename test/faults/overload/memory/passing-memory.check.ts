@@ -142,7 +142,7 @@ describe(`a broker with ${LIMIT_MIB} MiB`, { timeout: 600_000 }, () => {
     expect(await connect(85)).toHaveLength(85);
     const [problem] = await problems();
     expect(problem!.message).toContain('max.connections');
-    expect(await runTool(await wordsOfAdvice(problem!.next))).toMatchObject({ code: 0 });
+    expect(await runTool(await wordsOfAdvice(problem!.next))).toMatchObject({ exitCode: 0 });
     await until('the new limit', async () => (await problems()).length === 0, PATIENCE);
     expect(await connect(50)).toHaveLength(50);
   });
