@@ -133,8 +133,7 @@ describe('odradek host', () => {
     async () => {
       const folder = await HostFolder.create();
       const unit = textOf('config/systemd/odradek.service');
-      const environment = /^Environment=(UV_.*)$/m.exec(unit)![1]!;
-      await folder.start(`env ${environment} ${HOST.replace('2', '1')}`).started(1);
+      await folder.start(HOST.replace('2', '1')).started(1);
       const threads = readdirSync(`/proc/${folder.pidOf('data/node-1')}/task`).length;
       expect(Number(/^TasksMax=(\d+)$/m.exec(unit)![1])).toBeGreaterThan(1_000 * threads);
     },
