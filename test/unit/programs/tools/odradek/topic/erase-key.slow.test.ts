@@ -41,7 +41,10 @@ async function open(count: number, store?: readonly string[]) {
   site.format('cluster');
   const servers = await site.start('cluster');
   const run = (line: string) => site.run(`odradek ${line} -b ${address}`);
-  const must = async (line: string) => expect(await run(line)).toMatchObject({ exitCode: 0 });
+  const must = async (line: string) => {
+    const { exitCode, stderr } = await run(line);
+    expect(exitCode, stderr).toBe(0);
+  };
   const erase = async (line: string) => {
     const { stdout, stderr, exitCode } = await run(`topic erase ${line} --json`);
     expect(stdout, stderr).not.toBe('');
@@ -121,7 +124,11 @@ test('a key is erased on three nodes with a backup, of which one is down, and no
   });
   expect((await erase('customers --key c7')).unchecked).toMatchObject([{ place: 'the store' }]);
 
-  await must('topic restore customers cluster/1.properties --as restored');
+  // With so short a history, the newest point could expire before the restore has found it.
+  const pinned = await site.run('odradek cluster points cluster/1.properties --pin newest --json');
+  await must(
+    `topic restore customers cluster/1.properties --as restored --until ${JSON.parse(pinned.stdout).until}`,
+  );
   const values = (await readCommitted(site.connect(address), 'restored')).map(
     ({ value }) => value?.toString() ?? null,
   );
