@@ -181,7 +181,12 @@ describe(`a broker with ${MIB} MiB`, { timeout: 900_000 }, () => {
     }));
     const clients = await Promise.all(cluster.nodes.map(({ process }) => connect(process)));
     expect(await createTopic(clients[0]!, TOPIC, PARTITIONS, 3)).toBe(Errors.NONE);
-    await clients[0]!.send(FIND_COORDINATOR, 4, { keyType: 0, coordinatorKeys: ['any'] });
+    const find = () => clients[0]!.send(FIND_COORDINATOR, 4, { keyType: 0, coordinatorKeys: ['any'] });
+    await until(
+      'a coordinator',
+      async () => (await find()).coordinators[0]!.errorCode === Errors.NONE,
+      PATIENCE,
+    );
     const load = LASTING_LOADS['groups with 40 KB of offset metadata'];
     const isTaken = async (some: readonly WireClient[], n: number): Promise<boolean> =>
       (await Promise.all(some.map(client => load.add(client, n)))).includes(Errors.NONE);
