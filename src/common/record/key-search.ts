@@ -1,5 +1,6 @@
 import { MalformedError } from '../base/bytes/byte-reader.ts';
-import { max64, type Offset } from '../base/int64.ts';
+import { add64, max64, type Offset } from '../base/int64.ts';
+import { plainTextOf } from '../base/text/plain-text.ts';
 import type { RecordBatch } from './record-batch.ts';
 import { inFormatV2, storedBatchAt } from './stored-batch.ts';
 
@@ -8,23 +9,27 @@ export const SEARCHED_BATCH_MAX_BYTES = 128 * 1024 * 1024;
 
 /** What some stored bytes have of a key. Aborted and uncommitted records count too. */
 export interface KeyHits {
-  /** The records with a value. */
+  /** The records with a value or with headers. */
   records: number;
   /** The offset of the last such record; -1 if there is none. */
   lastOffset: Offset;
+  /** The records that have only the key. */
   tombstones: number;
+  /** Whether the key of any record is not text. */
+  hasBinaryKeys: boolean;
   /** Bytes that are no valid batches. They may have the key too. */
   unreadableBytes: number;
 }
 
 export function noKeyHits(): KeyHits {
-  return { records: 0, lastOffset: -1, tombstones: 0, unreadableBytes: 0 };
+  return { records: 0, lastOffset: -1, tombstones: 0, hasBinaryKeys: false, unreadableBytes: 0 };
 }
 
 export function addKeyHits(sum: KeyHits, hits: KeyHits): KeyHits {
   sum.records += hits.records;
   sum.lastOffset = max64(sum.lastOffset, hits.lastOffset);
   sum.tombstones += hits.tombstones;
+  sum.hasBinaryKeys ||= hits.hasBinaryKeys;
   sum.unreadableBytes += hits.unreadableBytes;
   return sum;
 }
@@ -34,12 +39,17 @@ export function searchBatch(batch: RecordBatch, keys: readonly Uint8Array[], hit
   try {
     if (!batch.isValid()) throw new MalformedError('the checksum is wrong');
     if (batch.isControlBatch) return;
-    if (!batch.isCompressed && !keys.some(key => batch.bytes.includes(key))) return;
-    const records = inFormatV2(batch, undefined, SEARCHED_BATCH_MAX_BYTES).records(SEARCHED_BATCH_MAX_BYTES);
-    for (const { key, value, offset } of records) {
-      if (key === null || !keys.some(each => key.equals(each))) continue;
-      if (value === null) hits.tombstones++;
-      else addKeyHits(hits, { ...noKeyHits(), records: 1, lastOffset: offset });
+    const converted = inFormatV2(batch, undefined, SEARCHED_BATCH_MAX_BYTES);
+    const cursor = converted.cursor(SEARCHED_BATCH_MAX_BYTES);
+    while (!cursor.done) {
+      cursor.next();
+      const key = cursor.key();
+      if (key === null) continue;
+      hits.hasBinaryKeys ||= plainTextOf(key) === undefined;
+      if (!keys.some(each => key.equals(each))) continue;
+      const lastOffset = add64(converted.baseOffset, cursor.offsetDelta);
+      if (cursor.valueLength < 0 && cursor.headerCount === 0) hits.tombstones++;
+      else addKeyHits(hits, { ...noKeyHits(), records: 1, lastOffset });
     }
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error;

@@ -7,7 +7,7 @@ import type { AvroType } from '../../common/schemas/avro-schema.ts';
 import type { Decoded, DecodedFormat } from './decoded.ts';
 import { checkedJson } from '../../common/schemas/exact-json.ts';
 import { PARSED_BYTES_MAX } from '../../common/schemas/limits.ts';
-import { plainTextOf } from './plain-text.ts';
+import { plainTextOf } from '../../common/base/text/plain-text.ts';
 import { protobufJson } from './protobuf-json.ts';
 import type { ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
 import { uuidText } from '../../common/base/uuid.ts';

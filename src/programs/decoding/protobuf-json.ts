@@ -1,6 +1,6 @@
 import { checkDepth, checkParsedSize, DEPTH_MAX, OutputLimit } from '../../common/schemas/limits.ts';
 import { ifWellFormed } from '../../common/schemas/malformed.ts';
-import { plainTextOf } from './plain-text.ts';
+import { plainTextOf } from '../../common/base/text/plain-text.ts';
 import type { ProtobufField, ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
 import {
   unpacked,

@@ -7,7 +7,7 @@ import type { Decoded } from './decoded.ts';
 import { checkedJson } from '../../common/schemas/exact-json.ts';
 import { messagePath, messagesAt, startsWithShortPath } from '../../common/schemas/frame.ts';
 import { checkParsedSize, PARSED_BYTES_MAX } from '../../common/schemas/limits.ts';
-import { plainTextOf } from './plain-text.ts';
+import { plainTextOf } from '../../common/base/text/plain-text.ts';
 import { ambiguousJson, messagesThatFit, protobufJson } from './protobuf-json.ts';
 import type { DeclaredMessage, ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
 import { fitsMessage } from '../../common/schemas/check/protobuf-check.ts';

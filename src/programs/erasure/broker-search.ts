@@ -40,6 +40,11 @@ export class BrokerSearch {
     return { read: sum('position'), total: sum('sizeInBytes') };
   }
 
+  /** The journal has the records of other topics too. */
+  get hasBinaryKeys(): boolean {
+    return this.files.some(({ partition, hasBinaryKeys }) => partition >= 0 && hasBinaryKeys);
+  }
+
   /** The files of `kinds` that had records of the key in the last search, unless that has failed. */
   having(...kinds: readonly number[]): SearchedFile[] {
     if (this.problem !== undefined) return [];
@@ -112,7 +117,9 @@ export class BrokerSearch {
       gone: remains.length + unchecked.length === 0 ? [place] : [],
       remains,
       unchecked,
-      tombstones: this.files.some(({ tombstones }) => tombstones > 0) ? [place] : [],
+      tombstones: this.files.some(({ partition, tombstones }) => partition >= 0 && tombstones > 0)
+        ? [place]
+        : [],
     };
   }
 

@@ -31,7 +31,8 @@ import {
   partitionsOf,
   type SoonerDeletion,
 } from './erasure-report.ts';
-import { findServed, type KeyQuery, plainKeyOf, type Served } from './served-records.ts';
+import { findServed, type KeyQuery, type Served } from './served-records.ts';
+import { doubtAbout, fixedFormsOf } from './stored-key.ts';
 import { StoreSearch } from './store-search.ts';
 
 const POLL_MS = 1_000;
@@ -45,7 +46,11 @@ const UNSEEN = [
 export interface ErasureRequest extends KeyQuery {
   readonly client: ClusterClient;
   readonly decoders: Decoders;
+  /** Whether the decoders were given a registry, schemas or the formats of topics. */
+  readonly hasSchemas: boolean;
   readonly store: BackupStore | undefined;
+  /** The operands of the command. */
+  readonly operands: readonly string[];
   readonly executes: boolean;
   /** The longest wait for compaction. */
   readonly waitMs: number;
@@ -75,7 +80,8 @@ export class Erasure {
     this.config = config;
     this.found = found;
     this.isCompacted = config.get('cleanup.policy')?.includes('compact') === true;
-    const forms = new Set([plainKeyOf(request).toString('hex'), ...found.forms.keys()]);
+    const given = fixedFormsOf(request) ?? [Buffer.from(request.key)];
+    const forms = new Set([...given.map(each => each.toString('hex')), ...found.forms.keys()]);
     this.keys = Array.from(forms, digits => Buffer.from(digits, 'hex'));
   }
 
@@ -101,7 +107,7 @@ export class Erasure {
     if (executes) await this.closeAndWait(written);
     const served = executes && isCompacted ? await searchLeaders(request) : found;
     const logStarts = await this.logStarts();
-    const { findings: ofStore, segmentEnds } = await this.searchStore(logStarts);
+    const { findings: ofStore, search } = await this.searchStore();
     const nowMs = client.runtime.clock.wallMs();
     const findings = joinFindings([
       this.findingsOf(served, nowMs),
@@ -109,6 +115,7 @@ export class Erasure {
         .sort((a, b) => a.id - b.id)
         .map(each => each.findings(nowMs, suggest, isCompacted)),
       ofStore,
+      this.otherForms(search),
       await findDeadLetters(client, decoders, request, {
         suggest,
         onProgress: name => onProgress(`Searching ${name}`),
@@ -122,7 +129,7 @@ export class Erasure {
       found: found.partitions,
       written,
       ...findings,
-      deletions: isCompacted ? [] : this.deletionsOf(served, logStarts, segmentEnds),
+      deletions: isCompacted ? [] : this.deletionsOf(served, logStarts, search?.segmentEnds),
       unseen: UNSEEN,
     };
   }
@@ -209,18 +216,13 @@ export class Erasure {
     );
   }
 
-  private async searchStore(logStarts: ReadonlyMap<number, Offset>) {
+  private async searchStore(): Promise<{ findings: Partial<Findings>; search?: StoreSearch }> {
     const { client, store, topic: name, onProgress } = this.request;
     const tiers = (await ifGiven(describeTier(client, name)))?.flatMap(({ state }) => state ?? []) ?? [];
     const own = tiers.filter(({ noTierReason }) => noTierReason === null);
-    const segmentEnds: ReadonlyMap<number, Offset> = new Map();
-    const unchecked = (reason: string) => ({
-      findings: { unchecked: [{ place: 'the store', reason }] },
-      segmentEnds,
-    });
+    const unchecked = (reason: string) => ({ findings: { unchecked: [{ place: 'the store', reason }] } });
     if (store === undefined) {
-      const hasNone = tiers.length > 0 && own.length === 0;
-      if (hasNone) return { findings: {}, segmentEnds };
+      if (tiers.length > 0 && own.length === 0) return { findings: {} };
       return unchecked(
         "name a broker's configuration file after the topic, to search the tier and the backup",
       );
@@ -228,12 +230,28 @@ export class Erasure {
     const other = own.find(each => each.store !== '' && each.store !== store.segments.objects.name);
     if (other !== undefined && !(await isOwnStore(client, store)))
       return unchecked(`the file names ${store.segments.objects.name}, and the brokers use ${other.store}`);
-    const query = { topic: this.topic, keys: this.keys, logStarts };
     const search = new StoreSearch(store, {
-      ...query,
+      topic: this.topic,
+      keys: this.keys,
       onProgress: bytes => onProgress(`Searched ${bytesText(bytes)} of the store`),
     });
-    return { findings: await search.run(), segmentEnds: search.segmentEnds };
+    return { findings: await search.run(), search };
+  }
+
+  /** Only readable records show how an encoded key is stored, so the advice names the bytes for later runs. */
+  private otherForms(store: StoreSearch | undefined): Partial<Findings> {
+    const { request, found } = this;
+    const hasBinaryKeys = [store, ...this.brokers.values()].some(each => each?.hasBinaryKeys);
+    const doubt = doubtAbout(request, { hasSchemas: request.hasSchemas, hasBinaryKeys });
+    if (doubt === undefined) return {};
+    const commands = Array.from(found.forms.keys(), key =>
+      request.suggest('odradek topic erase', request.operands, { key, 'key-format': 'hex' }),
+    );
+    const advice =
+      commands.length > 0
+        ? `Confirm each form that was found: ${commands.join(' ; ')}`
+        : 'Say how the key is stored, with --key-format text, hex, int16, int32, int64, float, double or uuid';
+    return { unchecked: [{ place: 'other stored forms of the key', reason: `${doubt}. ${advice}` }] };
   }
 
   private findingsOf({ partitions, problems }: Served, nowMs: number): Partial<Findings> {
@@ -275,14 +293,14 @@ export class Erasure {
   private deletionsOf(
     served: Served,
     logStarts: ReadonlyMap<number, Offset>,
-    remoteEnds: ReadonlyMap<number, Offset>,
+    remoteEnds: ReadonlyMap<number, Offset> | undefined,
   ): SoonerDeletion[] {
     return [...logStarts].flatMap(([partition, start]) => {
       const { records = 0, lastOffset = -1 } =
         served.partitions.find(each => each.partition === partition) ?? {};
       const servedEnd = add64(lastOffset, 1);
       const ends = Array.from(this.brokers.values(), each => each.segmentsEndIn(partition));
-      const storedEnd = ends.reduce(max64, remoteEnds.get(partition) ?? -1);
+      const storedEnd = ends.reduce(max64, remoteEnds?.get(partition) ?? -1);
       const deletion = (before: Offset, ends: SoonerDeletion['ends']): SoonerDeletion => {
         const options = { before: `${partition}:${before}`, execute: true } as const;
         const command = this.request.suggest('odradek topic empty', [this.topic.name], options);

@@ -6,12 +6,10 @@ import { search } from '../search/search.ts';
 import type { SearchEnd, SearchProgress } from '../search/search-events.ts';
 import type { HeaderCondition } from '../search/search-query.ts';
 import type { ServedRecords } from './erasure-report.ts';
+import { fixedFormsOf, type ShownKey } from './stored-key.ts';
 
-export interface KeyQuery {
+export interface KeyQuery extends ShownKey {
   readonly topic: string;
-  /** As the search shows it. */
-  readonly key: string;
-  readonly keyFormat: string | undefined;
   readonly headers?: readonly HeaderCondition[];
 }
 
@@ -26,14 +24,6 @@ export interface Served {
   readonly problems: readonly string[];
 }
 
-/** The bytes of a key that is stored as it is written. */
-export function plainKeyOf({ key, keyFormat }: KeyQuery): Buffer {
-  if (keyFormat !== 'hex') return Buffer.from(key);
-  if (!/^([0-9a-f]{2})+$/.test(key))
-    throw new ToolError(`--key ${key}: with --key-format hex it must be pairs of the digits 0-9 and a-f`);
-  return Buffer.from(key, 'hex');
-}
-
 /** Searches all partitions, with aborted and open transactions. Rejects as {@link search} does. */
 export async function findServed(
   client: ClusterClient,
@@ -41,7 +31,7 @@ export async function findServed(
   query: KeyQuery,
   onProgress: (progress: SearchProgress) => void,
 ): Promise<Served> {
-  const plain = plainKeyOf(query);
+  const fixed = fixedFormsOf(query);
   const partitions = new Map<number, ServedRecords>();
   const forms = new Map<string, { partitions: Set<number> }>();
   const live = new Set<string>();
@@ -52,20 +42,23 @@ export async function findServed(
     onlyCommitted: false,
   })) {
     if (event.type === 'progress') onProgress(event);
-    if (event.type === 'end') problems = problemsOf(event);
+    // A key of another size is undecodable in a fixed format, and cannot be the wanted one.
+    if (event.type === 'end')
+      problems = problemsOf(fixed === undefined ? event : { ...event, undecodable: 0 });
     if (event.type !== 'hit') continue;
-    const { partition, offset, timestamp, key, value } = event.record;
-    // The search takes a text for the digits of a binary key too. An erasure must not.
-    if (event.key.format === 'hex' && !plain.equals(key!)) {
-      if (query.keyFormat !== undefined) continue;
+    const { partition, offset, timestamp, key, value, headers } = event.record;
+    // The search takes its key as text and as the digits of a binary key, whatever the format. An erasure must not.
+    if (fixed?.some(each => each.equals(key!)) === false) continue;
+    if (fixed === undefined && event.key.format === 'hex' && !key!.equals(Buffer.from(query.key))) {
       throw new ToolError(
         `${query.topic} has a binary key with the digits ${query.key}. Say which key you mean, with --key-format hex or --key-format text`,
       );
     }
     const digits = key!.toString('hex');
     const form = forms.getOrInsert(digits, { partitions: new Set() });
-    live[value === null ? 'delete' : 'add'](`${partition} ${digits}`);
-    if (value === null) continue;
+    const isBare = value === null && headers.length === 0;
+    live[isBare ? 'delete' : 'add'](`${partition} ${digits}`);
+    if (isBare) continue;
     form.partitions.add(partition);
     const { records = 0, firstOffset = offset, lastTimestamp = -1 } = partitions.get(partition) ?? {};
     const last = { lastOffset: offset, lastTimestamp: Math.max(lastTimestamp, Number(timestamp)) };

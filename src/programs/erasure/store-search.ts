@@ -28,15 +28,14 @@ interface Range extends Pick<Piece, 'object' | 'position' | 'sizeInBytes'> {
 export interface StoreQuery {
   readonly topic: TopicState;
   readonly keys: readonly Buffer[];
-  /** By partition. The remote segments from there on are served, and need no second search. */
-  readonly logStarts: ReadonlyMap<number, Offset>;
   onProgress(readBytes: number): void;
 }
 
-/** Looks for a key in the remote segments that are deleted in whole or part, and in all backups of a store. */
+/** Looks for a key in the remote segments of a topic, also the deleted ones, and in all backups of a store. */
 export class StoreSearch {
   /** By partition: the end of the last remote segment that has the key, and that the tier has not deleted. */
   readonly segmentEnds = new Map<number, Offset>();
+  hasBinaryKeys = false;
   private readonly store: BackupStore;
   private readonly query: StoreQuery;
   private readonly remains: Remainder[] = [];
@@ -72,19 +71,19 @@ export class StoreSearch {
 
   private async searchTier(): Promise<void> {
     const { segments, node } = this.store;
-    const { topic, keys, logStarts } = this.query;
+    const { topic, keys } = this.query;
     const notes = await listNotes(segments.objects, tierConfigOf(node.config)!.keyPrefix);
     const onCorrupt = (reason: string): void => void this.unchecked.push({ place: 'the tier', reason });
     await mapLimited(topic.partitions, DOWNLOADS_AT_ONCE, async ({ partition }) => {
       const id = { topicId: topic.id, topic: topic.name, partition };
       for (const segment of await segments.list(id, () => undefined, onCorrupt)) {
         const note = notes.find(each => each.segment?.id === segment.id);
-        if (note === undefined && segment.startOffset >= (logStarts.get(partition) ?? Infinity)) continue;
         const hits = noKeyHits();
         await unlessRemoved(async () => {
           for await (const batch of checkedBatchesOf(segments, segment)) searchBatch(batch, keys, hits);
         });
-        if (!this.count(hits, segment.sizeInBytes, `a remote segment of partition ${partition}`)) continue;
+        if (!this.count(hits, { ...segment, partition }, `a remote segment of partition ${partition}`))
+          continue;
         if (note !== undefined) this.notes.push(note);
         else this.segmentEnds.set(partition, add64(segment.endOffset, 1));
       }
@@ -112,7 +111,7 @@ export class StoreSearch {
           bytes.subarray(range.position, range.position + range.sizeInBytes),
           this.query.keys,
         );
-        if (this.count(hits, range.sizeInBytes, folder.placeOf(key))) having.push(range);
+        if (this.count(hits, range, folder.placeOf(key))) having.push(range);
       }
     });
     if (having.length + this.notes.length > 0) await this.nameKeepers(history, having);
@@ -156,15 +155,15 @@ export class StoreSearch {
   /** Adds the restore points and pins that need one of `having`, or a deleted remote segment with the key. */
   private async nameKeepers(history: BackupHistory, having: readonly Range[]): Promise<void> {
     const { folder, points, pins, lastContent } = history;
-    const places = new Set(having.map(({ object, position }) => `${object} ${position}`));
-    const partitionsIn = (needs: PointNeeds): number[] =>
-      partitionsOf([
-        ...[...needs.entries.values()].filter(({ pieces }) =>
-          pieces.some(({ object, position }) => places.has(`${object} ${position}`)),
-        ),
+    // An object stays as a whole, also its bytes that the point does not read.
+    const partitionsIn = (needs: PointNeeds): { readonly partition: number }[] => {
+      const objects = new Set(needs.objects());
+      return [
+        ...having.filter(({ object }) => objects.has(object)),
         ...this.notes.filter(note => needs.needs(note)),
-      ]);
-    const partitionsAt = (point: Point | Pin): Promise<number[]> =>
+      ];
+    };
+    const partitionsAt = (point: Point | Pin) =>
       history.needsOf(point).then(partitionsIn, async (error: unknown) => {
         // A sweep may have removed the point meanwhile.
         const listed = [...(await folder.listPoints()).points, ...(await folder.listPins())];
@@ -174,12 +173,14 @@ export class StoreSearch {
     const found: Remainder[] = [];
     const add = (
       place: string,
-      partitions: readonly number[],
+      kept: readonly { readonly partition: number }[],
       untilMs: number | null,
-      detail: string,
-    ): void => {
-      if (partitions.length > 0)
-        found.push({ place, partitions, untilMs, detail: `${detail} Backup: ${folder.name}` });
+      text: string,
+    ) => {
+      const partitions = partitionsOf(kept);
+      const whose = partitions.length === 0 ? ' The records may be of another topic.' : '';
+      if (kept.length > 0)
+        found.push({ place, partitions, untilMs, detail: `${text}${whose} Backup: ${folder.name}` });
     };
     const newest = 'The first backup after the records have left their leader lacks them.';
     add('the newest backup', partitionsIn(history.newestNeeds), null, newest);
@@ -198,28 +199,32 @@ export class StoreSearch {
     });
     const keepers: { partition: number; leftMs: number; point: Point }[] = [];
     for (const [point, { leftMs }] of kept)
-      for (const partition of await partitionsAt(point)) keepers.push({ partition, leftMs, point });
+      for (const { partition } of await partitionsAt(point)) keepers.push({ partition, leftMs, point });
     const untilMs =
       this.store.runtime.clock.wallMs() + keepers.reduce((ms, each) => Math.max(ms, each.leftMs), 0);
     const count = counted(new Set(keepers.map(({ point }) => point)).size, 'restore point');
     add(
       count,
-      partitionsOf(keepers),
+      keepers,
       untilMs,
       'Points expire by backup.history.ms, backup.keep.daily and backup.keep.weekly.',
     );
-    if (found.length === 0 && having.length > 0) {
-      const whose = having.every(({ partition }) => partition < 0) ? ' They may be of another topic.' : '';
-      const detail = `Objects that no listed point needs. The brokers remove them, as a rule within a sixth of backup.history.ms.${whose}`;
-      found.push({ place: 'the backup', partitions: partitionsOf(having), untilMs: null, detail });
-    }
+    if (found.length === 0)
+      add(
+        'the backup',
+        having,
+        null,
+        'Objects that no listed point needs. The brokers remove them within minutes.',
+      );
     this.remains.push(...found);
   }
 
-  /** Returns whether there are records with a value. */
-  private count({ records, tombstones, unreadableBytes }: KeyHits, bytes: number, name: string): boolean {
-    this.query.onProgress((this.readBytes += bytes));
-    this.hasTombstones ||= tombstones > 0;
+  /** Returns whether there are records of the key. */
+  private count(hits: KeyHits, range: Pick<Range, 'partition' | 'sizeInBytes'>, name: string): boolean {
+    const { records, tombstones, hasBinaryKeys, unreadableBytes } = hits;
+    this.query.onProgress((this.readBytes += range.sizeInBytes));
+    this.hasTombstones ||= range.partition >= 0 && tombstones > 0;
+    this.hasBinaryKeys ||= range.partition >= 0 && hasBinaryKeys;
     if (unreadableBytes > 0)
       this.unchecked.push({ place: PLACE, reason: `${name} has bytes that are no valid batches` });
     return records > 0;

@@ -6,7 +6,7 @@ import { parseExactJson } from '../../common/schemas/exact-json.ts';
 import { JsonPicker } from '../decoding/json-picker.ts';
 import { PARSED_BYTES_MAX } from '../../common/schemas/limits.ts';
 import type { PartDecoder, RecordBytes } from '../decoding/part-decoder.ts';
-import { isBinaryHeader } from '../decoding/plain-text.ts';
+import { isBinaryHeader } from '../../common/base/text/plain-text.ts';
 import type { RecordHeader } from '../../common/record/record.ts';
 import type { RecordCursor } from '../../common/record/record-cursor.ts';
 import type { Expression, VariableName } from './expression.ts';

@@ -49,12 +49,13 @@ export const FindKeyResponse = message(
           /** -1 in the journal. */
           partition: f('int32', '0+'),
           sizeInBytes: f('float64', '0+'),
-          /** This request has read the bytes in [`from`, `position`), and the next four fields are about them. */
+          /** This request has read the bytes in [`from`, `position`), and the next five fields are about them. */
           from: f('float64', '0+'),
           position: f('float64', '0+'),
           records: f('int32', '0+'),
           lastOffset: f('int64', '0+'),
           tombstones: f('int32', '0+'),
+          hasBinaryKeys: f('bool', '0+'),
           unreadableBytes: f('float64', '0+'),
           /** The offset after a segment; -1 for other files. */
           endOffset: f('int64', '0+'),

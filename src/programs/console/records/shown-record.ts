@@ -1,7 +1,7 @@
 import type { RecordHeader } from '../../../common/record/record.ts';
 import type { Decoded } from '../../decoding/decoded.ts';
 import { shownText } from '../../decoding/decoded.ts';
-import { isBinaryHeader } from '../../decoding/plain-text.ts';
+import { isBinaryHeader } from '../../../common/base/text/plain-text.ts';
 import { headerNumber } from '../../search/header-numbers.ts';
 import type { SearchHit } from '../../search/search-events.ts';
 import type { ShownBytes, ShownRecord } from '../api.ts';

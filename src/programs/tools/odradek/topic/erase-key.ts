@@ -1,10 +1,9 @@
 import { formatTime } from '../../../../common/base/text/time-text.ts';
 import { counted } from '../../../diagnosis/counted.ts';
 import { someOf } from '../../../diagnosis/some-of.ts';
-import { type Suggest, suggestFor } from '../../../diagnosis/suggest.ts';
+import { suggestFor } from '../../../diagnosis/suggest.ts';
 import { Erasure } from '../../../erasure/erasure.ts';
 import type { ErasureReport } from '../../../erasure/erasure-report.ts';
-import { plainKeyOf } from '../../../erasure/served-records.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
 import { type BackupStore, withBackupStore } from '../../../restore/source/restore-source.ts';
 import { INCOMPLETE } from '../../frame/exit-codes.ts';
@@ -41,7 +40,9 @@ export async function eraseKeyCommand(context: ToolContext, args: EraseArguments
     shownMs = runtime.clock.monotonicMs();
     context.complain(text);
   };
-  const request = { topic, key, keyFormat, decoders, suggest, onProgress };
+  const hasSchemas = (args.decoderConfig ?? args.schemaRegistry ?? args.schema) !== undefined;
+  const operands = file === undefined ? [topic] : [topic, file];
+  const request = { topic, key, keyFormat, decoders, hasSchemas, operands, suggest, onProgress };
   const run = (store?: BackupStore) =>
     withCluster(context, args, client =>
       Erasure.run({ ...request, client, store, executes: args.execute, waitMs: args.wait * 1000 }),
@@ -55,7 +56,7 @@ export async function eraseKeyCommand(context: ToolContext, args: EraseArguments
       until: timeOf(untilMs) ?? null,
     }));
     printJson(context, { ...report, remains });
-  } else printReport(context, report, args, suggest);
+  } else printReport(context, report, args);
   return report.isGone ? 0 : INCOMPLETE;
 }
 
@@ -64,12 +65,7 @@ function timeOf(ms: number | null): string | undefined {
   return ms === null || !(ms < DATE_MAX_MS) ? undefined : formatTime(Math.ceil(ms / 1000) * 1000);
 }
 
-function printReport(
-  context: ToolContext,
-  report: ErasureReport,
-  args: EraseArguments,
-  suggest: Suggest,
-): void {
+function printReport(context: ToolContext, report: ErasureReport, args: EraseArguments): void {
   const { found, written, gone, remains, unchecked, tombstones, deletions } = report;
   const section = (title: string, lines: readonly string[]): void => {
     if (lines.length > 0)
@@ -111,12 +107,6 @@ function printReport(
   section('This command cannot see:', report.unseen);
   context.print('');
   context.print(conclusionOf(report, args));
-  // Once the tombstones have expired, no search can tell how an encoded key was stored.
-  const operands = [args.topic, ...(args.file === undefined ? [] : [args.file])];
-  for (const key of report.keys.filter(each => each !== plainKeyOf(args).toString('hex')))
-    context.print(
-      `The key is stored encoded. To check later: ${suggest('odradek topic erase', operands, { key, 'key-format': 'hex' })}`,
-    );
 }
 
 function conclusionOf(
@@ -125,7 +115,7 @@ function conclusionOf(
 ): string {
   if (isGone) return 'The records are gone from every place that this command can search.';
   if (execute || remains.length === 0)
-    return 'The erasure is not confirmed yet. Run this command again to check.';
+    return 'The erasure is not confirmed. Follow the advice above, and check again.';
   if (isCompacted)
     return 'Nothing has been changed: --execute writes the tombstones, and has them compacted.';
   return deletions.some(({ ends }) => ends === 'stored')

@@ -305,7 +305,7 @@ const erase = command({
     },
     'key-format': {
       ...FORMAT_OPTIONS['key-format'],
-      describe: "As for 'odradek search'; hex for binary keys",
+      describe: "How the key is stored, as for 'odradek search'",
     },
     ...DECODER_OPTIONS,
     execute: { type: 'boolean', default: false, describe: 'Do it' },

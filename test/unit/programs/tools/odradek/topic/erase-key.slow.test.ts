@@ -175,6 +175,13 @@ test('it finds a remote segment below the log start, and follows its deletion', 
   await must(`produce events -K : c7:${SECRET} a:1`);
   await erase('events --key c7 --execute --wait 0');
   await expect.poll(() => having().map(path => path.includes('/store/')), SOON).toEqual([true]);
+  expect(await erase('events cluster/1.properties --key c7')).toMatchObject({
+    places: ['what consumers can read', 'the tier'],
+    deletions: [
+      { before: 1, ends: 'served' },
+      { before: 2, ends: 'stored' },
+    ],
+  });
   await must('topic empty events --before 0:1 --execute');
   const report = await erase('events cluster/1.properties --key c7');
   expect(report).toMatchObject({
@@ -238,4 +245,40 @@ test('it never takes a text for the digits of a binary key, and produce writes t
   expect((await contents()).slice(2)).toEqual(['61=null', '62=null', '63=null']);
   expect(await run('produce ids --tombstone -k a value')).toMatchObject({ exitCode: 1 });
   expect(await run('topic erase __consumer_offsets --key a --execute')).toMatchObject({ exitCode: 1 });
+});
+
+test.each([
+  ['a number', '{"base64":"AAAAAAAAEJI="}', '4242', '4242 --key-format int64'],
+  ['binary', '{"base64":"/wECAw=="}', 'ff010203', 'ff010203 --key-format hex'],
+  ['JSON', '"{\\"id\\":\\t41}"', '{"id":41}', '7b226964223a0934317d --key-format hex'],
+])(
+  'it does not call a key that is %s gone without knowing its bytes',
+  { timeout: 120_000 },
+  async (_, stored, shown, exact) => {
+    const { must, erase } = await open(1);
+    await must('topic create ids');
+    await must(`produce ids --json {"key":${stored},"value":"${SECRET}"} {"key":"other","value":"v"}`);
+    await must('topic empty ids --before 0:1 --execute');
+    expect(await erase(`ids --key ${shown}`)).toMatchObject({
+      isGone: false,
+      unchecked: [
+        { place: 'other stored forms of the key', reason: expect.stringContaining('--key-format') },
+      ],
+    });
+    expect(await erase(`ids --key ${exact}`)).toMatchObject({ places: ['broker 1'], unchecked: [] });
+  },
+);
+
+test('it erases every spelling of a key and the headers of a tombstone, and its advice confirms them', {
+  timeout: 120_000,
+}, async () => {
+  const { must, erase, having, site } = await open(1);
+  await must('topic create people -c cleanup.policy=compact');
+  await must(`produce people --json {"key":"{\\"id\\":\\t41}","value":"${SECRET}"}`);
+  await must(`produce people --tombstone -H email=${SECRET} {"id":41}`);
+  const { unchecked, remains, written } = await erase('people --key {"id":41} --execute');
+  expect([remains, written.length, having()]).toEqual([[], 1, []]);
+  const commands = unchecked[0]!.reason.split(': ')[1]!.split(' ; ');
+  expect(commands.length).toBe(2);
+  for (const command of commands) expect(await site.run(command)).toMatchObject({ exitCode: 0 });
 });
