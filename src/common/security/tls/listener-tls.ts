@@ -184,7 +184,8 @@ function expiriesOf(path: readonly X509Certificate[]): Expiry[] {
 
 function whyInvalid(certificate: X509Certificate, nowMs: number): string | undefined {
   const { raw, issuer, validFrom, validFromDate, validTo, validToDate } = certificate;
-  if (nowMs < validFromDate.getTime()) return `the certificate of ${subjectName(raw)} is not valid before ${validFrom}`;
+  if (nowMs < validFromDate.getTime())
+    return `the certificate of ${subjectName(raw)} is not valid before ${validFrom}`;
   if (nowMs <= validToDate.getTime()) return undefined;
   const advice = OWN_AUTHORITY.test(issuer)
     ? "Make a new one with 'odradek security renew', and bring it to this machine"

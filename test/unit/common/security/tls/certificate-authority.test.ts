@@ -53,7 +53,10 @@ describe('a certificate authority', () => {
     const { certificate } = issueCertificate(authority, ['a'], options('node', nowMs));
     const parsed = new X509Certificate(certificate);
     expect([parsed.validFrom, parsed.validTo]).toEqual([from, until]);
-    expect({ fromMs: +parsed.validFromDate, untilMs: +parsed.validToDate }).toEqual({ fromMs: nowMs - 86_400_000, untilMs: nowMs + 2 * 86_400_000 });
+    expect({ fromMs: +parsed.validFromDate, untilMs: +parsed.validToDate }).toEqual({
+      fromMs: nowMs - 86_400_000,
+      untilMs: nowMs + 2 * 86_400_000,
+    });
   });
 });
 
