@@ -97,8 +97,8 @@ describe(`a broker with ${LIMIT_MIB} MiB`, { timeout: 600_000 }, () => {
     const frame = requestFrame(ProduceRequest, 7, { acks: -1, timeoutMs: 300_000, topicData });
     const codes = (await connect(1_000, hasTls)).map(async client => {
       client.socket.write(frame);
-      const answer = await client.next();
-      if (typeof answer === 'string') return answer;
+      const answer = await client.receive();
+      if (answer === undefined) return 'closed';
       return decodeAnswer(PRODUCE.response, 7, answer).responses[0]!.partitionResponses[0]!.errorCode;
     });
     expect(await Promise.all(codes)).toEqual(range(1_000).map(() => Errors.NONE));
