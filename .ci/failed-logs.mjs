@@ -19,7 +19,7 @@ const BOUNDS = { steps: 20, stepBytes: 64 * 2 ** 20, fileBytes: 8 * 2 ** 20 };
  *
  * @param {string} home
  * @param {{ name: string, output: string }} step
- * @param {string} collected the folder that test/support/step-logs.ts has filled
+ * @param {string} collected the folder that test/support/processes/step-logs.ts has filled
  */
 export function keepLogs(home, { name, output }, collected, bounds = BOUNDS) {
   mkdirSync(home, { recursive: true });

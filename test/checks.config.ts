@@ -1,9 +1,9 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
-import { NO_CLOUD } from './support/no-cloud.ts';
-import { QUICK_LOADING } from './support/quick-loading.ts';
-import { STABLE_NODE } from './support/stable-node.ts';
+import { NO_CLOUD } from './support/runner/no-cloud.ts';
+import { QUICK_LOADING } from './support/runner/quick-loading.ts';
+import { STABLE_NODE } from './support/runner/stable-node.ts';
 
 /** The checks that measure time, memory or failures under load. Each has the machine to itself. */
 const ALONE = [
@@ -21,7 +21,7 @@ const patience = {
   hookTimeout: 420_000,
   expect: { poll: { timeout: 60_000 } },
   env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
-  setupFiles: ['test/support/name-test-logs.ts'],
+  setupFiles: ['test/support/runner/name-test-logs.ts'],
 };
 
 /**

@@ -326,6 +326,11 @@ function suiteOf(path: string): string {
   return folders.slice(0, GROUPS_OF_SUITES.includes(folders[1]!) ? 3 : 2).join('/');
 }
 
+test('every helper is in a folder of test/support/', () => {
+  const entries = readdirSync(join(root, 'test/support'), { withFileTypes: true });
+  expect(entries.filter(entry => !entry.isDirectory()).map(({ name }) => name)).toEqual([]);
+});
+
 test('suites import from support/, not from each other, and support/ imports from no suite', () => {
   const wrong = tests.flatMap(file =>
     importsOf(file)
@@ -339,8 +344,10 @@ test('suites import from support/, not from each other, and support/ imports fro
 test('only ClusterProcess creates the process of a node, and no other kind of process runs a launch', () => {
   const pathsWith = (...patterns: RegExp[]): string[] =>
     tests.filter(({ code }) => patterns.every(each => each.test(code))).map(({ path }) => path);
-  expect(pathsWith(/\bBrokerProcess\.create\(/)).toEqual(['test/support/cluster-process.ts']);
-  expect(pathsWith(/\bextends\sServerProcess\b/, /\.command\(/)).toEqual(['test/support/broker-process.ts']);
+  expect(pathsWith(/\bBrokerProcess\.create\(/)).toEqual(['test/support/processes/cluster-process.ts']);
+  expect(pathsWith(/\bextends\sServerProcess\b/, /\.command\(/)).toEqual([
+    'test/support/processes/broker-process.ts',
+  ]);
 });
 
 describe('sources', () => {
@@ -467,7 +474,7 @@ describe('all files', () => {
     expect(found(unbuilt, /['"`/]dist\/|bin\/odradek\.mjs/)).toEqual([]);
   });
 
-  test('wait through support/until.ts, not through the helpers of vi, which give up after one second', () => {
+  test('wait through support/runner/until.ts, not through the helpers of vi, which give up after one second', () => {
     expect(found(tests, /\bvi\.wait(For|Until)\b/)).toEqual([]);
   });
 

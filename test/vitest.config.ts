@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
-import { NO_CLOUD } from './support/no-cloud.ts';
-import { QUICK_LOADING } from './support/quick-loading.ts';
-import { START_TIMEOUT_MS } from './support/server-process.ts';
-import { STABLE_NODE } from './support/stable-node.ts';
+import { NO_CLOUD } from './support/runner/no-cloud.ts';
+import { QUICK_LOADING } from './support/runner/quick-loading.ts';
+import { START_TIMEOUT_MS } from './support/processes/server-process.ts';
+import { STABLE_NODE } from './support/runner/stable-node.ts';
 
 const SLOW = 'test/**/*.slow.test.ts';
 /** The slow files that get a process of their own: they reset or patch modules, or measure its memory or its turns. */
@@ -64,10 +64,10 @@ export default defineConfig({
     // For the brokers that tests start as processes. The set-up file does the same in the test's own process.
     env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
     setupFiles: [
-      'test/support/overwrite-freed-memory.ts',
-      'test/support/seed-properties.ts',
-      'test/support/check-turn-reads.ts',
-      'test/support/name-test-logs.ts',
+      'test/support/runner/overwrite-freed-memory.ts',
+      'test/support/runner/seed-properties.ts',
+      'test/support/runner/check-turn-reads.ts',
+      'test/support/runner/name-test-logs.ts',
     ],
     testTimeout: TEST_TIMEOUT_MS,
     hookTimeout: TEST_TIMEOUT_MS,

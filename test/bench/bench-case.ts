@@ -1,4 +1,4 @@
-import type { BrokerProcess } from '../support/broker-process.ts';
+import type { BrokerProcess } from '../support/processes/broker-process.ts';
 import type { Properties } from './modes.ts';
 import type { Setup, WarmBrokers } from './warm-brokers.ts';
 

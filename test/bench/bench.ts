@@ -1,11 +1,11 @@
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
 import { setV8Flags } from '../../src/common/runtime/node/platform/tuning.ts';
-import { apacheKafka, SHIPPED_FLAGS } from '../support/apache-kafka.ts';
-import { odradek } from '../support/odradek-process.ts';
-import { projectRoot } from '../support/project.ts';
-import { LAST_RELEASE } from '../support/released-odradek.ts';
-import { runCommand } from '../support/run-command.ts';
+import { apacheKafka, SHIPPED_FLAGS } from '../support/apache-kafka/apache-kafka.ts';
+import { odradek } from '../support/processes/odradek-process.ts';
+import { projectRoot } from '../support/checkout/project.ts';
+import { LAST_RELEASE } from '../support/checkout/released-odradek.ts';
+import { runCommand } from '../support/processes/run-command.ts';
 import { type AnyBenchCase, FULL, QUICK, say } from './bench-case.ts';
 import { CASES, casesNamed, GROUPS, HEADLINE_CASES } from './cases.ts';
 import { INSTALLATIONS, type Installation, installed, installedRelease } from './installations.ts';

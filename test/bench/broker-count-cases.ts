@@ -1,4 +1,4 @@
-import { installSystemPackages } from '../support/client-tools.ts';
+import { installSystemPackages } from '../support/clients/client-tools.ts';
 import { cost, percentiles, type WarmCase } from './bench-case.ts';
 import { BUSY_SERVICES } from './capacity-case.ts';
 import { serviceClients, steadySchedule } from './service-load.ts';

@@ -3,12 +3,12 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
 import { batch } from '../support/wire/raw-batch.ts';
-import { temporaryFolder } from '../support/broker-target.ts';
-import { ClusterProcess } from '../support/cluster-process.ts';
-import { odradek } from '../support/odradek-process.ts';
-import { preparedFolder } from '../support/prepared-folder.ts';
-import { projectRoot, toolsDirectory } from '../support/project.ts';
-import { runCommand } from '../support/run-command.ts';
+import { temporaryFolder } from '../support/processes/broker-target.ts';
+import { ClusterProcess } from '../support/processes/cluster-process.ts';
+import { odradek } from '../support/processes/odradek-process.ts';
+import { preparedFolder } from '../support/downloads/prepared-folder.ts';
+import { projectRoot, toolsDirectory } from '../support/checkout/project.ts';
+import { runCommand } from '../support/processes/run-command.ts';
 import { createServingTopics } from '../support/wire/serving-topics.ts';
 import { jsonRecords, SHAPES, type ShapeName } from './json-records.ts';
 

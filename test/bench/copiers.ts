@@ -5,9 +5,9 @@ import { silentLogger } from '../../src/common/base/logger.ts';
 import { alterMirror, createMirror, describeMirror } from '../../src/common/client/admin/mirrors.ts';
 import { ClusterClient } from '../../src/common/client/cluster/cluster-client.ts';
 import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
-import { ConnectWorker } from '../support/connect-worker.ts';
-import { SHIPPED_FLAGS } from '../support/apache-kafka.ts';
-import { projectRoot } from '../support/project.ts';
+import { ConnectWorker } from '../support/apache-kafka-connect/connect-worker.ts';
+import { SHIPPED_FLAGS } from '../support/apache-kafka/apache-kafka.ts';
+import { projectRoot } from '../support/checkout/project.ts';
 import type { AtEnd } from './bench-case.ts';
 
 export const SOURCE_CLUSTER_ID = 'b2RyYWRlay1iZW5jaC1zcg';

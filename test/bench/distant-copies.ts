@@ -5,8 +5,8 @@
 import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FULL_LINK, TwoRegions } from '../support/distance/two-regions.ts';
-import { serveSandbox } from '../support/serve-sandbox.ts';
-import { until } from '../support/until.ts';
+import { serveSandbox } from '../support/faults/serve-sandbox.ts';
+import { until } from '../support/runner/until.ts';
 import { type Figures, percentiles } from './bench-case.ts';
 import { mirrorMaker } from './copiers.ts';
 

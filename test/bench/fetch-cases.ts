@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeOldTopic } from '../support/old-broker.ts';
-import { runCommand } from '../support/run-command.ts';
-import { writeBack } from '../support/write-back.ts';
+import { writeOldTopic } from '../support/old-cluster/old-broker.ts';
+import { runCommand } from '../support/processes/run-command.ts';
+import { writeBack } from '../support/volume/write-back.ts';
 import { cost, type Figures, type Scale, type WarmCase, type WarmRound } from './bench-case.ts';
 import { waitForLeaders } from '../support/wire/serving-topics.ts';
 import { ConsumerThread } from './consumer-thread.ts';

@@ -1,12 +1,12 @@
 import { mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryFolder } from '../support/broker-target.ts';
-import { installSystemPackages } from '../support/client-tools.ts';
-import { freePort } from '../support/free-ports.ts';
-import { projectRoot } from '../support/project.ts';
-import { runCommand } from '../support/run-command.ts';
-import { type ServerCommand, ServerProcess } from '../support/server-process.ts';
-import { writeBack } from '../support/write-back.ts';
+import { temporaryFolder } from '../support/processes/broker-target.ts';
+import { installSystemPackages } from '../support/clients/client-tools.ts';
+import { freePort } from '../support/processes/free-ports.ts';
+import { projectRoot } from '../support/checkout/project.ts';
+import { runCommand } from '../support/processes/run-command.ts';
+import { type ServerCommand, ServerProcess } from '../support/processes/server-process.ts';
+import { writeBack } from '../support/volume/write-back.ts';
 import type { LoadTarget, TopicShape } from './warm-brokers.ts';
 
 const SOURCES = join(projectRoot, 'test/bench/floor');

@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { answersMetadata } from '../support/broker-process.ts';
+import { answersMetadata } from '../support/processes/broker-process.ts';
 import { produceEach } from '../support/load/produce-each.ts';
 import { type BenchCase, timed } from './bench-case.ts';
 import { createServingTopics, waitForLeaders } from '../support/wire/serving-topics.ts';

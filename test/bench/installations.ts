@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import type { BrokerLaunch } from '../support/broker-process.ts';
-import { freshClone } from '../support/fresh-clone.ts';
-import { odradek } from '../support/odradek-process.ts';
-import { preparedFolder } from '../support/prepared-folder.ts';
-import { projectRoot } from '../support/project.ts';
-import { releaseWithCodecs } from '../support/released-odradek.ts';
-import { runCommand } from '../support/run-command.ts';
+import type { BrokerLaunch } from '../support/processes/broker-process.ts';
+import { freshClone } from '../support/checkout/fresh-clone.ts';
+import { odradek } from '../support/processes/odradek-process.ts';
+import { preparedFolder } from '../support/downloads/prepared-folder.ts';
+import { projectRoot } from '../support/checkout/project.ts';
+import { releaseWithCodecs } from '../support/checkout/released-odradek.ts';
+import { runCommand } from '../support/processes/run-command.ts';
 
 /** The ways to get Odradek, as the tables name them. */
 export const INSTALLATIONS = {

@@ -6,15 +6,15 @@ import {
   RECORD_BATCH_OVERHEAD,
 } from '../../src/common/record/record-batch.ts';
 import { NODES_VARIABLE } from '../../src/common/runtime/memory-budget.ts';
-import type { BrokerLaunch } from '../support/broker-process.ts';
-import { ClusterProcess } from '../support/cluster-process.ts';
-import { fetchConnect } from '../support/connect-worker.ts';
+import type { BrokerLaunch } from '../support/processes/broker-process.ts';
+import { ClusterProcess } from '../support/processes/cluster-process.ts';
+import { fetchConnect } from '../support/apache-kafka-connect/connect-worker.ts';
 import { installDelayLine } from '../support/distance/far-hosts.ts';
-import { freePort } from '../support/free-ports.ts';
-import { odradek } from '../support/odradek-process.ts';
-import { Sandbox } from '../support/sandbox.ts';
-import { TURN_MAX_MS } from '../support/turn-bound.ts';
-import { writeBack } from '../support/write-back.ts';
+import { freePort } from '../support/processes/free-ports.ts';
+import { odradek } from '../support/processes/odradek-process.ts';
+import { Sandbox } from '../support/faults/sandbox.ts';
+import { TURN_MAX_MS } from '../support/loop-probe/turn-bound.ts';
+import { writeBack } from '../support/volume/write-back.ts';
 import { LoopProbe } from '../support/loop-probe/loop-probe.ts';
 import {
   type AtEnd,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { BrokerLaunch } from '../support/broker-process.ts';
+import type { BrokerLaunch } from '../support/processes/broker-process.ts';
 import type { PartCase } from './bench-case.ts';
 import { inModes } from './modes.ts';
 import { summaryOf } from './results.ts';

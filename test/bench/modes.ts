@@ -1,4 +1,4 @@
-import type { BrokerLaunch } from '../support/broker-process.ts';
+import type { BrokerLaunch } from '../support/processes/broker-process.ts';
 
 /** The promise of an answer to acks=all: the records are in the page cache of all replicas in sync, or on their disks. */
 export type Mode = 'page-cache' | 'fsync';

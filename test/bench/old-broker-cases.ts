@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BrokerProcess } from '../support/broker-process.ts';
-import { segmentFiles } from '../support/log-directory-files.ts';
-import { makeOld, OLD_SHAPE, type OldShape, writeOldTopic } from '../support/old-broker.ts';
-import { TURN_MAX_MS } from '../support/turn-bound.ts';
-import { writeBack } from '../support/write-back.ts';
+import type { BrokerProcess } from '../support/processes/broker-process.ts';
+import { segmentFiles } from '../support/logs/log-directory-files.ts';
+import { makeOld, OLD_SHAPE, type OldShape, writeOldTopic } from '../support/old-cluster/old-broker.ts';
+import { TURN_MAX_MS } from '../support/loop-probe/turn-bound.ts';
+import { writeBack } from '../support/volume/write-back.ts';
 import {
   type BenchCase,
   cost,

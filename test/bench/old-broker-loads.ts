@@ -1,7 +1,7 @@
 import { LIST_OFFSETS } from '../../src/common/protocol/messages/02-list-offsets.ts';
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
-import type { BrokerProcess } from '../support/broker-process.ts';
-import type { OldTopic } from '../support/old-broker.ts';
+import type { BrokerProcess } from '../support/processes/broker-process.ts';
+import type { OldTopic } from '../support/old-cluster/old-broker.ts';
 import type { WireClient } from '../support/wire/wire-client.ts';
 import { cost } from './bench-case.ts';
 import { check, openPingedClient } from '../support/wire/pinged-client.ts';

@@ -6,7 +6,7 @@ import { CASES, GROUPS } from './cases.ts';
 import { charts, PAGES, withStoredResults } from './performance-page.ts';
 import { missesTarget, RESULTS_FOLDER, rowsOf, summaryOf } from './results.ts';
 import { figureTable, type Measured, terminalTable } from './tables.ts';
-import { projectRoot } from '../support/project.ts';
+import { projectRoot } from '../support/checkout/project.ts';
 
 const textOf = (page: string): string => readFileSync(join(projectRoot, page), 'utf8');
 

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { projectRoot } from '../support/project.ts';
+import { projectRoot } from '../support/checkout/project.ts';
 import type { AnyBenchCase } from './bench-case.ts';
 import { capacity, trialsIn } from './capacity-case.ts';
 import { P99_MS_MAX } from './capacity-search.ts';

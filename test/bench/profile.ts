@@ -1,5 +1,5 @@
 import { existsSync, rmSync } from 'node:fs';
-import { runCommand, startCommand } from '../support/run-command.ts';
+import { runCommand, startCommand } from '../support/processes/run-command.ts';
 import type { WarmRound } from './bench-case.ts';
 import type { WarmBrokers } from './warm-brokers.ts';
 

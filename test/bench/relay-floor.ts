@@ -2,14 +2,14 @@ import { mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { temporaryFolder } from '../support/broker-target.ts';
-import { freePort } from '../support/free-ports.ts';
-import { type ServerCommand, ServerProcess } from '../support/server-process.ts';
+import { temporaryFolder } from '../support/processes/broker-target.ts';
+import { freePort } from '../support/processes/free-ports.ts';
+import { type ServerCommand, ServerProcess } from '../support/processes/server-process.ts';
 import type { AtEnd } from './bench-case.ts';
 import { Channel } from '../support/load/channel.ts';
 import { eachMessage, HEADER_BYTES, Kind, messageOf, numberOf, RELAY_NODES } from './floor/relay-messages.ts';
 import { recordsOf, type Schedule, type Services, VALUE_BYTES } from './service-load.ts';
-import { tlsListener } from '../support/tls-listener.ts';
+import { tlsListener } from '../support/security/tls-listener.ts';
 
 const PROGRAM = fileURLToPath(new URL('./floor/relay.ts', import.meta.url));
 const VALUE = Buffer.alloc(VALUE_BYTES, 'x');

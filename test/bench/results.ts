@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../support/project.ts';
+import { projectRoot } from '../support/checkout/project.ts';
 import { type AnyBenchCase, type FigureInfo, median } from './bench-case.ts';
 import type { Installation } from './installations.ts';
 import type { RoundsByBroker } from './rounds.ts';

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
-import { temporaryFolder } from '../support/broker-target.ts';
-import { ClusterProcess } from '../support/cluster-process.ts';
-import { writeBack } from '../support/write-back.ts';
+import { temporaryFolder } from '../support/processes/broker-target.ts';
+import { ClusterProcess } from '../support/processes/cluster-process.ts';
+import { writeBack } from '../support/volume/write-back.ts';
 import { LoopProbe } from '../support/loop-probe/loop-probe.ts';
 import {
   type AnyBenchCase,

@@ -1,9 +1,9 @@
 import { EventEmitter, on } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { goProgram } from '../support/client-tools.ts';
-import { projectRoot } from '../support/project.ts';
-import { startCommand } from '../support/run-command.ts';
+import { goProgram } from '../support/clients/client-tools.ts';
+import { projectRoot } from '../support/checkout/project.ts';
+import { startCommand } from '../support/processes/run-command.ts';
 import { jsonRecords } from './json-records.ts';
 import type { WarmBrokers } from './warm-brokers.ts';
 

@@ -1,4 +1,4 @@
-import { runCommand } from '../support/run-command.ts';
+import { runCommand } from '../support/processes/run-command.ts';
 
 /** Counts requests from outside, by Linux's counters of TCP sockets, so that the method is the same for every broker. */
 

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
-import { projectRoot } from '../support/project.ts';
+import type { BrokerLaunch, BrokerProcess } from '../support/processes/broker-process.ts';
+import { projectRoot } from '../support/checkout/project.ts';
 import type { WarmRound } from './bench-case.ts';
 import { type Recording, stallReport } from './stall-report.ts';
 import type { WarmBrokers } from './warm-brokers.ts';

@@ -1,5 +1,5 @@
 import { ByteWriter } from '../../src/common/base/bytes/byte-writer.ts';
-import { odradek } from '../support/odradek-process.ts';
+import { odradek } from '../support/processes/odradek-process.ts';
 import {
   batchOf,
   CHECKS_BYTES,
@@ -7,7 +7,7 @@ import {
   framed,
   SchemaClient,
   versionOf,
-} from '../support/schema-records.ts';
+} from '../support/schemas/schema-records.ts';
 import { cost, median, type PartCase, type Scale } from './bench-case.ts';
 import { SHAPES } from './json-records.ts';
 import { Load } from './load.ts';

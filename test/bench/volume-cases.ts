@@ -1,12 +1,12 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createTopic, reassign, waitForReassignment } from '../support/cluster-process-admin.ts';
-import { until } from '../support/until.ts';
+import { createTopic, reassign, waitForReassignment } from '../support/processes/cluster-process-admin.ts';
+import { until } from '../support/runner/until.ts';
 import type { FileSystem, VolumeLimits } from '../support/volume/cloud-volume.ts';
 import { batch } from '../support/wire/raw-batch.ts';
 import { waitForLeaders } from '../support/wire/serving-topics.ts';
-import { writeBack } from '../support/write-back.ts';
+import { writeBack } from '../support/volume/write-back.ts';
 import { cost, type Figures, percentiles, type Scale, timed, type WarmCase } from './bench-case.ts';
 import { Load, produceRequests } from './load.ts';
 import { UNCOMPRESSED, WINDOW } from './produce-cases.ts';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { odradek } from '../support/odradek-process.ts';
+import { odradek } from '../support/processes/odradek-process.ts';
 import { FULL, type WarmCase } from './bench-case.ts';
 import { ONE_BROKER, WarmBrokers } from './warm-brokers.ts';
 import { hasSettled, warmUp } from './warm-up.ts';

@@ -1,7 +1,7 @@
 import { BUSY_TOPIC } from './clients/busy-clients.ts';
 import { leads } from './move-leader.ts';
 import type { ScenarioSteps } from './scenario-steps.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 const BUSY_MS = 6_000;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { loadKafkaConfig } from '../../src/common/config/loader/config-loader.ts';
 import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
-import { localLogOf } from '../support/local-log-of.ts';
+import { localLogOf } from '../support/logs/local-log-of.ts';
 import { History } from './checkers/history.ts';
 import { Probe } from './checkers/probe.ts';
 import { testNode, testWorld } from './test-world.ts';

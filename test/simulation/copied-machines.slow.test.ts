@@ -3,7 +3,7 @@ import { PredecessorSession } from '../../src/broker/membership/predecessor-sess
 import { RegistrationGate } from '../../src/broker/membership/registration-gate.ts';
 import { VoterPlace } from '../../src/broker/quorum/voter-place.ts';
 import { Partition } from '../../src/broker/replication/partition/partition.ts';
-import { type Inner, patch } from '../support/patch.ts';
+import { type Inner, patch } from '../support/faults/patch.ts';
 import { runCopies } from './copied-machines.ts';
 
 const FIRST_SEED = Number(process.env['SEED'] ?? 1);

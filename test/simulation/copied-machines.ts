@@ -1,7 +1,7 @@
 import { createWorkload } from './clients/workload.ts';
 import { type RunOptions, runSeed, type SeedResult } from './run-seed.ts';
 import type { ClusterNode } from './sim-node.ts';
-import { SimRandom } from '../support/sim-random.ts';
+import { SimRandom } from '../support/runtime/sim-random.ts';
 import { brokersAndController, testNode, testWorld } from './test-world.ts';
 import type { World } from './world.ts';
 import type { FaultKind, NodeOptions } from './world-options.ts';

@@ -2,7 +2,7 @@ import { ifAnswered } from './clients/plain-requests.ts';
 import { ProtocolConnection } from './clients/protocol-connection.ts';
 import type { ScenarioSteps } from './scenario-steps.ts';
 import { BROKER_PORT, CONTROLLER_PORT } from './sim-node.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 const NAME = 'crowd';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { AppendTimes } from '../../src/broker/delay/append-times.ts';
-import { patch } from '../support/patch.ts';
+import { patch } from '../support/faults/patch.ts';
 import { History } from './checkers/history.ts';
 import { Probe } from './checkers/probe.ts';
 import { ClusterClient } from './clients/cluster-client.ts';

@@ -1,5 +1,5 @@
 import type { ClusterNode } from './sim-node.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 const LOOK_MS = 100;

@@ -5,7 +5,7 @@ import type { Partition } from '../../src/broker/replication/partition/partition
 import { batchesIn } from './disk-batches.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import { beginBusyDisk } from './busy-disk.ts';
 import { beginCrowd } from './crowd.ts';
 import { beginAbandonedMarker, beginLateMarker } from './late-marker.ts';
@@ -18,7 +18,7 @@ import { beginStartWithoutQuorum } from './start-without-quorum.ts';
 import { beginUnheardCoordinator } from './unheard-coordinator.ts';
 import type { World } from './world.ts';
 import type { ScenarioKind } from './world-options.ts';
-import { reassignmentRequest } from '../support/reassignment-request.ts';
+import { reassignmentRequest } from '../support/wire/reassignment-request.ts';
 
 /** A fault that lasts until it is ended. */
 export interface LastingFault {

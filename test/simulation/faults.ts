@@ -4,7 +4,7 @@ import { SimDrainer } from './routine/sim-drainer.ts';
 import { ScatteredRot } from './scattered-rot.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 import { type FaultKind, SCENARIOS } from './world-options.ts';
 

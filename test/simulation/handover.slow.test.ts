@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { invariant } from '../../src/common/base/assert.ts';
 import { Errors } from '../../src/common/protocol/errors.ts';
-import { localLogOf } from '../support/local-log-of.ts';
+import { localLogOf } from '../support/logs/local-log-of.ts';
 import { HandoverTrial, THREE_NODES } from './handover-trial.ts';
 import { mutants } from './mutants/index.ts';
 import { SICKNESSES, type SicknessKind } from './sick-broker.ts';

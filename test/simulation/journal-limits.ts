@@ -1,8 +1,8 @@
 import { LogManager } from '../../src/broker/log/directories/log-manager.ts';
 import type { DirectoryJournal, JournalLimits } from '../../src/broker/log/journal/directory-journal.ts';
 import type { Runtime } from '../../src/common/runtime/runtime.ts';
-import { type Inner, patch } from '../support/patch.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import { type Inner, patch } from '../support/faults/patch.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 
 const limitsOf = new WeakMap<Runtime['disk'], JournalLimits>();
 

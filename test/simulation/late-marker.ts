@@ -9,7 +9,7 @@ import { bodyOf, requestsInFlight } from './requests-in-flight.ts';
 import { PATIENCE_MS, type ScenarioSteps } from './scenario-steps.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 /** Until another broker is the coordinator and has written a marker to the same partition. */

@@ -4,7 +4,7 @@ import { BrokerHeartbeatRequest } from '../../src/common/protocol/messages/63-br
 import { leads, moveLeader, moveLeadersFrom } from './move-leader.ts';
 import { type RequestInFlight, requestsInFlight } from './requests-in-flight.ts';
 import { PATIENCE_MS, type ScenarioSteps } from './scenario-steps.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 /** These requests are in flight all the time, and would leave no chance to the others. */

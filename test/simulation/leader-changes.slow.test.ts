@@ -4,7 +4,7 @@ import type { NodeOptions } from './world-options.ts';
 import type { ClusterNode } from './sim-node.ts';
 import { brokersAndController, testNode, testWorld } from './test-world.ts';
 import { World } from './world.ts';
-import { reassignmentRequest } from '../support/reassignment-request.ts';
+import { reassignmentRequest } from '../support/wire/reassignment-request.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const METADATA_LOG = '/disk1/__cluster_metadata-0';

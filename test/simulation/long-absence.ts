@@ -4,7 +4,7 @@ import { CHANGELOG_TOPIC, COMPACTED_TOPIC } from './checkers/compaction.ts';
 import { leads, moveLeader, successorOf } from './move-leader.ts';
 import type { ScenarioSteps } from './scenario-steps.ts';
 import type { ClusterNode } from './sim-node.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 /** The longest absence: an ISR must shrink first, and the leader must stop waiting for its follower. */

@@ -2,7 +2,7 @@ import type { TopicPartition } from '../../src/broker/log/format/topic-partition
 import type { ScenarioSteps } from './scenario-steps.ts';
 import type { ClusterNode } from './sim-node.ts';
 import type { World } from './world.ts';
-import { reassignmentRequest } from '../support/reassignment-request.ts';
+import { reassignmentRequest } from '../support/wire/reassignment-request.ts';
 
 const PREFERRED_ELECTION = 0;
 const CALL_MS = 1_000;

@@ -2,7 +2,7 @@ import type { TopicPartition } from '../../src/broker/log/format/topic-partition
 import { RETAINED_TOPIC } from './checkers/kept-records.ts';
 import { batchesIn } from './disk-batches.ts';
 import type { ClusterNode } from './sim-node.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 interface Move {

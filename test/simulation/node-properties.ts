@@ -1,4 +1,4 @@
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 
 /** The keys in which a node's file differs from the shared keys. `undefined`: the file lacks the key. */
 export type OwnProperties = ReadonlyMap<string, string | undefined>;

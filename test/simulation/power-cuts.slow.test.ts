@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { journalMutants } from '../support/journal-mutants.ts';
-import { SimRandom } from '../support/sim-random.ts';
+import { journalMutants } from '../support/faults/journal-mutants.ts';
+import { SimRandom } from '../support/runtime/sim-random.ts';
 import { createWorkload } from './clients/workload.ts';
 import { alertingActs } from './routine/end-state.ts';
 import { runSeed } from './run-seed.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { HandoverTrial } from './handover-trial.ts';
 import type { ClusterNode } from './sim-node.ts';
-import { reassignmentRequest } from '../support/reassignment-request.ts';
+import { reassignmentRequest } from '../support/wire/reassignment-request.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const KEEP_MS = 20_000;

@@ -2,7 +2,7 @@ import { BULK_BATCHES, BULKY_TOPIC } from './clients/sim-bulk-client.ts';
 import { leads, successorOf } from './move-leader.ts';
 import type { ScenarioSteps } from './scenario-steps.ts';
 import type { ClusterNode } from './sim-node.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 const WHERE = { topic: BULKY_TOPIC, partition: 0 };

@@ -9,7 +9,7 @@ import { ClusterClient } from './clients/cluster-client.ts';
 import { SimAdmin } from './clients/sim-admin.ts';
 import { SimKeyedWriter } from './clients/sim-keyed-writer.ts';
 import { type RunOptions, runSeed, type SeedResult } from './run-seed.ts';
-import { SimRandom } from '../support/sim-random.ts';
+import { SimRandom } from '../support/runtime/sim-random.ts';
 import type { Workload } from './simulation-types.ts';
 import { brokersAndController, testWorld } from './test-world.ts';
 import type { World } from './world.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { runSeed } from './run-seed.ts';
-import { SimRandom } from '../support/sim-random.ts';
+import { SimRandom } from '../support/runtime/sim-random.ts';
 import { World } from './world.ts';
 import { drawOptions, FAULTS, type WorldOptions } from './world-options.ts';
 

@@ -8,7 +8,7 @@ import { withReplacementProbe } from './replacement/replacement-probe.ts';
 import { directoriesOfDeletedTopics } from './routine/end-state.ts';
 import { drawRoutineOptions } from './routine/routine-options.ts';
 import { withRoutineEnd } from './routine/routine-workload.ts';
-import { SimRandom } from '../support/sim-random.ts';
+import { SimRandom } from '../support/runtime/sim-random.ts';
 import type { Violation, Workload } from './simulation-types.ts';
 import { drawTieredOptions } from './tier/tier-options.ts';
 import { World } from './world.ts';

@@ -7,7 +7,7 @@ import { batchesIn } from './disk-batches.ts';
 import { MovedBatch } from './moved-batch.ts';
 import type { SimConnection, SimSocket } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 const LOOK_MS = 50;

@@ -2,7 +2,7 @@ import type { HealthMonitor } from '../../src/broker/healing/health/health-monit
 import { Condition, type HealthReport } from '../../src/common/protocol/broker-health.ts';
 import type { ScenarioSteps } from './scenario-steps.ts';
 import type { ClusterNode } from './sim-node.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 /** A write that takes this long makes a disk count as slow, so that the next writes leave the event loop. */

@@ -5,7 +5,7 @@ import { descriptorLimit } from '../../src/broker/server/network/descriptor-limi
 import { SimDisk } from './sim-disk.ts';
 import { SimNetwork } from './sim-network.ts';
 import { SimProcess } from './sim-process.ts';
-import { SimRandom } from '../support/sim-random.ts';
+import { SimRandom } from '../support/runtime/sim-random.ts';
 import { SimScheduler } from './sim-scheduler.ts';
 
 /** A process with a disk. */

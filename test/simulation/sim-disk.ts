@@ -1,5 +1,5 @@
 import type { BatchSearch, CheckedRun } from '../../src/common/runtime/checked-run.ts';
-import { checkByReading } from '../support/check-by-reading.ts';
+import { checkByReading } from '../support/logs/check-by-reading.ts';
 import type {
   Disk,
   DiskEntry,
@@ -10,10 +10,15 @@ import type {
   DiskStat,
   OpenMode,
 } from '../../src/common/runtime/runtime.ts';
-import { type DiskOperation, type Fault, MemoryDisk, type MemoryFile } from '../support/memory-disk.ts';
-import { turnReads } from '../support/turn-reads.ts';
+import {
+  type DiskOperation,
+  type Fault,
+  MemoryDisk,
+  type MemoryFile,
+} from '../support/runtime/memory-disk.ts';
+import { turnReads } from '../support/runtime/turn-reads.ts';
 import type { SimProcess } from './sim-process.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 
 /** Operations that change something. */
 const CHANGES: ReadonlySet<DiskOperation> = new Set<DiskOperation>([

@@ -1,5 +1,5 @@
 import type { Disk, Executor } from '../../src/common/runtime/runtime.ts';
-import { runTask } from '../support/executor-tasks.ts';
+import { runTask } from '../support/runtime/executor-tasks.ts';
 import type { SimProcess } from './sim-process.ts';
 
 /** Runs tasks at a later moment of the same loop. */

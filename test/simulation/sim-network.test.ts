@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { FileRange, Runtime, Socket } from '../../src/common/runtime/runtime.ts';
 import { SimNetwork } from './sim-network.ts';
 import { SimProcess } from './sim-process.ts';
-import { SimRandom } from '../support/sim-random.ts';
+import { SimRandom } from '../support/runtime/sim-random.ts';
 import { SimScheduler } from './sim-scheduler.ts';
 
 interface Peer {

@@ -2,7 +2,7 @@ import type { ListenOptions, Network, ServerSocket, Socket } from '../../src/com
 import type { Bandwidth } from './bandwidth.ts';
 import { type NetworkOptions, SimConnection, type SimSocket } from './sim-connection.ts';
 import type { SimProcess } from './sim-process.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { SimScheduler } from './sim-scheduler.ts';
 
 /** How long after a lost SYN the next one follows; each time twice as long. */

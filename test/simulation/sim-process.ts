@@ -1,10 +1,10 @@
 import type { Clock, Runtime, Timer, Timers } from '../../src/common/runtime/runtime.ts';
-import { steppingBudget } from '../support/stepping-budget.ts';
-import { turnReads } from '../support/turn-reads.ts';
+import { steppingBudget } from '../support/runtime/stepping-budget.ts';
+import { turnReads } from '../support/runtime/turn-reads.ts';
 import { MountedDisk, type SimDisk } from './sim-disk.ts';
 import { SimExecutor } from './sim-executor.ts';
 import { ProcessNetwork, type SimNetwork } from './sim-network.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { SimEvent, SimScheduler } from './sim-scheduler.ts';
 import { MemoryBudget } from '../../src/common/runtime/memory-budget.ts';
 

@@ -1,4 +1,4 @@
-import { SimRandom } from '../support/sim-random.ts';
+import { SimRandom } from '../support/runtime/sim-random.ts';
 import { Trace } from './trace.ts';
 
 /** Something that will happen at a moment of virtual time, unless it is cancelled. */

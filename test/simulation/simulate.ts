@@ -10,7 +10,7 @@ import {
   type SeedReport,
   type SeedTask,
 } from './simulate-worker.ts';
-import { STABLE_NODE } from '../support/stable-node.ts';
+import { STABLE_NODE } from '../support/runner/stable-node.ts';
 
 /*
  * npm run simulate -- --seeds 1..300      runs these seeds in two processes

@@ -4,7 +4,7 @@ import type { Runtime } from '../../src/common/runtime/runtime.ts';
 import type { NodeServer } from './node-server.ts';
 import type { SimDisk } from './sim-disk.ts';
 import type { SimProcess } from './sim-process.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { WorldOptions } from './world-options.ts';
 
 /**

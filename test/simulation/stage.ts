@@ -1,7 +1,7 @@
 import { ClusterClient } from './clients/cluster-client.ts';
 import type { RunOptions, SeedResult } from './run-seed.ts';
 import { WALL_START_MS } from './sim-process.ts';
-import { SimRandom } from '../support/sim-random.ts';
+import { SimRandom } from '../support/runtime/sim-random.ts';
 import { SimScheduler } from './sim-scheduler.ts';
 import type { Violation } from './simulation-types.ts';
 import { type Site, World } from './world.ts';

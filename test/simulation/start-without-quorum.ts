@@ -1,5 +1,5 @@
 import { PATIENCE_MS, type ScenarioSteps } from './scenario-steps.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { SimRandom } from '../support/sim-random.ts';
+import { SimRandom } from '../support/runtime/sim-random.ts';
 import { drawOptions, type NodeOptions, type WorldOptions } from './world-options.ts';
 
 const DRAWN = drawOptions(new SimRandom(1));

@@ -2,7 +2,7 @@ import { InternalTopic } from '../../src/broker/metadata/topic-name.ts';
 import { PIPELINING_GROUP } from './clients/sim-pipeliner.ts';
 import { leads, moveLeader, successorOf } from './move-leader.ts';
 import type { ScenarioSteps } from './scenario-steps.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 import type { World } from './world.ts';
 
 const UNHEARD_MS = 6_000;

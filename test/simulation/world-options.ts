@@ -3,7 +3,7 @@ import { drawJournalLimits } from './journal-limits.ts';
 import { SESSION_MS } from './checkers/consumer-groups.ts';
 import { ON_DEMAND_PARTITIONS } from './checkers/pipelined-reads.ts';
 import { drawNodeProperties, type OwnProperties } from './node-properties.ts';
-import type { SimRandom } from '../support/sim-random.ts';
+import type { SimRandom } from '../support/runtime/sim-random.ts';
 
 /** Faults of several steps that wait for a moment: see `fault-scenarios.ts`. */
 export const SCENARIOS = [

@@ -14,7 +14,7 @@ import {
   type NodeStore,
 } from './sim-node.ts';
 import { SimProcess } from './sim-process.ts';
-import { SimRandom } from '../support/sim-random.ts';
+import { SimRandom } from '../support/runtime/sim-random.ts';
 import { SimScheduler } from './sim-scheduler.ts';
 import type { AbandonedPartition, Phase, SimNode, Violation, WorldView } from './simulation-types.ts';
 import { SimStore } from './tier/sim-store.ts';

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { MANIFEST, parseRollMarkName } from '../../../src/broker/log/format/log-file-names.ts';
 import type { RecordBatch } from '../../../src/common/record/record-batch.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
-import { validBatches } from '../../support/valid-batches.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
+import { validBatches } from '../../support/logs/valid-batches.ts';
 import { FILE_FAULTS, type FileFault, type Scene } from './file-faults.ts';
 import type { DrawnPartition } from './drawn-partition.ts';
 import {

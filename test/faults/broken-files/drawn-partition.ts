@@ -1,7 +1,7 @@
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import type { Write } from '../../support/ledger/entries.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 
 export const PRODUCER_IDS = [9001, 9002];
 const KEYS = 6;

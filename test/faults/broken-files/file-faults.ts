@@ -4,8 +4,8 @@ import {
   type RecordBatch,
   RECORD_BATCH_OVERHEAD,
 } from '../../../src/common/record/record-batch.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
-import { validBatches } from '../../support/valid-batches.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
+import { validBatches } from '../../support/logs/valid-batches.ts';
 import { type Files, segmentsOf } from './node-folder.ts';
 
 const SECTOR_BYTES = 512;

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { launchOf, type TargetName } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { launchOf, type TargetName } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
 import { BulkClient } from './bulk-client.ts';
 
 /** The files of one folder, by name. */

@@ -3,7 +3,7 @@ import type { Offset } from '../../../src/common/base/int64.ts';
 import { errorName } from '../../../src/common/protocol/errors.ts';
 import type { FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { batchesOf, type RecordBatch } from '../../../src/common/record/record-batch.ts';
-import { committedFilter } from '../../support/committed-filter.ts';
+import { committedFilter } from '../../support/records/committed-filter.ts';
 import { contentOf } from './drawn-partition.ts';
 
 export const CORRUPT_BYTES = 'corrupt bytes in a response';

@@ -1,7 +1,7 @@
 import type { RecordBatch } from '../../../src/common/record/record-batch.ts';
 import type { Entry } from '../../support/ledger/entries.ts';
 import { findingsOf } from '../../support/ledger/findings.ts';
-import { isTemporary, missingFrom } from '../../support/valid-batches.ts';
+import { isTemporary, missingFrom } from '../../support/logs/valid-batches.ts';
 import { type Case, OVERLAP } from './apply-faults.ts';
 import type { DrawnPartition } from './drawn-partition.ts';
 import type { Files } from './node-folder.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import type { TargetName } from '../../support/broker-target.ts';
-import { activeSegmentStart, cleanedUpTo } from '../../support/log-directory-files.ts';
+import type { TargetName } from '../../support/processes/broker-target.ts';
+import { activeSegmentStart, cleanedUpTo } from '../../support/logs/log-directory-files.ts';
 import type { BulkClient } from './bulk-client.ts';
 import { type DrawnPartition, PRODUCER_IDS } from './drawn-partition.ts';
 import { CHECKPOINT_MS, type Files, type NodeFolder, readFiles } from './node-folder.ts';

@@ -9,31 +9,31 @@ import { Errors } from '../../../src/common/protocol/errors.ts';
 import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
 import {
   type ClusterNode,
   type ClusterOptions,
   ClusterProcess,
   combinedNodes,
   type NodeOptions,
-} from '../../support/cluster-process.ts';
+} from '../../support/processes/cluster-process.ts';
 import {
   activeController,
   createTopic,
   describeQuorum,
   electPreferredLeaders,
   leadersOf,
-} from '../../support/cluster-process-admin.ts';
-import { freePort } from '../../support/free-ports.ts';
+} from '../../support/processes/cluster-process-admin.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
 import { Ledger } from '../../support/ledger/ledger.ts';
 import { readEntries } from '../../support/ledger/read-entries.ts';
-import type { NodeProperties } from '../../support/node-properties.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { releasedOdradek } from '../../support/released-odradek.ts';
-import { runTool } from '../../support/tool-runner.ts';
-import { until, untilPasses } from '../../support/until.ts';
+import type { NodeProperties } from '../../support/config/node-properties.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { releasedOdradek } from '../../support/checkout/released-odradek.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
+import { until, untilPasses } from '../../support/runner/until.ts';
 import { batch } from '../../support/wire/raw-batch.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { WireProducer } from '../../support/wire/wire-producer.ts';

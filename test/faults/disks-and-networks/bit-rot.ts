@@ -1,12 +1,12 @@
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { contentsOf, readReplica } from '../../support/replicas.ts';
-import { createTopic, leadersOf } from '../../support/cluster-process-admin.ts';
-import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand, startCommand } from '../../support/run-command.ts';
-import { lastSeen } from '../../support/until.ts';
+import { contentsOf, readReplica } from '../../support/logs/replicas.ts';
+import { createTopic, leadersOf } from '../../support/processes/cluster-process-admin.ts';
+import { FAULT_PATIENCE } from '../../support/faults/fault-patience.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand, startCommand } from '../../support/processes/run-command.ts';
+import { lastSeen } from '../../support/runner/until.ts';
 import type { Fault } from './faults.ts';
 import { VOTERS } from './layouts.ts';
 import type { Testbed } from './testbed.ts';

@@ -1,9 +1,9 @@
 import { mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
-import { type RunningCommand, runCommand, startCommand } from '../../support/run-command.ts';
-import { until } from '../../support/until.ts';
+import { FAULT_PATIENCE } from '../../support/faults/fault-patience.ts';
+import { type RunningCommand, runCommand, startCommand } from '../../support/processes/run-command.ts';
+import { until } from '../../support/runner/until.ts';
 
 const DISK_BYTES = 64 * 1024 * 1024;
 /** The ioctl EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH. */

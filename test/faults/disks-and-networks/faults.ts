@@ -1,14 +1,14 @@
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { readReplica } from '../../support/replicas.ts';
-import type { ClusterNode } from '../../support/cluster-process.ts';
-import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
-import { until } from '../../support/until.ts';
+import { readReplica } from '../../support/logs/replicas.ts';
+import type { ClusterNode } from '../../support/processes/cluster-process.ts';
+import { FAULT_PATIENCE } from '../../support/faults/fault-patience.ts';
+import { until } from '../../support/runner/until.ts';
 import { bitRot } from './bit-rot.ts';
 import { FOUR_NODES } from './layouts.ts';
 import { NUMBERED_TOPIC } from '../../support/traffic/numbered-transactions.ts';
 import { longAbsence } from './long-absence.ts';
 import { addressSet, Cut } from './network.ts';
-import { setConfig } from '../../support/set-config.ts';
+import { setConfig } from '../../support/wire/set-config.ts';
 import type { Testbed, TestbedOptions } from './testbed.ts';
 import { ZONE_FAULTS } from './zone-faults.ts';
 

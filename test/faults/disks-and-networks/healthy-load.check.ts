@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
-import { createTopic, endOffset } from '../../support/cluster-process-admin.ts';
-import { projectRoot } from '../../support/project.ts';
-import { startCommand } from '../../support/run-command.ts';
+import { launchOf, targetName, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess, combinedNodes } from '../../support/processes/cluster-process.ts';
+import { createTopic, endOffset } from '../../support/processes/cluster-process-admin.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { startCommand } from '../../support/processes/run-command.ts';
 
 const DURATION_MS = Number(process.env['MINUTES'] ?? 1) * 60_000;
 const LOOK_EVERY_MS = 20_000;

@@ -5,10 +5,14 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import { activeController, createTopic, describeQuorum } from '../../support/cluster-process-admin.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { until } from '../../support/until.ts';
+import {
+  activeController,
+  createTopic,
+  describeQuorum,
+} from '../../support/processes/cluster-process-admin.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { until } from '../../support/runner/until.ts';
 import {
   BROKER_PORT,
   brokerName,

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
-import type { NodeProperties, Role } from '../../support/node-properties.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { ClusterProcess, type NodeOptions } from '../../support/processes/cluster-process.ts';
+import type { NodeProperties, Role } from '../../support/config/node-properties.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { NameServer, type Zone } from './name-server.ts';
 import { addressOf, createNetwork, onHostOf } from './network.ts';
 

@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import { buildProgram } from '../../support/built-program.ts';
+import { buildProgram } from '../../support/checkout/built-program.ts';
 import { NAME_CASES } from './name-cases.ts';
 import { type CaseSandbox, sandboxForNames } from './sandbox.ts';
 

@@ -1,5 +1,5 @@
-import type { ServerCommand } from '../../support/server-process.ts';
-import { runCommand } from '../../support/run-command.ts';
+import type { ServerCommand } from '../../support/processes/server-process.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 /*
  * The network of a sandbox. Each node has a network namespace, joined by a veth pair to a bridge in the sandbox's own

@@ -1,9 +1,9 @@
-import { readReplica } from '../../support/replicas.ts';
-import type { ClusterNode } from '../../support/cluster-process.ts';
-import { reassign, waitForReassignment } from '../../support/cluster-process-admin.ts';
-import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
-import { until } from '../../support/until.ts';
-import { setConfig } from '../../support/set-config.ts';
+import { readReplica } from '../../support/logs/replicas.ts';
+import type { ClusterNode } from '../../support/processes/cluster-process.ts';
+import { reassign, waitForReassignment } from '../../support/processes/cluster-process-admin.ts';
+import { FAULT_PATIENCE } from '../../support/faults/fault-patience.ts';
+import { until } from '../../support/runner/until.ts';
+import { setConfig } from '../../support/wire/set-config.ts';
 import type { Testbed } from './testbed.ts';
 
 /** The work that the cluster is doing when a fault strikes. */

@@ -1,11 +1,11 @@
 import { appendFileSync, readFileSync, renameSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { partitionsOn, waitForEqualReplicas } from '../../support/replicas.ts';
+import { partitionsOn, waitForEqualReplicas } from '../../support/logs/replicas.ts';
 import { problemsIn } from '../../support/traffic/traffic-problems.ts';
-import type { ClusterNode } from '../../support/cluster-process.ts';
-import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
-import { lastSeen } from '../../support/until.ts';
+import type { ClusterNode } from '../../support/processes/cluster-process.ts';
+import { FAULT_PATIENCE } from '../../support/faults/fault-patience.ts';
+import { lastSeen } from '../../support/runner/until.ts';
 import { flipBit } from './bit-rot.ts';
 import { NUMBERED_TOPIC } from '../../support/traffic/numbered-transactions.ts';
 import type { Outcome } from './sandbox-main.ts';

@@ -2,16 +2,16 @@ import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { readReplica } from '../../support/replicas.ts';
-import type { BrokerLaunch } from '../../support/broker-process.ts';
-import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
-import { fetchKcat } from '../../support/client-tools.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { createTopic } from '../../support/cluster-process-admin.ts';
-import { deleteRecords } from '../../support/delete-records.ts';
-import { readTopic, writeTopic } from '../../support/kcat-records.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
+import { readReplica } from '../../support/logs/replicas.ts';
+import type { BrokerLaunch } from '../../support/processes/broker-process.ts';
+import { ClusterProcess, type NodeOptions } from '../../support/processes/cluster-process.ts';
+import { fetchKcat } from '../../support/clients/client-tools.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
+import { deleteRecords } from '../../support/wire/delete-records.ts';
+import { readTopic, writeTopic } from '../../support/clients/kcat-records.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
 
 const RECORDS = Array.from({ length: 3_000 }, (_, index) => ({
   key: `${index}`,

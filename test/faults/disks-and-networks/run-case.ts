@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClientName } from '../../support/traffic/client-history.ts';
-import { askMetadata, type ClusterNode } from '../../support/cluster-process.ts';
-import { activeController, electPreferredLeaders } from '../../support/cluster-process-admin.ts';
-import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
-import { lastSeen } from '../../support/until.ts';
+import { askMetadata, type ClusterNode } from '../../support/processes/cluster-process.ts';
+import { activeController, electPreferredLeaders } from '../../support/processes/cluster-process-admin.ts';
+import { FAULT_PATIENCE } from '../../support/faults/fault-patience.ts';
+import { lastSeen } from '../../support/runner/until.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import type { Fault } from './faults.ts';
 import { SPARE_BROKER, VOTERS } from './layouts.ts';

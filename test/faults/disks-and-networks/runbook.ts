@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
-import type { ClusterNode } from '../../support/cluster-process.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import type { ClusterNode } from '../../support/processes/cluster-process.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 export interface RunbookSetting {
   readonly node: ClusterNode;

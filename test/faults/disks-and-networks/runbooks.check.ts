@@ -2,17 +2,21 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync
 import { dirname, join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { contentsOf, readReplica } from '../../support/replicas.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { installSystemPackages } from '../../support/client-tools.ts';
-import { clusterIdOf } from '../../support/cluster-id.ts';
-import { type ClusterNode, ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
-import { createTopic, describeQuorum } from '../../support/cluster-process-admin.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { contentsOf, readReplica } from '../../support/logs/replicas.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { installSystemPackages } from '../../support/clients/client-tools.ts';
+import { clusterIdOf } from '../../support/config/cluster-id.ts';
+import {
+  type ClusterNode,
+  ClusterProcess,
+  type NodeOptions,
+} from '../../support/processes/cluster-process.ts';
+import { createTopic, describeQuorum } from '../../support/processes/cluster-process-admin.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 import { flipBit } from './bit-rot.ts';
-import { snippetWith } from '../../support/document-snippets.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
 import { runRunbook } from './runbook.ts';
 
 /* The runbooks of docs/operators/OPERATIONS.md, on voters 1 to 3, which are brokers too, and broker 4. */

@@ -1,4 +1,4 @@
-import { serveSandbox } from '../../support/serve-sandbox.ts';
+import { serveSandbox } from '../../support/faults/serve-sandbox.ts';
 import { FAULTS } from './faults.ts';
 import { runNameCase } from './name-cases.ts';
 import { checkRealLosses } from './real-losses.ts';

@@ -1,6 +1,6 @@
-import { launchOf, targetName } from '../../support/broker-target.ts';
-import { buildFranzGo, fetchKcat, installSystemPackages } from '../../support/client-tools.ts';
-import { Sandbox } from '../../support/sandbox.ts';
+import { launchOf, targetName } from '../../support/processes/broker-target.ts';
+import { buildFranzGo, fetchKcat, installSystemPackages } from '../../support/clients/client-tools.ts';
+import { Sandbox } from '../../support/faults/sandbox.ts';
 import { commandOf } from '../../support/traffic/traffic.ts';
 import type { Outcome } from './sandbox-main.ts';
 import { SECOND_CLIENTS } from './testbed.ts';

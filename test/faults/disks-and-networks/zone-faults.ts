@@ -1,4 +1,4 @@
-import type { ClusterNode } from '../../support/cluster-process.ts';
+import type { ClusterNode } from '../../support/processes/cluster-process.ts';
 import type { Fault } from './faults.ts';
 import { THREE_ZONES } from './layouts.ts';
 import { addressSet, Cut } from './network.ts';

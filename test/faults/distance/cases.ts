@@ -7,12 +7,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { commitOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
 import { RecordReader } from '../../../src/common/client/consumer/record-reader.ts';
 import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
-import { createTopic, leadersOf } from '../../support/cluster-process-admin.ts';
+import { createTopic, leadersOf } from '../../support/processes/cluster-process-admin.ts';
 import { addressOf, BROKER_PORT, FarHosts, HOME } from '../../support/distance/far-hosts.ts';
 import { clientOf, fill } from '../../support/distance/loads.ts';
 import { FULL_LINK, TwoRegions } from '../../support/distance/two-regions.ts';
-import { ONE_REPLICA } from '../../support/node-properties.ts';
-import { serveSandbox } from '../../support/serve-sandbox.ts';
+import { ONE_REPLICA } from '../../support/config/node-properties.ts';
+import { serveSandbox } from '../../support/faults/serve-sandbox.ts';
 
 const MB = 1e6;
 const NODES = [2, 3, 4];

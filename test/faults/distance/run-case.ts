@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
-import { buildProgram } from '../../support/built-program.ts';
+import { buildProgram } from '../../support/checkout/built-program.ts';
 import { installDelayLine } from '../../support/distance/far-hosts.ts';
-import { Sandbox } from '../../support/sandbox.ts';
+import { Sandbox } from '../../support/faults/sandbox.ts';
 import type { CaseName } from './cases.ts';
 
 /** Runs a case of cases.ts in a sandbox, prints its figures, and returns them. Rejects if the case fails. */

@@ -11,7 +11,7 @@ import {
 } from '../../../src/common/record/record-batch-builder.ts';
 import { crc32c } from '../../../src/common/base/bytes/crc32c.ts';
 import { HostileHarness } from './hostile-harness.ts';
-import { SEED } from '../../support/seed.ts';
+import { SEED } from '../../support/runner/seed.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
 
 /** Record batches that lie, and those that blow up. */

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { ByteReader, MalformedError } from '../../../src/common/base/bytes/byte-reader.ts';
 import { codecOf } from '../../../src/common/protocol/codec.ts';
 import type { Message } from '../../../src/common/protocol/schema.ts';
-import { ownTimeMs, TURN_MAX_MS } from '../../support/turn-bound.ts';
+import { ownTimeMs, TURN_MAX_MS } from '../../support/loop-probe/turn-bound.ts';
 import { ALL_MESSAGES } from '../../support/protocol/all-messages.ts';
 import { interpretEncode, randomValue } from '../../support/protocol/interpreter.ts';
 

@@ -3,7 +3,7 @@ import { MetadataRequest } from '../../../src/common/protocol/messages/03-metada
 import { API_VERSIONS, ApiVersionsRequest } from '../../../src/common/protocol/messages/18-api-versions.ts';
 import { brokerHandlers } from '../../../src/broker/server/handlers/index.ts';
 import { HostileHarness, securedListeners, type Way, WAYS } from './hostile-harness.ts';
-import { SEED } from '../../support/seed.ts';
+import { SEED } from '../../support/runner/seed.ts';
 import { framed, requestFrame } from '../../support/wire/frames.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
 

@@ -6,9 +6,9 @@ import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versi
 import { SASL_HANDSHAKE } from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
 import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
 import { SASL_AUTHENTICATE } from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
-import { TestBroker } from '../../support/test-broker.ts';
-import { ownTimeMs, TURN_MAX_MS } from '../../support/turn-bound.ts';
+import { CertificateAuthority } from '../../support/security/certificate-authority.ts';
+import { TestBroker } from '../../support/in-process/test-broker.ts';
+import { ownTimeMs, TURN_MAX_MS } from '../../support/loop-probe/turn-bound.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 
 const MIB = 1024 * 1024;

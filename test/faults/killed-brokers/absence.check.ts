@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { ConfigResourceTypes } from 'kafkajs';
 import { expect, test } from 'vitest';
-import { launchOf, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
+import { launchOf, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
 import {
   ABSENCE_TOPIC,
   Absence,

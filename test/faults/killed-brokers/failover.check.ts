@@ -1,6 +1,6 @@
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
-import { launchOf, targetName } from '../../support/broker-target.ts';
-import { combinedNodes, separateNodes } from '../../support/cluster-process.ts';
+import { launchOf, targetName } from '../../support/processes/broker-target.ts';
+import { combinedNodes, separateNodes } from '../../support/processes/cluster-process.ts';
 import { Arena, type Silence } from '../../support/traffic/arena.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { CLIENTS } from '../../support/traffic/client-history.ts';

@@ -1,17 +1,17 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { readDrainedNodes } from '../../../src/programs/diagnosis/health/ask-drains.ts';
 import { withCluster } from '../../../src/programs/tools/frame/with-cluster.ts';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import { launchOf, targetName, temporaryFolder } from '../../support/processes/broker-target.ts';
 import {
   type ClusterNode,
   ClusterProcess,
   combinedNodes,
   type NodeOptions,
-} from '../../support/cluster-process.ts';
-import { createTopic } from '../../support/cluster-process-admin.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { runTool, toolContext } from '../../support/tool-runner.ts';
+} from '../../support/processes/cluster-process.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { runTool, toolContext } from '../../support/commands/tool-runner.ts';
 import { Arena } from '../../support/traffic/arena.ts';
 
 /* `odradek node drain` and `undrain` around the stop of real processes. `ROUNDS` repeats the rolling restart. */

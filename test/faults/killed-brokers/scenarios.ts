@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ClusterNode, NO_INITIAL_CONTROLLERS } from '../../support/cluster-process.ts';
+import { type ClusterNode, NO_INITIAL_CONTROLLERS } from '../../support/processes/cluster-process.ts';
 import {
   activeController,
   busiestLeader,
@@ -7,7 +7,7 @@ import {
   reassign,
   replaceVoter,
   waitForReassignment,
-} from '../../support/cluster-process-admin.ts';
+} from '../../support/processes/cluster-process-admin.ts';
 import {
   moveLeaders,
   rotatedReplicas,
@@ -16,7 +16,7 @@ import {
   without,
 } from '../../support/traffic/disturbances.ts';
 import { type Arena, PARTITIONS } from '../../support/traffic/arena.ts';
-import { partitionsOn } from '../../support/replicas.ts';
+import { partitionsOn } from '../../support/logs/replicas.ts';
 
 /** Longer than `broker.session.timeout.ms` of the clusters here, which is 3,000. */
 const PAUSE_MS = 5_000;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { seeds } from '../../support/seed.ts';
+import { seeds } from '../../support/runner/seed.ts';
 import { drawMonth } from './calendar.ts';
 import { CHORES } from './chores.ts';
 import { MACHINE_EVENTS } from './machine-events.ts';

@@ -1,4 +1,4 @@
-import { SimRandom } from '../../support/sim-random.ts';
+import { SimRandom } from '../../support/runtime/sim-random.ts';
 import { CHORES } from './chores.ts';
 import { MACHINE_EVENTS, type MachineEvent } from './machine-events.ts';
 import { shuffled } from './scene.ts';

@@ -15,7 +15,7 @@ import {
 } from '../../../src/common/client/admin/topics.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { NUMBERED_TOPIC } from '../../support/traffic/numbered-transactions.ts';
-import { createTopic } from '../../support/cluster-process-admin.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
 import { COMPACT } from './applications.ts';
 import { type Scene, shuffled } from './scene.ts';
 import type { Fleet } from './fleet.ts';

@@ -1,12 +1,12 @@
 import { listReassignments, reassign } from '../../../src/common/client/admin/reassignments.ts';
 import { ElectionType, electLeaders } from '../../../src/common/client/admin/elections.ts';
 import { listPartitions } from '../../../src/common/client/admin/topics.ts';
-import { manifestsIn } from '../../support/restore-site.ts';
-import { lastSeen } from '../../support/until.ts';
-import type { Prometheus } from '../../support/prometheus.ts';
+import { manifestsIn } from '../../support/tier/restore-site.ts';
+import { lastSeen } from '../../support/runner/until.ts';
+import type { Prometheus } from '../../support/metrics/prometheus.ts';
 import { type Applications, COMPACT } from './applications.ts';
 import { configureTopic, nameOf } from './chores.ts';
-import { deletedBytes, unusedPaths } from '../../support/leftovers.ts';
+import { deletedBytes, unusedPaths } from '../../support/logs/leftovers.ts';
 import type { Fleet } from './fleet.ts';
 
 /** Several times the longest of the shortened periods. */

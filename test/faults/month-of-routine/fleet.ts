@@ -4,14 +4,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { listPartitions, type PartitionDescription } from '../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
-import { clusterIdOf } from '../../support/cluster-id.ts';
-import { ClusterProcess, NO_INITIAL_CONTROLLERS, type NodeOptions } from '../../support/cluster-process.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { BACKUP_KEY, filesIn, QUICK_PROPERTIES } from '../../support/restore-site.ts';
-import { clientAt } from '../../support/searching.ts';
-import type { DiskListing } from '../../support/leftovers.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/processes/broker-process.ts';
+import { CertificateAuthority } from '../../support/security/certificate-authority.ts';
+import { clusterIdOf } from '../../support/config/cluster-id.ts';
+import {
+  ClusterProcess,
+  NO_INITIAL_CONTROLLERS,
+  type NodeOptions,
+} from '../../support/processes/cluster-process.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { BACKUP_KEY, filesIn, QUICK_PROPERTIES } from '../../support/tier/restore-site.ts';
+import { clientAt } from '../../support/records/searching.ts';
+import type { DiskListing } from '../../support/logs/leftovers.ts';
 
 export const VOTERS = [1, 2, 3];
 /** This broker is formatted with the others, and joins during the month. */

@@ -1,7 +1,7 @@
-import type { SimRandom } from '../../support/sim-random.ts';
-import { lastValues, readTopic, type WrittenRecord, writeTopic } from '../../support/kcat-records.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
+import { lastValues, readTopic, type WrittenRecord, writeTopic } from '../../support/clients/kcat-records.ts';
 import { problemsOf } from '../../support/ledger/problems.ts';
-import { tracer } from '../../support/leftovers.ts';
+import { tracer } from '../../support/logs/leftovers.ts';
 
 /** Enough keys that each write reaches every partition, whose segments then roll. */
 const BUSY_KEYS = 12;

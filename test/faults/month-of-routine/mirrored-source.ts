@@ -6,10 +6,10 @@ import { promoteMirror } from '../../../src/common/client/admin/mirror-promotion
 import { alterMirror, describeMirror, describeMirrors } from '../../../src/common/client/admin/mirrors.ts';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { commitOffsets, committedOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
-import { readTopic } from '../../support/kcat-records.ts';
-import { clientAt } from '../../support/searching.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
+import { readTopic } from '../../support/clients/kcat-records.ts';
+import { clientAt } from '../../support/records/searching.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 import { KeyedTopic } from './keyed-topic.ts';
 import { PATIENCE_MS, type Fleet } from './fleet.ts';
 

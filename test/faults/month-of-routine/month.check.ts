@@ -1,10 +1,10 @@
 import { beforeAll, test } from 'vitest';
-import type { BrokerLaunch } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { buildFranzGo, fetchKcat, fetchPrometheus } from '../../support/client-tools.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { LAST_RELEASE, releasedOdradek } from '../../support/released-odradek.ts';
-import { SEED } from '../../support/seed.ts';
+import type { BrokerLaunch } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { buildFranzGo, fetchKcat, fetchPrometheus } from '../../support/clients/client-tools.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { LAST_RELEASE, releasedOdradek } from '../../support/checkout/released-odradek.ts';
+import { SEED } from '../../support/runner/seed.ts';
 import { Month } from './month.ts';
 import { MONTH_MS } from './fleet.ts';
 

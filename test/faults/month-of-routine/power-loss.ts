@@ -8,7 +8,7 @@ import {
 } from '../../../src/broker/log/format/log-file-names.ts';
 import { entriesOf, framesIn, type JournalEntry } from '../../../src/broker/log/journal/journal-format.ts';
 import { neededFrames } from '../../../src/broker/log/journal/journal-replay.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import { directoriesIn } from './fleet.ts';
 
 const SECTOR_BYTES = 512;

@@ -1,4 +1,4 @@
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { Applications } from './applications.ts';
 import type { Fleet } from './fleet.ts';
 

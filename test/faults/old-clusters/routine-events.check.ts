@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { BrokerLaunch } from '../../support/broker-process.ts';
-import { launchOf, temporaryFolder } from '../../support/broker-target.ts';
+import type { BrokerLaunch } from '../../support/processes/broker-process.ts';
+import { launchOf, temporaryFolder } from '../../support/processes/broker-target.ts';
 import {
   type ClusterNode,
   type ClusterOptions,
   combinedNodes,
   NO_INITIAL_CONTROLLERS,
-} from '../../support/cluster-process.ts';
+} from '../../support/processes/cluster-process.ts';
 import {
   activeController,
   addVoter,
@@ -16,14 +16,14 @@ import {
   reassign,
   replaceVoter,
   waitForReassignment,
-} from '../../support/cluster-process-admin.ts';
-import { readTopic, writeTopic } from '../../support/kcat-records.ts';
-import { odradek } from '../../support/odradek-process.ts';
+} from '../../support/processes/cluster-process-admin.ts';
+import { readTopic, writeTopic } from '../../support/clients/kcat-records.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
 import { type History, OLD, withoutAge } from '../../support/old-cluster/history.ts';
 import { ALL_TOPICS, OLD_PARTITIONS, OLD_TOPIC, OldCluster } from '../../support/old-cluster/old-cluster.ts';
-import { LAST_RELEASE, releasedOdradek } from '../../support/released-odradek.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { residentBytesOf } from '../../support/server-process.ts';
+import { LAST_RELEASE, releasedOdradek } from '../../support/checkout/released-odradek.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { residentBytesOf } from '../../support/processes/server-process.ts';
 
 /*
  * Each routine event happens to an old cluster, and to a new one with the same records. In the old one it may cost twice

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { makeOld } from '../../support/old-broker.ts';
-import { runTool } from '../../support/tool-runner.ts';
-import { TURN_MAX_MS } from '../../support/turn-bound.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { makeOld } from '../../support/old-cluster/old-broker.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
+import { TURN_MAX_MS } from '../../support/loop-probe/turn-bound.ts';
 import { sendOnce } from '../../support/wire/wire-client.ts';
 import { LoopWatch } from './loop-watch.ts';
 

@@ -5,7 +5,7 @@ import {
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { JOIN_GROUP, type JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
 import { SYNC_GROUP } from '../../../src/common/protocol/messages/14-sync-group.ts';
-import { subscriptionTo } from '../../support/consumer-subscription.ts';
+import { subscriptionTo } from '../../support/groups/consumer-subscription.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
 import { check } from '../../support/wire/pinged-client.ts';
 

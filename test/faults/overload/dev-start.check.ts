@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { ODRADEK, startWithDev } from '../../support/dev-process.ts';
+import { ODRADEK, startWithDev } from '../../support/commands/dev-process.ts';
 
 test('odradek dev serves with three brokers within 1.5 s, in the median of five starts', async () => {
   const timesMs: number[] = [];

@@ -12,7 +12,7 @@ import {
   ownHandlers,
 } from '../../../src/broker/server/handlers/index.ts';
 import type { Handler } from '../../../src/broker/server/network/served-api.ts';
-import { freePort } from '../../support/free-ports.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
 import { requestFrame } from '../../support/wire/frames.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import type { LoadFigures } from '../../support/loop-probe/loop-probe.ts';

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { waitForLeaders } from '../../support/wire/serving-topics.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { type OldTopic, writeOldTopic } from '../../support/old-broker.ts';
-import { TURN_MAX_MS } from '../../support/turn-bound.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { type OldTopic, writeOldTopic } from '../../support/old-cluster/old-broker.ts';
+import { TURN_MAX_MS } from '../../support/loop-probe/turn-bound.ts';
 import type { LoadFigures } from '../../support/loop-probe/loop-probe.ts';
 import { ApiBroker, APIS, apiNamed, errorsOf } from './every-api.ts';
 import {

@@ -9,7 +9,7 @@ import { CONSUMER_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/6
 import { check, openPingedClient, waitForCoordinators } from '../../support/wire/pinged-client.ts';
 import { joinClassic, syncClassic } from './classic-member.ts';
 import { consumerMember, type Member, settle, streamsThread } from '../../support/groups/large-groups.ts';
-import { TURN_MAX_MS } from '../../support/turn-bound.ts';
+import { TURN_MAX_MS } from '../../support/loop-probe/turn-bound.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
 import { LoopWatch } from './loop-watch.ts';
 

@@ -1,7 +1,7 @@
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess, type SingleNodeOptions } from '../../support/cluster-process.ts';
-import { odradek } from '../../support/odradek-process.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess, type SingleNodeOptions } from '../../support/processes/cluster-process.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
 import { type LoadFigures, LoopProbe } from '../../support/loop-probe/loop-probe.ts';
 
 /**

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { runTool } from '../../support/tool-runner.ts';
-import { TURN_MAX_MS } from '../../support/turn-bound.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
+import { TURN_MAX_MS } from '../../support/loop-probe/turn-bound.ts';
 import { ApiBroker, apiNamed, errorsOf } from './every-api.ts';
 import {
   largeRequest,

@@ -16,9 +16,9 @@ import { SHARE_FETCH } from '../../../src/common/protocol/messages/78-share-fetc
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { AcknowledgeType } from '../../../src/broker/share-delivery/record-state.ts';
 import { check, isComing, openPingedClient, waitForCoordinators } from '../../support/wire/pinged-client.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { scrape } from '../../support/scrape.ts';
-import { TURN_MAX_MS } from '../../support/turn-bound.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { scrape } from '../../support/metrics/scrape.ts';
+import { TURN_MAX_MS } from '../../support/loop-probe/turn-bound.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
 import { LoopWatch } from './loop-watch.ts';
 

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
-import { TURN_MAX_MS } from '../../support/turn-bound.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { createTopicsWithLeaders } from '../../support/clients/kafkajs-topics.ts';
+import { TURN_MAX_MS } from '../../support/loop-probe/turn-bound.ts';
 import { LoopWatch } from './loop-watch.ts';
 import { SlowDevice } from './slow-device.ts';
 

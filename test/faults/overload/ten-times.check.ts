@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Input, Message } from '../../../src/common/protocol/schema.ts';
-import { TURN_MAX_MS } from '../../support/turn-bound.ts';
+import { TURN_MAX_MS } from '../../support/loop-probe/turn-bound.ts';
 import { requestFrame } from '../../support/wire/frames.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import type { LoadFigures } from '../../support/loop-probe/loop-probe.ts';

@@ -3,7 +3,7 @@ import { commitOffsets } from '../../../src/common/client/cluster/group-offsets.
 import { RecordReader } from '../../../src/common/client/consumer/record-reader.ts';
 import { AcknowledgeType, ShareConsumer } from '../../../src/common/client/consumer/share-consumer.ts';
 import { KafkaError } from '../../../src/common/protocol/errors.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import { type History, partitionsOf, sightingOf, TOPIC_NAMES, TOPICS, type TopicName } from './history.ts';
 import type { Load } from './load.ts';
 

@@ -10,11 +10,11 @@ import { RecordReader } from '../../../src/common/client/consumer/record-reader.
 import { ReplicaComparison } from '../../../src/common/client/consumer/replica-comparison.ts';
 import type { Entry, Policy } from '../../support/ledger/entries.ts';
 import { problemsOf } from '../../support/ledger/problems.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { scrape } from '../../support/scrape.ts';
-import { clientAt } from '../../support/searching.ts';
-import { lastSeen, until, untilPasses } from '../../support/until.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { scrape } from '../../support/metrics/scrape.ts';
+import { clientAt } from '../../support/records/searching.ts';
+import { lastSeen, until, untilPasses } from '../../support/runner/until.ts';
 import { startsOf } from './consumers.ts';
 import {
   entryOf,

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { isRetriable, KafkaError } from '../../../src/common/protocol/errors.ts';
-import { clientAt } from '../../support/searching.ts';
-import { lastSeen } from '../../support/until.ts';
+import { clientAt } from '../../support/records/searching.ts';
+import { lastSeen } from '../../support/runner/until.ts';
 
 /** Much longer than a cut and a start take. */
 const PATIENCE_MS = 60_000;

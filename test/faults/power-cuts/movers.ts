@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describeLogDirs, moveReplicas } from '../../../src/common/client/admin/log-dirs.ts';
 import { listReassignments, reassign } from '../../../src/common/client/admin/reassignments.ts';
 import { listPartitions } from '../../../src/common/client/admin/topics.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import { partitionsOf, TOPIC_NAMES } from './history.ts';
 import type { Load } from './load.ts';
 import type { Site, SiteNode } from './site.ts';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { buildProgram } from '../../support/built-program.ts';
-import { Sandbox } from '../../support/sandbox.ts';
-import { SEED } from '../../support/seed.ts';
+import { buildProgram } from '../../support/checkout/built-program.ts';
+import { Sandbox } from '../../support/faults/sandbox.ts';
+import { SEED } from '../../support/runner/seed.ts';
 import { installMachineTools } from '../../support/volume/powered-machine.ts';
 import type { Case, Outcome } from './run-cuts.ts';
 

@@ -8,7 +8,7 @@ import { RecordProducer } from '../../../src/common/client/producer/record-produ
 import { ADD_PARTITIONS_TO_TXN } from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
 import { END_TXN } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import type { RecordInput } from '../../../src/common/record/record.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import { contentOf, type History, type OpenWrite, partitionsOf, type TopicName } from './history.ts';
 import type { Load } from './load.ts';
 

@@ -1,11 +1,11 @@
 import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createTopic } from '../../support/cluster-process-admin.ts';
-import type { NodeProperties } from '../../support/node-properties.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { SEED } from '../../support/seed.ts';
-import { serveSandbox } from '../../support/serve-sandbox.ts';
-import { SimRandom } from '../../support/sim-random.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
+import type { NodeProperties } from '../../support/config/node-properties.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { SEED } from '../../support/runner/seed.ts';
+import { serveSandbox } from '../../support/faults/serve-sandbox.ts';
+import { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { FileSystem } from '../../support/volume/cloud-volume.ts';
 import { addCommitter, addReaders, addShareConsumer } from './consumers.ts';
 import { History, TOPIC_NAMES, topicOf } from './history.ts';

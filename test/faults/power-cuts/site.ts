@@ -1,12 +1,12 @@
 import { globSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { type NodeProperties, ONE_REPLICA, SHORT_TIMEOUTS } from '../../support/node-properties.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { type NodeProperties, ONE_REPLICA, SHORT_TIMEOUTS } from '../../support/config/node-properties.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { FileSystem } from '../../support/volume/cloud-volume.ts';
 import { PoweredMachine } from '../../support/volume/powered-machine.ts';
 

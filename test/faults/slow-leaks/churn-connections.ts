@@ -1,6 +1,6 @@
 import { type ConnectionOptions, connect, type SecureContext } from 'node:tls';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import { askMetadata } from '../../support/cluster-process.ts';
+import { askMetadata } from '../../support/processes/cluster-process.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { PASSWORD, type SoakSecurity, USER } from './soak-security.ts';
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { type Replica, readReplica } from '../../support/replicas.ts';
-import type { ClusterNode } from '../../support/cluster-process.ts';
+import { type Replica, readReplica } from '../../support/logs/replicas.ts';
+import type { ClusterNode } from '../../support/processes/cluster-process.ts';
 import type { PartitionHistory } from './partition-history.ts';
 
 const WITHIN_MS = 60_000;

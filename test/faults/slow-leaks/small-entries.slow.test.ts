@@ -13,8 +13,8 @@ import { compress } from '../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { NodeSocket } from '../../../src/common/runtime/node/network/node-socket.ts';
 import { MemoryBudget } from '../../../src/common/runtime/memory-budget.ts';
-import { ManualRuntime } from '../../support/manual-runtime.ts';
-import { KNOWS_MALLOC, usedMemory } from '../../support/used-memory.ts';
+import { ManualRuntime } from '../../support/runtime/manual-runtime.ts';
+import { KNOWS_MALLOC, usedMemory } from '../../support/memory/used-memory.ts';
 
 const ENTRIES = 10_000;
 /** A batch with one empty record. */

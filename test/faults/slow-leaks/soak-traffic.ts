@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
-import { fetchKcat } from '../../support/client-tools.ts';
+import { fetchKcat } from '../../support/clients/client-tools.ts';
 import { numberIn, type PartitionHistory, type SoakRecord, textOf } from './partition-history.ts';
 
 const KEYS = 200;

@@ -4,16 +4,20 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { type ClusterNode, ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
-import { createTopic, electPreferredLeaders, leadersOf } from '../../support/cluster-process-admin.ts';
-import { deleteRecords } from '../../support/delete-records.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { readTopic } from '../../support/kcat-records.ts';
-import { LiveMemory } from '../../support/live-memory.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { projectRoot } from '../../support/project.ts';
-import { KNOWS_MALLOC } from '../../support/used-memory.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { type ClusterNode, ClusterProcess, combinedNodes } from '../../support/processes/cluster-process.ts';
+import {
+  createTopic,
+  electPreferredLeaders,
+  leadersOf,
+} from '../../support/processes/cluster-process-admin.ts';
+import { deleteRecords } from '../../support/wire/delete-records.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { readTopic } from '../../support/clients/kcat-records.ts';
+import { LiveMemory } from '../../support/memory/live-memory.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { KNOWS_MALLOC } from '../../support/memory/used-memory.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { Churn } from './churn.ts';
 import { ChurnConnections } from './churn-connections.ts';

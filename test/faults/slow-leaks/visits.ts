@@ -23,8 +23,8 @@ import {
   RecordBatchBuilder,
   type RecordBatchOptions,
 } from '../../../src/common/record/record-batch-builder.ts';
-import { askMetadata } from '../../support/cluster-process.ts';
-import { subscriptionTo } from '../../support/consumer-subscription.ts';
+import { askMetadata } from '../../support/processes/cluster-process.ts';
+import { subscriptionTo } from '../../support/groups/consumer-subscription.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
 import { accepted, anyOf, type ChurnConnections, KeyType } from './churn-connections.ts';
 import { USER } from './soak-security.ts';

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { installSystemPackages } from '../../support/client-tools.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { createTopic, reassign, waitForReassignment } from '../../support/cluster-process-admin.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { runCommand, startCommand } from '../../support/run-command.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { installSystemPackages } from '../../support/clients/client-tools.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { createTopic, reassign, waitForReassignment } from '../../support/processes/cluster-process-admin.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { runCommand, startCommand } from '../../support/processes/run-command.ts';
 import { CloudVolume, type FileSystem } from '../../support/volume/cloud-volume.ts';
 import { waitForLeaders } from '../../support/wire/serving-topics.ts';
 

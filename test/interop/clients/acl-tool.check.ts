@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { fetchApacheKafka, quietLogging } from '../../support/apache-kafka.ts';
-import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
-import { JAVA_FLAGS } from '../../support/client-tools.ts';
-import { atBroker, snippetWith } from '../../support/document-snippets.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { fetchApacheKafka, quietLogging } from '../../support/apache-kafka/apache-kafka.ts';
+import { type StartedTarget, startTarget, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { atBroker, snippetWith } from '../../support/manual/document-snippets.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 let target: StartedTarget;

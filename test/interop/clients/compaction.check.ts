@@ -1,7 +1,7 @@
 import { CompressionTypes, Kafka, logLevel, type Message } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { createTopicsWithLeaders } from '../../support/clients/kafkajs-topics.ts';
 
 const TOPIC = 'compacted';
 const KEYS = 800;

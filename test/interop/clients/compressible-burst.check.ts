@@ -2,9 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
-import { fetchKcat, NEWEST_JAVA_CLIENT, runJava } from '../../support/client-tools.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { type StartedTarget, startTarget, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { fetchKcat, NEWEST_JAVA_CLIENT, runJava } from '../../support/clients/client-tools.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 const HUGE = 'x'.repeat(20_000_000);
 let target: StartedTarget;

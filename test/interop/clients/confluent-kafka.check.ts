@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { fetchPython } from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { fetchPython } from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 let target: StartedTarget;
 let python: string;

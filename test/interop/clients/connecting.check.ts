@@ -2,7 +2,7 @@ import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
 import {
   fetchConfluentJavaScript,
   fetchJavaClient,
@@ -11,12 +11,12 @@ import {
   fetchPython,
   JAVA_FLAGS,
   NEWEST_JAVA_CLIENT,
-} from '../../support/client-tools.ts';
-import { atBroker, propertiesOf, snippetWith } from '../../support/document-snippets.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { TestBroker } from '../../support/test-broker.ts';
+} from '../../support/clients/client-tools.ts';
+import { atBroker, propertiesOf, snippetWith } from '../../support/manual/document-snippets.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { TestBroker } from '../../support/in-process/test-broker.ts';
 
 /* The examples of docs/applications/CONNECTING.md. */
 

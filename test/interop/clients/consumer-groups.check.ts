@@ -1,10 +1,10 @@
 import { type Admin, Kafka, logLevel, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runKafkaTool } from '../../support/apache-kafka.ts';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { buildFranzGoMember, fetchPythonClients } from '../../support/client-tools.ts';
+import { runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { buildFranzGoMember, fetchPythonClients } from '../../support/clients/client-tools.ts';
 import { GroupMembers } from './group-members.ts';
-import { createTopic } from '../../support/client-records.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
 
 /** Heartbeats and sessions short enough for a check. */
 const QUICK_GROUPS = {

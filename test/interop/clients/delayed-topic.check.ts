@@ -1,12 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Consumer, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { compileJava, fetchKcat, JAVA_FLAGS, NEWEST_JAVA_CLIENT } from '../../support/client-tools.ts';
-import { keepConsuming } from '../../support/kafkajs-consumer.ts';
-import { type RunningCommand, runCommand, startCommand } from '../../support/run-command.ts';
-import { runTool } from '../../support/tool-runner.ts';
-import { createTopic } from '../../support/client-records.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import {
+  compileJava,
+  fetchKcat,
+  JAVA_FLAGS,
+  NEWEST_JAVA_CLIENT,
+} from '../../support/clients/client-tools.ts';
+import { keepConsuming } from '../../support/clients/kafkajs-consumer.ts';
+import { type RunningCommand, runCommand, startCommand } from '../../support/processes/run-command.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
 
 const TOPIC = 'retries';
 const DELAY_MS = 2_000;

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Kafka, logLevel, type Mechanism } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
-import { buildFranzGo, fetchPython } from '../../support/client-tools.ts';
-import { snippetWith } from '../../support/document-snippets.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { type StartedTarget, startTarget, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { buildFranzGo, fetchPython } from '../../support/clients/client-tools.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 /* Delegation tokens with Apache Kafka's own tool, and the clients that log in by one. */

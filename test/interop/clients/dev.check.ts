@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { LocalCluster } from '../../../src/programs/local-cluster/local-cluster.ts';
-import { fetchPytest } from '../../support/client-tools.ts';
-import { ODRADEK, PARENT, startWithDev } from '../../support/dev-process.ts';
-import { snippetWith } from '../../support/document-snippets.ts';
-import { projectRoot } from '../../support/project.ts';
+import { fetchPytest } from '../../support/clients/client-tools.ts';
+import { ODRADEK, PARENT, startWithDev } from '../../support/commands/dev-process.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 import { GroupMembers } from './group-members.ts';
 
 /* `odradek dev` under npx, with the examples and fixtures of docs/examples/, and the faults with the Java client. */

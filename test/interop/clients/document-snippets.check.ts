@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
-import { fetchApacheKafka, quietLogging } from '../../support/apache-kafka.ts';
-import { fetchJq, fetchPrometheus, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { atBroker, propertiesOf, snippetWith } from '../../support/document-snippets.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type CommandResult, runCommand } from '../../support/run-command.ts';
-import { TestBroker } from '../../support/test-broker.ts';
+import { fetchApacheKafka, quietLogging } from '../../support/apache-kafka/apache-kafka.ts';
+import { fetchJq, fetchPrometheus, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { atBroker, propertiesOf, snippetWith } from '../../support/manual/document-snippets.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type CommandResult, runCommand } from '../../support/processes/run-command.ts';
+import { TestBroker } from '../../support/in-process/test-broker.ts';
 
 /* The snippets of README.md and docs/ that need programs: they run as they are printed, but for the address. */
 

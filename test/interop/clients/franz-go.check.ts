@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { buildFranzGo } from '../../support/client-tools.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { buildFranzGo } from '../../support/clients/client-tools.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 let target: StartedTarget;
 let program: string;

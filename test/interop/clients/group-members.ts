@@ -4,10 +4,10 @@ import {
   compileJava,
   fetchPythonClients,
   JAVA_FLAGS,
-} from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
-import { until } from '../../support/until.ts';
+} from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
+import { until } from '../../support/runner/until.ts';
 
 const PROGRAM_MS = 300_000;
 const PATIENCE_MS = 150_000;

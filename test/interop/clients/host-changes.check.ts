@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, test } from 'vitest';
 import { RELEASE } from '../../../src/common/base/version.ts';
-import { HostFolder } from '../../support/host-folder.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { HostFolder } from '../../support/commands/host-folder.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 
 /* A machine goes from one broker to several and back, and from one version to the next. */
 

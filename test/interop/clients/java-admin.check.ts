@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { runJava } from '../../support/client-tools.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { runJava } from '../../support/clients/client-tools.ts';
 
 let target: StartedTarget;
 

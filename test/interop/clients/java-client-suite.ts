@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { atLeast, type JavaClientVersion, NEWEST_JAVA_CLIENT } from '../../support/client-tools.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { atLeast, type JavaClientVersion, NEWEST_JAVA_CLIENT } from '../../support/clients/client-tools.ts';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 import {
   createTopic,
   expectContiguous,
   type PrintedRecord,
   tabbedLines,
-} from '../../support/client-records.ts';
+} from '../../support/clients/client-records.ts';
 
 const PARTITIONS = 3;
 const RECORDS_PER_CODEC = 200;

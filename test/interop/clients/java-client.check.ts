@@ -1,4 +1,4 @@
-import { NEWEST_JAVA_CLIENT } from '../../support/client-tools.ts';
+import { NEWEST_JAVA_CLIENT } from '../../support/clients/client-tools.ts';
 import { javaClientSuite } from './java-client-suite.ts';
 
 javaClientSuite([NEWEST_JAVA_CLIENT]);

@@ -9,11 +9,15 @@ import {
   ToolSide,
   withoutNumbers,
 } from '../../support/kafka-tools/tool-side.ts';
-import { startKafkaTool } from '../../support/apache-kafka.ts';
-import { targetName } from '../../support/broker-target.ts';
-import { askMetadata, type ClusterNode, type TopicMetadata } from '../../support/cluster-process.ts';
-import { describeQuorum } from '../../support/cluster-process-admin.ts';
-import type { RunningCommand } from '../../support/run-command.ts';
+import { startKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import { targetName } from '../../support/processes/broker-target.ts';
+import {
+  askMetadata,
+  type ClusterNode,
+  type TopicMetadata,
+} from '../../support/processes/cluster-process.ts';
+import { describeQuorum } from '../../support/processes/cluster-process-admin.ts';
+import type { RunningCommand } from '../../support/processes/run-command.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 
 /*

@@ -1,8 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { runKafkaTool } from '../../support/apache-kafka.ts';
-import { type StartedTarget, startTarget, targetName, temporaryFolder } from '../../support/broker-target.ts';
+import { runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import {
+  type StartedTarget,
+  startTarget,
+  targetName,
+  temporaryFolder,
+} from '../../support/processes/broker-target.ts';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 const TOPIC = 'tools';

@@ -1,8 +1,8 @@
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { untilPasses } from '../../support/until.ts';
-import { expectContiguous, type PrintedRecord } from '../../support/client-records.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { untilPasses } from '../../support/runner/until.ts';
+import { expectContiguous, type PrintedRecord } from '../../support/clients/client-records.ts';
 
 const TOPIC = 'kafkajs';
 const PARTITIONS = 3;

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { fetchKcat } from '../../support/client-tools.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { createTopic } from '../../support/client-records.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { fetchKcat } from '../../support/clients/client-tools.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
 
 const LINES = 500;
 

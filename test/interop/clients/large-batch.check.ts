@@ -3,7 +3,7 @@ import { CompressionType } from '../../../src/common/compression/compression-typ
 import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { Session } from '../../support/wire/session.ts';
-import { startTarget } from '../../support/broker-target.ts';
+import { startTarget } from '../../support/processes/broker-target.ts';
 
 test('a batch of 18 MiB in few bytes is accepted, as by Apache Kafka', async () => {
   const target = await startTarget('large-batch');

@@ -6,15 +6,15 @@ import { AddPartitionsToTxnResponse } from '../../../src/common/protocol/message
 import { AddOffsetsToTxnResponse } from '../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
 import { EndTxnResponse } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import { TxnOffsetCommitResponse } from '../../../src/common/protocol/messages/28-txn-offset-commit.ts';
-import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
+import { launchOf, targetName, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess, combinedNodes } from '../../support/processes/cluster-process.ts';
 import {
   committedOffsets,
   createTopic,
   setFeature,
   waitForTransaction,
-} from '../../support/cluster-process-admin.ts';
-import { type HeldRequest, LateBytesProxy } from '../../support/late-bytes-proxy.ts';
+} from '../../support/processes/cluster-process-admin.ts';
+import { type HeldRequest, LateBytesProxy } from '../../support/faults/late-bytes-proxy.ts';
 import { StepsProgram } from './steps-program.ts';
 
 /*

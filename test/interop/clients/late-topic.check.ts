@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runKafkaTool } from '../../support/apache-kafka.ts';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { buildKafkaGo } from '../../support/client-tools.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { createTopic } from '../../support/client-records.ts';
+import { runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { buildKafkaGo } from '../../support/clients/client-tools.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
 
 /** Long enough for all, and much less than the 5 minutes after which clients look at all topics again. */
 const PATIENCE_MS = 120_000;

@@ -3,14 +3,19 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { tlsListener } from '../../support/tls-listener.ts';
-import { runKafkaTool } from '../../support/apache-kafka.ts';
-import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
-import { buildFranzGo, fetchKcat, fetchPythonClients, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { AUDIENCE, ISSUER, TokenIssuer } from '../../support/token-issuer.ts';
-import { createTopic } from '../../support/client-records.ts';
+import { tlsListener } from '../../support/security/tls-listener.ts';
+import { runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import { type StartedTarget, startTarget, temporaryFolder } from '../../support/processes/broker-target.ts';
+import {
+  buildFranzGo,
+  fetchKcat,
+  fetchPythonClients,
+  JAVA_FLAGS,
+} from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { AUDIENCE, ISSUER, TokenIssuer } from '../../support/security/token-issuer.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
 
 /* Every client by every mechanism, with and without TLS. */
 

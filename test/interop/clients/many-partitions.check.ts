@@ -1,11 +1,11 @@
 import { readdirSync } from 'node:fs';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
-import { odradek } from '../../support/odradek-process.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { createTopicsWithLeaders } from '../../support/clients/kafkajs-topics.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
 
 const DESCRIPTORS = 1024;
 const TOPICS = 10;

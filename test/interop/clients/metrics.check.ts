@@ -2,17 +2,17 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
-import { scrape } from '../../support/scrape.ts';
-import { fetchApacheKafka, quietLogging, runKafkaTool } from '../../support/apache-kafka.ts';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
-import { fetchPrometheus, fetchPython, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type RunningCommand, runCommand, startCommand } from '../../support/run-command.ts';
+import { scrape } from '../../support/metrics/scrape.ts';
+import { fetchApacheKafka, quietLogging, runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { CertificateAuthority } from '../../support/security/certificate-authority.ts';
+import { fetchPrometheus, fetchPython, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type RunningCommand, runCommand, startCommand } from '../../support/processes/run-command.ts';
 
 /*
  * A broker that publishes its metrics, clients that push theirs, and a Prometheus that reads them: the dashboard and the

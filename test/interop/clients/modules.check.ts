@@ -8,20 +8,20 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { silentLogger } from '../../../src/common/base/logger.ts';
 import { SaslLogin } from '../../../src/common/client/connection/sasl-login.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
-import { launchOf, temporaryFolder } from '../../support/broker-target.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
-import { compileJava, fetchKcat, NEWEST_JAVA_CLIENT, runJava } from '../../support/client-tools.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { atBroker, propertiesOf, snippetWith } from '../../support/document-snippets.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { LDAP_ADMIN, LDAP_BASE, LdapServer } from '../../support/ldap-server.ts';
-import { ONE_REPLICA } from '../../support/node-properties.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { recordSchema, TestRegistry } from '../../support/test-registry.ts';
-import { ISSUER, TokenIssuer } from '../../support/token-issuer.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/processes/broker-process.ts';
+import { launchOf, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { CertificateAuthority } from '../../support/security/certificate-authority.ts';
+import { compileJava, fetchKcat, NEWEST_JAVA_CLIENT, runJava } from '../../support/clients/client-tools.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { atBroker, propertiesOf, snippetWith } from '../../support/manual/document-snippets.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { LDAP_ADMIN, LDAP_BASE, LdapServer } from '../../support/security/ldap-server.ts';
+import { ONE_REPLICA } from '../../support/config/node-properties.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { recordSchema, TestRegistry } from '../../support/schemas/test-registry.ts';
+import { ISSUER, TokenIssuer } from '../../support/security/token-issuer.ts';
 
 /* Modules for logins and rights, with kcat and kafkajs. Each cluster has its controller in a process of its own. */
 

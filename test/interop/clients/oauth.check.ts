@@ -2,13 +2,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runKafkaTool } from '../../support/apache-kafka.ts';
-import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
-import { buildFranzGo, fetchPythonClients, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { AUDIENCE, ISSUER, TokenIssuer } from '../../support/token-issuer.ts';
+import { runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import { type StartedTarget, startTarget, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { buildFranzGo, fetchPythonClients, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { AUDIENCE, ISSUER, TokenIssuer } from '../../support/security/token-issuer.ts';
 
 /* Clients that log in with tokens. The identity provider is a server of this process, on loopback. */
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { projectRoot } from '../../support/project.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 /* What somebody with the tools of Apache Kafka 4.4 reads when a policy of ours refuses. */

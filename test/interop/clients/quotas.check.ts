@@ -1,8 +1,8 @@
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
-import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
+import { createTopicsWithLeaders } from '../../support/clients/kafkajs-topics.ts';
 
 /* Quotas as operators set them, with kafka-configs, and as clients feel them. */
 

@@ -4,13 +4,13 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { launchOf, temporaryFolder } from '../../support/broker-target.ts';
-import { fetchKcat } from '../../support/client-tools.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { createTopic } from '../../support/cluster-process-admin.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { readTopic } from '../../support/kcat-records.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { launchOf, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { fetchKcat } from '../../support/clients/client-tools.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { readTopic } from '../../support/clients/kcat-records.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 /* `queued.max.request.bytes` with a limit below the size of one request. Broker 1 leads, and broker 2 follows. */
 

@@ -7,9 +7,9 @@ import { ClusterClient } from '../../../src/common/client/cluster/cluster-client
 import { RecordBatch } from '../../../src/common/record/record-batch.ts';
 import { restoredBatches } from '../../../src/programs/restore/topic/restored-batches.ts';
 import { RestoreTarget } from '../../../src/programs/restore/topic/restore-target.ts';
-import { NEWEST_JAVA_CLIENT, runJava } from '../../support/client-tools.ts';
-import { batchOf } from '../../support/schema-records.ts';
-import { TestBroker } from '../../support/test-broker.ts';
+import { NEWEST_JAVA_CLIENT, runJava } from '../../support/clients/client-tools.ts';
+import { batchOf } from '../../support/schemas/schema-records.ts';
+import { TestBroker } from '../../support/in-process/test-broker.ts';
 
 test('a Java consumer gets past the unused offsets of a restored topic, at both isolation levels', async () => {
   const broker = await TestBroker.start();

@@ -1,5 +1,5 @@
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { startCommand } from '../../support/run-command.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { startCommand } from '../../support/processes/run-command.ts';
 
 const PROGRAM_MS = 280_000;
 

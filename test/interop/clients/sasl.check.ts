@@ -2,14 +2,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { decodeBootstrapRecords } from '../../../src/broker/metadata/records/bootstrap-metadata.ts';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
-import { fetchPythonClients, runJava } from '../../support/client-tools.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import { type StartedTarget, startTarget, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { fetchPythonClients, runJava } from '../../support/clients/client-tools.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 /* Logins as users have them: Apache Kafka's tools with the Java client, and librdkafka. */

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Admin, Kafka, type KafkaConfig, logLevel } from 'kafkajs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { runKafkaTool } from '../../support/apache-kafka.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type CommandResult, runCommand } from '../../support/run-command.ts';
+import { runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { createTopicsWithLeaders } from '../../support/clients/kafkajs-topics.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type CommandResult, runCommand } from '../../support/processes/run-command.ts';
 
 /*
  * A plaintext cluster with traffic gets TLS, logins and ACLs by the commands that odradek security init prints. Nothing

@@ -3,12 +3,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { fetchApacheKafka, quietLogging, runKafkaTool } from '../../support/apache-kafka.ts';
-import { fetchPythonClients, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { copyDemoCluster } from '../../support/demo-cluster.ts';
-import { snippetWith } from '../../support/document-snippets.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type CommandResult, runCommand } from '../../support/run-command.ts';
+import { fetchApacheKafka, quietLogging, runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import { fetchPythonClients, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { copyDemoCluster } from '../../support/commands/demo-cluster.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type CommandResult, runCommand } from '../../support/processes/run-command.ts';
 
 /* A cluster as odradek security init makes it, used by Java and librdkafka with the settings that it prints. */
 

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { inspectKafkaConfig } from '../../../src/common/config/loader/config-loader.ts';
 import { parsePropertiesFile } from '../../../src/common/config/properties/properties-file.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { fetchPrometheus } from '../../support/client-tools.ts';
-import { fetchCondaProgram } from '../../support/conda.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { fetchPrometheus } from '../../support/clients/client-tools.ts';
+import { fetchCondaProgram } from '../../support/downloads/conda.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 /* The Helm chart as Helm renders it, and the alerts as Prometheus evaluates them. Neither program contacts a server. */
 

@@ -3,11 +3,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { ShareGroup } from '../../support/groups/share-group-requests.ts';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { buildFranzGoMember, compileJava, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { buildFranzGoMember, compileJava, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
-import { createTopic } from '../../support/client-records.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
 
 const GROUP = 'workers';
 const TOPIC = 'jobs';

@@ -5,10 +5,10 @@ import {
   fetchPython,
   JAVA_FLAGS,
   type JavaClientVersion,
-} from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
-import { tabbedLines } from '../../support/client-records.ts';
+} from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
+import { tabbedLines } from '../../support/clients/client-records.ts';
 
 const PROGRAM_MS = 600_000;
 const STEP_MS = 120_000;

@@ -3,13 +3,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
-import { fetchKcat } from '../../support/client-tools.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { knowsBrokers, makeCertificates, STORE_PASSWORD, tlsCluster } from '../../support/tls-cluster.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/processes/broker-process.ts';
+import { fetchKcat } from '../../support/clients/client-tools.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import {
+  knowsBrokers,
+  makeCertificates,
+  STORE_PASSWORD,
+  tlsCluster,
+} from '../../support/security/tls-cluster.ts';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
 
 /* Clusters whose every listener has TLS and asks for certificates, between nodes and for clients. */

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { startTarget } from '../../support/broker-target.ts';
-import { fetchPythonClients } from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { startTarget } from '../../support/processes/broker-target.ts';
+import { fetchPythonClients } from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 // librdkafka 2.1.1 and later end the Metadata request for all topics with surplus bytes.
 test.each(['older', 'newest'] as const)(

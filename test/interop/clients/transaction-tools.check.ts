@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { createTopic } from '../../support/cluster-process-admin.ts';
-import { targetName } from '../../support/broker-target.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
+import { targetName } from '../../support/processes/broker-target.ts';
 import { sortedLines, ToolSide } from '../../support/kafka-tools/tool-side.ts';
 import { WireProducer } from '../../support/wire/wire-producer.ts';
 

@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { DESCRIBE_TRANSACTIONS } from '../../../src/common/protocol/messages/65-describe-transactions.ts';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { type StartedTarget, startTarget, targetName } from '../../support/processes/broker-target.ts';
 import {
   atLeast,
   buildFranzGo,
@@ -11,12 +11,12 @@ import {
   fetchPython,
   JAVA_CLIENT_VERSIONS,
   JAVA_FLAGS,
-} from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { untilPasses } from '../../support/until.ts';
+} from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { untilPasses } from '../../support/runner/until.ts';
 import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 import { checkKafkajs } from '../../support/transactions/kafkajs-transactions.ts';
-import { createTopic, tabbedLines } from '../../support/client-records.ts';
+import { createTopic, tabbedLines } from '../../support/clients/client-records.ts';
 import { runWithCrashes } from './run-with-crashes.ts';
 
 const PARTITIONS = 6;

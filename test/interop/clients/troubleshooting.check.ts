@@ -4,14 +4,14 @@ import { Kafka, type KafkaConfig, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
-import { fetchKcat, NEWEST_JAVA_CLIENT, runJava } from '../../support/client-tools.ts';
-import { atBroker } from '../../support/document-snippets.ts';
-import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { RestoreSite } from '../../support/restore-site.ts';
-import { type CommandResult, runCommand } from '../../support/run-command.ts';
-import { type Terminal, TroubleshootingEntry } from '../../support/troubleshooting.ts';
-import { until } from '../../support/until.ts';
+import { fetchKcat, NEWEST_JAVA_CLIENT, runJava } from '../../support/clients/client-tools.ts';
+import { atBroker } from '../../support/manual/document-snippets.ts';
+import { FAULT_PATIENCE } from '../../support/faults/fault-patience.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { RestoreSite } from '../../support/tier/restore-site.ts';
+import { type CommandResult, runCommand } from '../../support/processes/run-command.ts';
+import { type Terminal, TroubleshootingEntry } from '../../support/manual/troubleshooting.ts';
+import { until } from '../../support/runner/until.ts';
 import { sendOnce } from '../../support/wire/wire-client.ts';
 
 /* The client errors of TROUBLESHOOTING.md: three real clients print them, and work again after the page's fix. */

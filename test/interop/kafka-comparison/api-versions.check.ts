@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { odradek } from '../../support/odradek-process.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
 import { BRIEF_PATIENCE_MS, NoAnswer, WireClient } from '../../support/wire/wire-client.ts';
 
 const CLUSTER_ID = 'b2RyYWRlay1hcGktdmVycw';

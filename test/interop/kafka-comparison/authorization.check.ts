@@ -10,7 +10,7 @@ import { AclResourceType, PatternType } from '../../../src/common/security/acl/a
 import { deleteGroups } from '../../../src/broker/server/handlers/42-delete-groups.ts';
 import { brokerHandlers, controllerHandlers } from '../../../src/broker/server/handlers/index.ts';
 import type { ServedApi } from '../../../src/broker/server/network/served-api.ts';
-import { until } from '../../support/until.ts';
+import { until } from '../../support/runner/until.ts';
 import { type Acl, aclFor } from '../../support/authorization/acl-for.ts';
 import { ANONYMOUS, connectAs, type Ports, SUPER_USER } from '../../support/authorization/connect-as.ts';
 import { errorCodes } from '../../support/wire/sample-request.ts';

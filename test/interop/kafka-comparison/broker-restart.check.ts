@@ -1,8 +1,13 @@
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, expect, test } from 'vitest';
-import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
+import {
+  launchOf,
+  type TargetName,
+  targetName,
+  temporaryFolder,
+} from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { createTopicsWithLeaders } from '../../support/clients/kafkajs-topics.ts';
 
 const TOPIC = 'events';
 const CONTROLLER = 1;

@@ -6,11 +6,11 @@ import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { GET_TELEMETRY_SUBSCRIPTIONS } from '../../../src/common/protocol/messages/71-get-telemetry-subscriptions.ts';
 import { PUSH_TELEMETRY } from '../../../src/common/protocol/messages/72-push-telemetry.ts';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { odradek } from '../../support/odradek-process.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
 import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 
 const SET = 0;

@@ -2,20 +2,20 @@ import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { createTopic } from '../../support/client-records.ts';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { launchOf, NEIGHBOURS, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { deleteRecords } from '../../support/delete-records.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { launchOf, NEIGHBOURS, targetName, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { deleteRecords } from '../../support/wire/delete-records.ts';
 import {
   lastValues,
   type ReadRecord,
   readTopic,
   type WrittenRecord,
   writeTopic,
-} from '../../support/kcat-records.ts';
-import { activeSegmentStart, cleanedUpTo, segmentFiles } from '../../support/log-directory-files.ts';
-import { until } from '../../support/until.ts';
+} from '../../support/clients/kcat-records.ts';
+import { activeSegmentStart, cleanedUpTo, segmentFiles } from '../../support/logs/log-directory-files.ts';
+import { until } from '../../support/runner/until.ts';
 import { allFiles, complaintsIn, dump } from './dump-log-segments.ts';
 
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];

@@ -1,9 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import {
+  launchOf,
+  type TargetName,
+  targetName,
+  temporaryFolder,
+} from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
 import {
   COMPACTED_TOPICS,
   type CompactedFiles,

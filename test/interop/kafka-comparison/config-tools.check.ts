@@ -1,8 +1,18 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
-import { CONTROLLER_ID, type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
+import {
+  CONTROLLER_ID,
+  type StartedTarget,
+  startTarget,
+  targetName,
+} from '../../support/processes/broker-target.ts';
 import { untilPublishedAt } from './published.ts';
-import { AUTHORIZER_KEYS, OWN_GROUP_DEFAULTS, OWN_GROUP_KEYS, OWN_KEYS } from '../../support/own-keys.ts';
+import {
+  AUTHORIZER_KEYS,
+  OWN_GROUP_DEFAULTS,
+  OWN_GROUP_KEYS,
+  OWN_KEYS,
+} from '../../support/config/own-keys.ts';
 
 /*
  * kafka-configs of Apache Kafka 4.4 for every type of entity, against a broker of ours and one of Apache Kafka: each

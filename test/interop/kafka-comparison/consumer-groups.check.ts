@@ -6,9 +6,14 @@ import {
 } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { CONSUMER_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/69-consumer-group-describe.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
-import { createTopic } from '../../support/client-records.ts';
-import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
+import {
+  launchOf,
+  type TargetName,
+  targetName,
+  temporaryFolder,
+} from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 
 const PROPERTIES = { 'offsets.topic.num.partitions': '1', 'group.consumer.assignment.interval.ms': '0' };

@@ -1,12 +1,12 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createTopic } from '../../support/client-records.ts';
-import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
-import { compileJava, JAVA_FLAGS } from '../../support/client-tools.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
+import { type StartedTarget, startTarget, targetName } from '../../support/processes/broker-target.ts';
+import { compileJava, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
 import type { Entry, Write } from '../../support/ledger/entries.ts';
 import { Ledger } from '../../support/ledger/ledger.ts';
 import { problemsOf } from '../../support/ledger/problems.ts';
-import { startCommand } from '../../support/run-command.ts';
+import { startCommand } from '../../support/processes/run-command.ts';
 import { clientOf } from '../../support/stored-data/fill-broker.ts';
 
 const PARTITIONS = 3;

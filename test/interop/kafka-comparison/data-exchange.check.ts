@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { launchOf, NEIGHBOURS, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
+import { launchOf, NEIGHBOURS, targetName, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
 import {
   type BrokerContents,
   clientOf,

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { targetName } from '../../support/broker-target.ts';
+import { targetName } from '../../support/processes/broker-target.ts';
 import { produceBatches, sortedJson, sortedLines, ToolSide } from '../../support/kafka-tools/tool-side.ts';
 
 /*

@@ -11,9 +11,9 @@ import { EXPIRE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/4
 import { DESCRIBE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
 import { tokenHmac } from '../../../src/common/security/delegation-token.ts';
 import { logInByPlain, logInByScram } from '../../support/wire/sasl-login.ts';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { lastSeen } from '../../support/until.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { lastSeen } from '../../support/runner/until.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
 
 /* The same requests for delegation tokens go to our broker and to Apache Kafka: the answers must be equal. */

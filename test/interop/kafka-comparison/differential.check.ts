@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
-import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
+import { type StartedTarget, startTarget, targetName } from '../../support/processes/broker-target.ts';
 import { BRIEF_PATIENCE_MS, NoAnswer, WireClient } from '../../support/wire/wire-client.ts';
 import { ALLOWED_DIFFERENCES } from './allowed-differences.ts';
 import { configCases } from './cases/config-cases.ts';

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { HostFolder } from '../../support/host-folder.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { LAST_RELEASE, releasedOdradek } from '../../support/released-odradek.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { HostFolder } from '../../support/commands/host-folder.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { LAST_RELEASE, releasedOdradek } from '../../support/checkout/released-odradek.ts';
 
 /* One process uses a log directory at a time (S12): beside other programs, and across the PID namespaces of containers. */
 

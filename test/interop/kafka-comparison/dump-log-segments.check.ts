@@ -1,9 +1,9 @@
 import { copyFileSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
+import { type StartedTarget, startTarget, temporaryFolder } from '../../support/processes/broker-target.ts';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
-import { createTopic, tabbedLines } from '../../support/client-records.ts';
+import { createTopic, tabbedLines } from '../../support/clients/client-records.ts';
 import { allFiles, complaintsIn, dump } from './dump-log-segments.ts';
 import { FILLED_GROUP, FILLED_TOPIC, fillBroker } from '../../support/stored-data/fill-broker.ts';
 

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { runKafkaTool } from '../../support/apache-kafka.ts';
+import { runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
 
 /** What DumpLogSegments says of a file that is not as it should be. */
 const COMPLAINTS =

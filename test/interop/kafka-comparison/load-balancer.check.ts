@@ -1,15 +1,15 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import type { BrokerLaunch } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
-import { createTopic } from '../../support/cluster-process-admin.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { runTool } from '../../support/tool-runner.ts';
-import { untilPasses } from '../../support/until.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerLaunch } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess, type NodeOptions } from '../../support/processes/cluster-process.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
+import { untilPasses } from '../../support/runner/until.ts';
 
 /*
  * Three brokers run on two machines. Their first listener advertises one name for all, as behind a load balancer, and

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { tlsListener } from '../../support/tls-listener.ts';
-import { runKafkaTool } from '../../support/apache-kafka.ts';
-import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { tlsListener } from '../../support/security/tls-listener.ts';
+import { runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import { type StartedTarget, startTarget, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 import { untilPublishedAt } from './published.ts';
 import { MAIN_CLASSES } from './tool-classes.ts';
 

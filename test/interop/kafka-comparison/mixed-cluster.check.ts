@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Arena } from '../../support/traffic/arena.ts';
-import { partitionsOn } from '../../support/replicas.ts';
-import { launchOf, NEIGHBOURS, targetName } from '../../support/broker-target.ts';
-import { leadersOf } from '../../support/cluster-process-admin.ts';
+import { partitionsOn } from '../../support/logs/replicas.ts';
+import { launchOf, NEIGHBOURS, targetName } from '../../support/processes/broker-target.ts';
+import { leadersOf } from '../../support/processes/cluster-process-admin.ts';
 import { moveLeaders, without } from '../../support/traffic/disturbances.ts';
 
 const TEST_MS = 400_000;

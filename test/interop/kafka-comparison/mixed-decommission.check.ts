@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { launchOf, NEIGHBOURS } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { createTopic, endOffset } from '../../support/cluster-process-admin.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { launchOf, NEIGHBOURS } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { createTopic, endOffset } from '../../support/processes/cluster-process-admin.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 
 test('a broker is decommissioned through Apache Kafka', async () => {
   const [{ neighbour, release }] = NEIGHBOURS;

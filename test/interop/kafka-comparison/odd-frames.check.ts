@@ -6,14 +6,14 @@ import { crc32 } from '../../../src/common/base/bytes/crc32c.ts';
 import type { CheckingCodec } from '../../../src/common/compression/codec.ts';
 import { type CompressionType, compressionNameOf } from '../../../src/common/compression/compression-type.ts';
 import { RecordCursor } from '../../../src/common/record/record-cursor.ts';
-import { fetchApacheKafka } from '../../support/apache-kafka.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { compileAgainst, fetchKcat, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { batchAround, IMPLEMENTATIONS, OddFrames, recordOf } from '../../support/odd-frames.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { fetchApacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { compileAgainst, fetchKcat, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { batchAround, IMPLEMENTATIONS, OddFrames, recordOf } from '../../support/records/odd-frames.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 /* Whatever any codec package would let a broker store, the Java client and librdkafka read with the same values. */
 

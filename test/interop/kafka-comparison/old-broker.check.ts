@@ -2,13 +2,13 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { waitForLeaders } from '../../support/wire/serving-topics.ts';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { makeOld } from '../../support/old-broker.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { makeOld } from '../../support/old-cluster/old-broker.ts';
 
 /* The fixture of an old broker writes its files by itself. Both brokers judge them here. */
 

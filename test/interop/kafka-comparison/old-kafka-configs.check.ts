@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 
 test('config show lists the topics of Apache Kafka 3.9.1, and says that it cannot list groups', async () => {
   const folder = temporaryFolder('old-configs');

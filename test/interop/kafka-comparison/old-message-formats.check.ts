@@ -4,10 +4,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { storedBatchAt } from '../../../src/common/record/stored-batch.ts';
-import { launchOf, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { createTopic, reassign, waitForReassignment } from '../../support/cluster-process-admin.ts';
-import { compacted, DAY_MS, oldFormatLog, recordsIn } from '../../support/old-format-log.ts';
+import { launchOf, targetName, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { createTopic, reassign, waitForReassignment } from '../../support/processes/cluster-process-admin.ts';
+import { compacted, DAY_MS, oldFormatLog, recordsIn } from '../../support/logs/old-format-log.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 
 /*

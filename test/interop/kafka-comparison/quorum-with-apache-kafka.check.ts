@@ -19,10 +19,10 @@ import type { Infer, Input, Message } from '../../../src/common/protocol/schema.
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { formatStorage, type InitialVoters } from '../../../src/programs/nodes/format/storage-formatter.ts';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import { ClusterProcess, NO_INITIAL_CONTROLLERS } from '../../support/cluster-process.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { ONE_REPLICA } from '../../support/node-properties.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import { ClusterProcess, NO_INITIAL_CONTROLLERS } from '../../support/processes/cluster-process.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { ONE_REPLICA } from '../../support/config/node-properties.ts';
 
 const METADATA = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
 /** Of the node that is Apache Kafka's. */

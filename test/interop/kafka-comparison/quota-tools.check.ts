@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
-import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
+import { type StartedTarget, startTarget, targetName } from '../../support/processes/broker-target.ts';
 import { untilPublishedAt } from './published.ts';
 
 /*

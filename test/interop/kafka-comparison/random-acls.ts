@@ -9,7 +9,7 @@ import {
 } from '../../../src/common/security/acl/acl.ts';
 import type { Acl } from '../../support/authorization/acl-for.ts';
 import { connectAs, type Ports } from '../../support/authorization/connect-as.ts';
-import { SimRandom } from '../../support/sim-random.ts';
+import { SimRandom } from '../../support/runtime/sim-random.ts';
 import { outlineOf } from './answer-outline.ts';
 
 /** The topics and groups that the ACLs are about; no ACL is about `open`, and groups of that name are open to all. */

@@ -6,12 +6,12 @@ import {
   LAST_OFFSET_DELTA_POSITION,
   type RecordBatch,
 } from '../../../src/common/record/record-batch.ts';
-import { startKafkaTool } from '../../support/apache-kafka.ts';
-import { launchOf, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { createTopic } from '../../support/cluster-process-admin.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { startKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import { launchOf, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
 import { MAIN_CLASSES } from './tool-classes.ts';
 import { produceBatches } from '../../support/kafka-tools/tool-side.ts';
 

@@ -8,11 +8,11 @@ import { RecordBatch } from '../../../src/common/record/record-batch.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { foreignMarker } from '../../../src/common/record/transaction-marker.ts';
 import { checkBrokers, RestoreTarget } from '../../../src/programs/restore/topic/restore-target.ts';
-import { launchOf, NEIGHBOURS, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { LAST_RELEASE, releasedOdradek } from '../../support/released-odradek.ts';
-import { readCommitted } from '../../support/restore-site.ts';
-import { batchOf } from '../../support/schema-records.ts';
+import { launchOf, NEIGHBOURS, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { LAST_RELEASE, releasedOdradek } from '../../support/checkout/released-odradek.ts';
+import { readCommitted } from '../../support/tier/restore-site.ts';
+import { batchOf } from '../../support/schemas/schema-records.ts';
 
 const START = 5_000_000_000;
 const producer = { producerId: 2 ** 40, producerEpoch: 0 };

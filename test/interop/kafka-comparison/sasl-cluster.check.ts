@@ -4,13 +4,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { CREATE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
 import { logInByScram } from '../../support/wire/sasl-login.ts';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
-import { ONE_REPLICA } from '../../support/node-properties.ts';
-import { odradek } from '../../support/odradek-process.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess, type NodeOptions } from '../../support/processes/cluster-process.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { createTopicsWithLeaders } from '../../support/clients/kafkajs-topics.ts';
+import { ONE_REPLICA } from '../../support/config/node-properties.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
 
 /* Two nodes of ours and one of Apache Kafka, each broker and controller, that log in to each other. */

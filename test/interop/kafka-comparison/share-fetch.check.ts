@@ -6,8 +6,13 @@ import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-t
 import { SHARE_FETCH, type ShareFetchRequest } from '../../../src/common/protocol/messages/78-share-fetch.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
-import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
+import {
+  launchOf,
+  type TargetName,
+  targetName,
+  temporaryFolder,
+} from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { ShareGroup } from '../../support/groups/share-group-requests.ts';
 

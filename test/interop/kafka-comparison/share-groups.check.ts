@@ -2,8 +2,13 @@ import { expect, test } from 'vitest';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
-import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
+import {
+  launchOf,
+  type TargetName,
+  targetName,
+  temporaryFolder,
+} from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { ShareGroup, TOPICS } from '../../support/groups/share-group-requests.ts';
 

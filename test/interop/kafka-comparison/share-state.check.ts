@@ -9,10 +9,15 @@ import {
 import { METADATA } from '../../../src/common/protocol/messages/03-metadata.ts';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { createTopic } from '../../support/client-records.ts';
-import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { segmentFiles } from '../../support/log-directory-files.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
+import {
+  launchOf,
+  type TargetName,
+  targetName,
+  temporaryFolder,
+} from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { segmentFiles } from '../../support/logs/log-directory-files.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 
 const STATE_TOPIC = '__share_group_state';

@@ -1,8 +1,13 @@
 import { expect, test } from 'vitest';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import { createTopic } from '../../support/client-records.ts';
-import { launchOf, type TargetName, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
+import {
+  launchOf,
+  type TargetName,
+  targetName,
+  temporaryFolder,
+} from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { StreamsBeats } from '../../support/groups/streams-beats.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { KAFKA_TOOL_NAMES } from '../../../src/programs/tools/frame/kafka-tool-names.ts';
-import { runKafkaTool } from '../../support/apache-kafka.ts';
-import type { CommandResult } from '../../support/run-command.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import type { CommandResult } from '../../support/processes/run-command.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 import { MAIN_CLASSES } from './tool-classes.ts';
 
 /* Every flag and subcommand in the help of a tool of Apache Kafka 4.4 is one of our tool of that name. */

@@ -15,7 +15,7 @@ import {
 import { DELETE_GROUPS } from '../../../src/common/protocol/messages/42-delete-groups.ts';
 import { OFFSET_DELETE } from '../../../src/common/protocol/messages/47-offset-delete.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
 import { BRIEF_PATIENCE_MS, NoAnswer, WireClient } from '../../support/wire/wire-client.ts';
 import { Session } from '../../support/wire/session.ts';
 

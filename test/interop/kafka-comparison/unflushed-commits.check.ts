@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { createTopic, tabbedLines } from '../../support/client-records.ts';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { NEWEST_JAVA_CLIENT, runJava } from '../../support/client-tools.ts';
-import { readTopic } from '../../support/kcat-records.ts';
+import { createTopic, tabbedLines } from '../../support/clients/client-records.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { NEWEST_JAVA_CLIENT, runJava } from '../../support/clients/client-tools.ts';
+import { readTopic } from '../../support/clients/kcat-records.ts';
 
 /*
  * The Java client commits without flush(), against our broker and against Apache Kafka as the control. A race in that client

@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { buildKerberosClients, fetchKcat } from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { buildKerberosClients, fetchKcat } from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { runProgram } from './java-programs.ts';
 import { CACHE_CLIENT, command, createNode, kcatArguments, NODE } from './nodes.ts';
 import { REALM, Realm } from './realm.ts';

@@ -4,9 +4,9 @@ import {
   fetchJavaClient,
   JAVA_FLAGS,
   NEWEST_JAVA_CLIENT,
-} from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+} from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 /** Runs a class of `java/` with the newest Java client. `words` are flags, the class and its arguments. */
 export async function runProgram(words: readonly string[], input = ''): Promise<string> {

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { MigrationFinding } from '../../../src/programs/diagnosis/migration/finding.ts';
 import type { MigrationStatus } from '../../../src/programs/diagnosis/migration/migration-status.ts';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import type { BrokerLaunch } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { fetchKcat, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { type ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerLaunch } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { fetchKcat, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { type ClusterProcess, combinedNodes } from '../../support/processes/cluster-process.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { command, createNodes, kcatArguments, NODE } from './nodes.ts';
 import { Realm } from './realm.ts';
 

@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { ClusterProcess, type NodeOptions } from '../../support/cluster-process.ts';
-import { propertiesOf, snippetWith } from '../../support/document-snippets.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { type NodeProperties, ONE_REPLICA } from '../../support/node-properties.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import type { CommandResult } from '../../support/run-command.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { ClusterProcess, type NodeOptions } from '../../support/processes/cluster-process.ts';
+import { propertiesOf, snippetWith } from '../../support/manual/document-snippets.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { type NodeProperties, ONE_REPLICA } from '../../support/config/node-properties.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import type { CommandResult } from '../../support/processes/run-command.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 import { REALM, type Realm } from './realm.ts';
 

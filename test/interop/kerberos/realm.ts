@@ -1,10 +1,10 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { unpackedPackage } from '../../support/client-tools.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { type ServerCommand, ServerProcess } from '../../support/server-process.ts';
+import { unpackedPackage } from '../../support/clients/client-tools.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { type ServerCommand, ServerProcess } from '../../support/processes/server-process.ts';
 
 export const REALM = 'ODRADEK.TEST';
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KerberosRules } from '../../../src/common/config/login/kerberos-rules.ts';
-import '../../support/seed-properties.ts';
+import '../../support/runner/seed-properties.ts';
 import { runProgram } from './java-programs.ts';
 
 /* Apache Kafka's `KerberosShortNamer` judges drawn rules and principals. */

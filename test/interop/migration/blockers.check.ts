@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { MigrationFinding } from '../../../src/programs/diagnosis/migration/finding.ts';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 
 /* `odradek migrate check` on a broker of Apache Kafka that uses what Odradek lacks. */
 

@@ -1,8 +1,8 @@
 import { appendFileSync, copyFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { compileAgainst, fetchKafkaStreams, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { compileAgainst, fetchKafkaStreams, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
 import { History } from './history.ts';
 import type { Deployment } from './deployment.ts';
 

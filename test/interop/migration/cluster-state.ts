@@ -8,7 +8,7 @@ import { listTopics } from '../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { committedOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
 import { withClient } from '../../../src/programs/tools/frame/with-cluster.ts';
-import { toolContext } from '../../support/tool-runner.ts';
+import { toolContext } from '../../support/commands/tool-runner.ts';
 import type { Deployment } from './deployment.ts';
 
 /** Asks each broker for all state that only an administrator changes. Returns sorted lines for each broker. */

@@ -1,18 +1,18 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { apacheKafka, fetchApacheKafka } from '../../support/apache-kafka.ts';
-import type { BrokerLaunch } from '../../support/broker-process.ts';
-import { JAVA_FLAGS } from '../../support/client-tools.ts';
+import { apacheKafka, fetchApacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerLaunch } from '../../support/processes/broker-process.ts';
+import { JAVA_FLAGS } from '../../support/clients/client-tools.ts';
 import {
   type ClusterNode,
   ClusterProcess,
   combinedNodes,
   separateNodes,
-} from '../../support/cluster-process.ts';
-import { snippetWith } from '../../support/document-snippets.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type CommandResult, runCommand } from '../../support/run-command.ts';
-import { sharedClasses } from '../../support/shared-classes.ts';
+} from '../../support/processes/cluster-process.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type CommandResult, runCommand } from '../../support/processes/run-command.ts';
+import { sharedClasses } from '../../support/apache-kafka/shared-classes.ts';
 import { addSecuredListeners } from '../../support/secured-listeners/add-secured-listeners.ts';
 import type { Scenario } from './scenarios.ts';
 import { PLAIN, type Properties, secured } from '../../support/secured-listeners/security.ts';

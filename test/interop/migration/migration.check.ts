@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { difference, readReplica } from '../../support/replicas.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import type { ClusterNode } from '../../support/cluster-process.ts';
+import { difference, readReplica } from '../../support/logs/replicas.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import type { ClusterNode } from '../../support/processes/cluster-process.ts';
 import { Clients } from './clients.ts';
 import { Migration, SOON } from './migration.ts';
 import { unusualErrors } from './restart-errors.ts';

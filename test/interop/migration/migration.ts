@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { MigrationStatus } from '../../../src/programs/diagnosis/migration/migration-status.ts';
-import type { ClusterNode } from '../../support/cluster-process.ts';
+import type { ClusterNode } from '../../support/processes/cluster-process.ts';
 import type { Clients } from './clients.ts';
 import { statesOf } from './cluster-state.ts';
 import { groupKindsOf, type Scenario } from './scenarios.ts';

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { propertiesText } from '../../support/node-properties.ts';
-import { AUDIENCE, ISSUER, TokenIssuer } from '../../support/token-issuer.ts';
+import { propertiesText } from '../../support/config/node-properties.ts';
+import { AUDIENCE, ISSUER, TokenIssuer } from '../../support/security/token-issuer.ts';
 import { addSecuredListeners } from '../../support/secured-listeners/add-secured-listeners.ts';
 import type { Properties } from '../../support/secured-listeners/security.ts';
 import { KraftCluster, PATIENCE } from './administered-cluster.ts';

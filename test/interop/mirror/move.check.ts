@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import { snippetWith } from '../../support/document-snippets.ts';
-import { odradek } from '../../support/odradek-process.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
 import { placeSourceFile, type Side, startSecured } from './secured-cluster.ts';
 import { type Address, lineOf, Shop } from './shop.ts';
 import { KraftCluster, PATIENCE, type AdministeredCluster } from './administered-cluster.ts';

@@ -1,7 +1,7 @@
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
-import { deleteRecords } from '../../support/delete-records.ts';
-import { writeTopic } from '../../support/kcat-records.ts';
+import { deleteRecords } from '../../support/wire/delete-records.ts';
+import { writeTopic } from '../../support/clients/kcat-records.ts';
 import { KraftCluster, PATIENCE, type AdministeredCluster } from './administered-cluster.ts';
 import { startWithZooKeeper } from './zookeeper.ts';
 

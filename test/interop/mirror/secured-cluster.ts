@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import type { BrokerLaunch } from '../../support/broker-process.ts';
-import { snippetWith } from '../../support/document-snippets.ts';
+import type { BrokerLaunch } from '../../support/processes/broker-process.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
 import { addSecuredListeners } from '../../support/secured-listeners/add-secured-listeners.ts';
 import { type Properties, secured } from '../../support/secured-listeners/security.ts';
 import type { Address } from './shop.ts';

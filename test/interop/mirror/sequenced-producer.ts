@@ -4,7 +4,7 @@ import { type ClusterClient, topLevel } from '../../../src/common/client/cluster
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { withClient } from '../../../src/programs/tools/frame/with-cluster.ts';
-import { toolContext } from '../../support/tool-runner.ts';
+import { toolContext } from '../../support/commands/tool-runner.ts';
 
 const at = <T>(bootstrapServer: string, run: (client: ClusterClient) => Promise<T>) =>
   withClient(toolContext(), { bootstrapServer, commandConfig: undefined }, run);

@@ -4,12 +4,17 @@ import { Kafka, logLevel } from 'kafkajs';
 import { onTestFinished } from 'vitest';
 import type { Entry, Write } from '../../support/ledger/entries.ts';
 import { problemsOf } from '../../support/ledger/problems.ts';
-import { compileAgainst, fetchKafkaStreams, fetchPython, JAVA_FLAGS } from '../../support/client-tools.ts';
-import type { ReadRecord } from '../../support/kcat-records.ts';
-import { propertiesText } from '../../support/node-properties.ts';
-import { projectRoot } from '../../support/project.ts';
-import { startCommand } from '../../support/run-command.ts';
-import { until } from '../../support/until.ts';
+import {
+  compileAgainst,
+  fetchKafkaStreams,
+  fetchPython,
+  JAVA_FLAGS,
+} from '../../support/clients/client-tools.ts';
+import type { ReadRecord } from '../../support/clients/kcat-records.ts';
+import { propertiesText } from '../../support/config/node-properties.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { startCommand } from '../../support/processes/run-command.ts';
+import { until } from '../../support/runner/until.ts';
 import type { Properties } from '../../support/secured-listeners/security.ts';
 import { PATIENCE, testFolder } from './administered-cluster.ts';
 

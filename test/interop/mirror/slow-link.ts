@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import type { ClusterProcess } from '../../support/cluster-process.ts';
-import { freePorts } from '../../support/free-ports.ts';
+import type { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
 
 const HOST = '127.0.0.1';
 

@@ -2,15 +2,15 @@ import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { fetchApacheKafka, fetchWithMaven, quietLogging } from '../../support/apache-kafka.ts';
-import type { BrokerLaunch } from '../../support/broker-process.ts';
-import { JAVA_FLAGS } from '../../support/client-tools.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { fetchCondaProgram } from '../../support/conda.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { propertiesText } from '../../support/node-properties.ts';
-import { projectRoot, toolsDirectory } from '../../support/project.ts';
-import { type ServerCommand, ServerProcess } from '../../support/server-process.ts';
+import { fetchApacheKafka, fetchWithMaven, quietLogging } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerLaunch } from '../../support/processes/broker-process.ts';
+import { JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { fetchCondaProgram } from '../../support/downloads/conda.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { propertiesText } from '../../support/config/node-properties.ts';
+import { projectRoot, toolsDirectory } from '../../support/checkout/project.ts';
+import { type ServerCommand, ServerProcess } from '../../support/processes/server-process.ts';
 import { AdministeredCluster, testFolder } from './administered-cluster.ts';
 
 const FLAGS = [

@@ -1,7 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ConnectorStatus, ConnectWorker, type WorkerOptions } from '../../support/connect-worker.ts';
+import {
+  type ConnectorStatus,
+  ConnectWorker,
+  type WorkerOptions,
+} from '../../support/apache-kafka-connect/connect-worker.ts';
 
 const PATIENCE_MS = 150_000;
 const LOOK_EVERY_MS = 500;

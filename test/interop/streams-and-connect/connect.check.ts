@@ -2,16 +2,16 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
-import { SimRandom } from '../../support/sim-random.ts';
-import { targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { createTopic, endOffset } from '../../support/cluster-process-admin.ts';
-import { type ReadRecord, readTopic } from '../../support/kcat-records.ts';
+import { SimRandom } from '../../support/runtime/sim-random.ts';
+import { targetName, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { createTopic, endOffset } from '../../support/processes/cluster-process-admin.ts';
+import { type ReadRecord, readTopic } from '../../support/clients/kcat-records.ts';
 import { ConnectCluster } from './connect-cluster.ts';
-import { WORKER_SESSION_MS } from '../../support/connect-worker.ts';
+import { WORKER_SESSION_MS } from '../../support/apache-kafka-connect/connect-worker.ts';
 import { GrowingFile } from './growing-file.ts';
-import { transactionalCluster } from '../../support/transactional-cluster.ts';
-import { lastSeen, untilPasses } from '../../support/until.ts';
+import { transactionalCluster } from '../../support/transactions/transactional-cluster.ts';
+import { lastSeen, untilPasses } from '../../support/runner/until.ts';
 
 /*
  * Apache Kafka Connect 4.3 in distributed mode with exactly-once support for sources: two files grow, and a file source

@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
-import { SimRandom } from '../../support/sim-random.ts';
-import { targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { compileJava, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { committedOffsets, createTopic } from '../../support/cluster-process-admin.ts';
-import { readTopic } from '../../support/kcat-records.ts';
+import { SimRandom } from '../../support/runtime/sim-random.ts';
+import { targetName, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { compileJava, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { committedOffsets, createTopic } from '../../support/processes/cluster-process-admin.ts';
+import { readTopic } from '../../support/clients/kcat-records.ts';
 import { problemsOf } from '../../support/ledger/problems.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
 import { MessageCopier } from './message-copier.ts';
-import { transactionalCluster } from '../../support/transactional-cluster.ts';
+import { transactionalCluster } from '../../support/transactions/transactional-cluster.ts';
 
 /*
  * Two of Apache Kafka's own TransactionalMessageCopier, members of one group, copy a topic to another in transactions,

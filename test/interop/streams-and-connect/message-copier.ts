@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fetchApacheKafka, quietLogging } from '../../support/apache-kafka.ts';
-import { JAVA_FLAGS } from '../../support/client-tools.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { fetchApacheKafka, quietLogging } from '../../support/apache-kafka/apache-kafka.ts';
+import { JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
 
 const RUN_MS = 600_000;
 const PAUSE_MS = 300;

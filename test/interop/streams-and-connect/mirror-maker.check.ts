@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import { MIRROR_EXCLUSION } from '../../../src/programs/diagnosis/doctor/mirror-checks.ts';
-import { quietLogging } from '../../support/apache-kafka.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { snippetWith } from '../../support/document-snippets.ts';
-import { runTool } from '../../support/tool-runner.ts';
-import { CONNECT_FLAGS, fetchConnect } from '../../support/connect-worker.ts';
+import { quietLogging } from '../../support/apache-kafka/apache-kafka.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
+import { CONNECT_FLAGS, fetchConnect } from '../../support/apache-kafka-connect/connect-worker.ts';
 
 const KEYS = {
   plain: 'retention.ms=-1',

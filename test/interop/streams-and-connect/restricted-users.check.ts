@@ -10,14 +10,18 @@ import { PatternType } from '../../../src/common/security/acl/acl.ts';
 import type { Access } from '../../../src/broker/access/access.ts';
 import { createBroker, type SecuredBroker } from '../../support/authorization/authorization-brokers.ts';
 import { errorCodes } from '../../support/wire/sample-request.ts';
-import { targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { compileConformanceProgram, fetchKafkaStreams, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
-import { until } from '../../support/until.ts';
+import { targetName, temporaryFolder } from '../../support/processes/broker-target.ts';
+import {
+  compileConformanceProgram,
+  fetchKafkaStreams,
+  JAVA_FLAGS,
+} from '../../support/clients/client-tools.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
+import { until } from '../../support/runner/until.ts';
 import type { WireClient } from '../../support/wire/wire-client.ts';
 import { aclFor } from '../../support/authorization/acl-for.ts';
 import { connectAs, SUPER_USER } from '../../support/authorization/connect-as.ts';
-import { type ConnectorStatus, ConnectWorker } from '../../support/connect-worker.ts';
+import { type ConnectorStatus, ConnectWorker } from '../../support/apache-kafka-connect/connect-worker.ts';
 
 /* Kafka Streams and Kafka Connect, unmodified, as users with no other rights than Apache Kafka's manual asks for. */
 

@@ -2,10 +2,14 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { compileConformanceProgram, fetchKafkaStreams, JAVA_FLAGS } from '../../support/client-tools.ts';
-import type { ClusterProcess } from '../../support/cluster-process.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import {
+  compileConformanceProgram,
+  fetchKafkaStreams,
+  JAVA_FLAGS,
+} from '../../support/clients/client-tools.ts';
+import type { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
 import { type ShopRecord, shopRecord } from './shop-results.ts';
 
 /* The programs of `java/streams`: the shop, what feeds it, and what reads its results. */

@@ -1,10 +1,10 @@
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { STREAMS_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/89-streams-group-describe.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { targetName } from '../../support/broker-target.ts';
-import { createTopic } from '../../support/cluster-process-admin.ts';
-import { transactionalCluster } from '../../support/transactional-cluster.ts';
-import { untilPasses } from '../../support/until.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { targetName } from '../../support/processes/broker-target.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
+import { transactionalCluster } from '../../support/transactions/transactional-cluster.ts';
+import { untilPasses } from '../../support/runner/until.ts';
 import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 import { INPUTS, RESULTS, ShopResults, shopRecord } from './shop-results.ts';
 import {

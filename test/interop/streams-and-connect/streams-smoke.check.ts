@@ -2,12 +2,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
-import { targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { fetchKafkaStreams, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { createTopic } from '../../support/cluster-process-admin.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
-import { transactionalCluster } from '../../support/transactional-cluster.ts';
+import { targetName, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { fetchKafkaStreams, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
+import { transactionalCluster } from '../../support/transactions/transactional-cluster.ts';
 
 /*
  * Apache Kafka's own smoke test of Kafka Streams 4.3.0, the last that is published whole (classifier `test`), with

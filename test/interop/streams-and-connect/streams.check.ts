@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
-import { targetName } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { createTopic } from '../../support/cluster-process-admin.ts';
-import { transactionalCluster } from '../../support/transactional-cluster.ts';
+import { targetName } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
+import { transactionalCluster } from '../../support/transactions/transactional-cluster.ts';
 import { INPUTS, RESULTS, ShopResults, shopRecord } from './shop-results.ts';
 import {
   Instance,

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { ApiKeys } from '../../../src/common/protocol/api-keys.ts';
 import { Bank, bankTimeoutMs } from '../../support/transactions/bank.ts';
 import { KafkaToolDriver } from '../../support/kafka-tools/kafka-tool-driver.ts';
-import { targetName } from '../../support/broker-target.ts';
-import { LateBytesProxy } from '../../support/late-bytes-proxy.ts';
+import { targetName } from '../../support/processes/broker-target.ts';
+import { LateBytesProxy } from '../../support/faults/late-bytes-proxy.ts';
 
 /*
  * The feature transaction.version is moved to 1 and back to 2 by Apache Kafka's own tool while the bank of

@@ -1,7 +1,7 @@
 import { decodeMetadataRecord } from '../../../src/broker/metadata/records/metadata-record-serde.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { readReplica } from '../../support/replicas.ts';
-import type { ClusterNode } from '../../support/cluster-process.ts';
+import { readReplica } from '../../support/logs/replicas.ts';
+import type { ClusterNode } from '../../support/processes/cluster-process.ts';
 
 /** The time from the signal that ends a broker until its next process serves, by the wall clock. */
 export interface Absence {

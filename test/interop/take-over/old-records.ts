@@ -7,12 +7,12 @@ import { createInterface } from 'node:readline';
 import { buffer, text } from 'node:stream/consumers';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { produceFrame } from '../../support/load/prebuilt-requests.ts';
-import type { Replica } from '../../support/replicas.ts';
-import { fetchKcat } from '../../support/client-tools.ts';
-import type { ClusterNode, ClusterProcess } from '../../support/cluster-process.ts';
+import type { Replica } from '../../support/logs/replicas.ts';
+import { fetchKcat } from '../../support/clients/client-tools.ts';
+import type { ClusterNode, ClusterProcess } from '../../support/processes/cluster-process.ts';
 import type { Entry } from '../../support/ledger/entries.ts';
 import { problemsOf } from '../../support/ledger/problems.ts';
-import { segmentFiles } from '../../support/log-directory-files.ts';
+import { segmentFiles } from '../../support/logs/log-directory-files.ts';
 import { produceEach } from '../../support/load/produce-each.ts';
 
 /** Together they give batches of 16 KB, the default of the Java producer. */

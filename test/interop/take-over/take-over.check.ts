@@ -2,11 +2,11 @@ import { statfsSync } from 'node:fs';
 import { tmpdir, totalmem } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { commandOf } from '../../support/traffic/traffic.ts';
-import { apacheKafka, SHIPPED_FLAGS } from '../../support/apache-kafka.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
-import { activeController } from '../../support/cluster-process-admin.ts';
-import { odradek } from '../../support/odradek-process.ts';
+import { apacheKafka, SHIPPED_FLAGS } from '../../support/apache-kafka/apache-kafka.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess, combinedNodes } from '../../support/processes/cluster-process.ts';
+import { activeController } from '../../support/processes/cluster-process-admin.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
 import { CLIENTS, LIFE_MS, PARTITIONS, TakeOver } from './take-over.ts';
 
 /*

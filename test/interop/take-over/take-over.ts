@@ -4,19 +4,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { OFFSET_COMMIT } from '../../../src/common/protocol/messages/08-offset-commit.ts';
 import { waitForLeaders } from '../../support/wire/serving-topics.ts';
-import { contentsOf, difference } from '../../support/replicas.ts';
+import { contentsOf, difference } from '../../support/logs/replicas.ts';
 import { Traffic } from '../../support/traffic/traffic.ts';
 import { problemsIn } from '../../support/traffic/traffic-problems.ts';
-import { setConfig } from '../../support/set-config.ts';
-import type { ClusterNode, ClusterProcess } from '../../support/cluster-process.ts';
+import { setConfig } from '../../support/wire/set-config.ts';
+import type { ClusterNode, ClusterProcess } from '../../support/processes/cluster-process.ts';
 import {
   committedOffsets,
   createTopic,
   electPreferredLeaders,
   reassign,
   waitForReassignment,
-} from '../../support/cluster-process-admin.ts';
-import { writeBack } from '../../support/write-back.ts';
+} from '../../support/processes/cluster-process-admin.ts';
+import { writeBack } from '../../support/volume/write-back.ts';
 import { moveLeaders } from '../../support/traffic/disturbances.ts';
 import { type Absence, fencingsIn } from './fencings.ts';
 import { OLD_AGE_MS, OldRecords } from './old-records.ts';

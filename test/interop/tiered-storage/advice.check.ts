@@ -7,8 +7,8 @@ import { ConfigType } from '../../../src/common/client/admin/configs.ts';
 import { reassign } from '../../../src/common/client/admin/reassignments.ts';
 import { listTopics } from '../../../src/common/client/admin/topics.ts';
 import { InternalTopic } from '../../../src/broker/metadata/topic-name.ts';
-import { runTool } from '../../support/tool-runner.ts';
-import { numbers, TieredCluster } from '../../support/tiered-cluster.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
+import { numbers, TieredCluster } from '../../support/tier/tiered-cluster.ts';
 
 /* Losses of the store and of the catalog, and full disks. Each test does what `odradek why tier` advises. */
 

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { fetchPrometheus } from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { shippedAlerts } from '../../support/shipped-alerts.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { fetchPrometheus } from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { shippedAlerts } from '../../support/metrics/shipped-alerts.ts';
 
 /*
  * promtool evaluates the shipped rules on made-up series, with a sample each minute. So this file tests the severities

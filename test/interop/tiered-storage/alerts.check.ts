@@ -24,14 +24,20 @@ import { NodeDisk } from '../../../src/common/runtime/node/disk/node-disk.ts';
 import type { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { PROBLEM_KINDS, type Problem } from '../../../src/programs/diagnosis/health/problem.ts';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
-import { freePort, freePorts } from '../../support/free-ports.ts';
-import { awaitBackup, BACKUP_KEY, filesIn, manifestsIn, RestoreSite } from '../../support/restore-site.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { type Terminal, TroubleshootingEntry } from '../../support/troubleshooting.ts';
-import { until } from '../../support/until.ts';
-import { Prometheus } from '../../support/prometheus.ts';
-import { useStaticQuorum } from '../../support/static-quorum.ts';
+import { CertificateAuthority } from '../../support/security/certificate-authority.ts';
+import { freePort, freePorts } from '../../support/processes/free-ports.ts';
+import {
+  awaitBackup,
+  BACKUP_KEY,
+  filesIn,
+  manifestsIn,
+  RestoreSite,
+} from '../../support/tier/restore-site.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { type Terminal, TroubleshootingEntry } from '../../support/manual/troubleshooting.ts';
+import { until } from '../../support/runner/until.ts';
+import { Prometheus } from '../../support/metrics/prometheus.ts';
+import { useStaticQuorum } from '../../support/config/static-quorum.ts';
 
 /*
  * Each shipped alert: its trouble is caused on real nodes, and a real Prometheus finds its expression false before and

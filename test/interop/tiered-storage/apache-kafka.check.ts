@@ -4,11 +4,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { CREATE_TOPICS } from '../../../src/common/protocol/messages/19-create-topics.ts';
 import { DELETE_TOPICS } from '../../../src/common/protocol/messages/20-delete-topics.ts';
 import { WireProducer } from '../../support/wire/wire-producer.ts';
-import type { BrokerLaunch, BrokerProcess } from '../../support/broker-process.ts';
-import { launchOf, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { createTopic, reassign, waitForReassignment } from '../../support/cluster-process-admin.ts';
-import { localTieredProperties } from '../../support/local-tiered-storage.ts';
+import type { BrokerLaunch, BrokerProcess } from '../../support/processes/broker-process.ts';
+import { launchOf, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { createTopic, reassign, waitForReassignment } from '../../support/processes/cluster-process-admin.ts';
+import { localTieredProperties } from '../../support/local-tiered-storage/local-tiered-storage.ts';
 import { localSegments, type PartitionView, viewOf, waitUntilTiered, withClient } from './partition-view.ts';
 
 /* Apache Kafka with LocalTieredStorage and Odradek share one tier: one after the other, and in one cluster. */

@@ -14,9 +14,9 @@ import { recoverNode } from '../../../src/programs/nodes/recovery/recover-node.t
 import { planRecovery } from '../../../src/programs/nodes/recovery/recovery-plan.ts';
 import { readSavedNodes, saveNode } from '../../../src/programs/nodes/recovery/saved-node.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import { brokerConfig } from '../../support/broker-config.ts';
-import { runTool } from '../../support/tool-runner.ts';
-import { numbers, TieredCluster } from '../../support/tiered-cluster.ts';
+import { brokerConfig } from '../../support/config/broker-config.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
+import { numbers, TieredCluster } from '../../support/tier/tiered-cluster.ts';
 
 /* Failures of a cluster with a tier that take too long for the slow tests. */
 

@@ -6,9 +6,15 @@ import { endReadOnlyState } from '../../../src/common/client/admin/configs.ts';
 import { createTopics } from '../../../src/common/client/admin/topics.ts';
 import { RecordProducer } from '../../../src/common/client/producer/record-producer.ts';
 import type { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
-import { awaitBackup, BACKUP_KEY, filesIn, RestoreSite, readCommitted } from '../../support/restore-site.ts';
-import { until } from '../../support/until.ts';
-import { useStaticQuorum } from '../../support/static-quorum.ts';
+import {
+  awaitBackup,
+  BACKUP_KEY,
+  filesIn,
+  RestoreSite,
+  readCommitted,
+} from '../../support/tier/restore-site.ts';
+import { until } from '../../support/runner/until.ts';
+import { useStaticQuorum } from '../../support/config/static-quorum.ts';
 
 /* Single nodes with the same topics meet at one store. Each test builds on the ones before. */
 

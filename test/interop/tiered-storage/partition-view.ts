@@ -6,7 +6,7 @@ import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { DESCRIBE_PRODUCERS } from '../../../src/common/protocol/messages/61-describe-producers.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import type { BrokerProcess } from '../../support/broker-process.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 
 const COMMITTED = 1;

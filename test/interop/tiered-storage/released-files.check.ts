@@ -3,18 +3,18 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ALTER_REPLICA_LOG_DIRS } from '../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
-import { createTopic } from '../../support/client-records.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
 import { GROUP_PROPERTIES, LiveGroups } from '../../support/stored-data/live-groups.ts';
 import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { deleteRecords } from '../../support/delete-records.ts';
-import { readTopic, writeTopic } from '../../support/kcat-records.ts';
-import { RegistryProcess } from '../../support/registry-process.ts';
-import { builtRelease, RELEASES } from '../../support/released-odradek.ts';
-import { filesIn } from '../../support/restore-site.ts';
-import { askRegistry, recordSchema } from '../../support/test-registry.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { deleteRecords } from '../../support/wire/delete-records.ts';
+import { readTopic, writeTopic } from '../../support/clients/kcat-records.ts';
+import { RegistryProcess } from '../../support/schemas/registry-process.ts';
+import { builtRelease, RELEASES } from '../../support/checkout/released-odradek.ts';
+import { filesIn } from '../../support/tier/restore-site.ts';
+import { askRegistry, recordSchema } from '../../support/schemas/test-registry.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 import { BRIEF_PATIENCE_MS, WireClient } from '../../support/wire/wire-client.ts';
 
 /* This version acts on a release's files of self-healing, its delays and back-offs, and its registry's topic. */

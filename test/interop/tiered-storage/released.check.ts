@@ -10,8 +10,8 @@ import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { readCatalogSnapshot } from '../../../src/broker/tiered/catalog/catalog-snapshot.ts';
 import { WireProducer } from '../../support/wire/wire-producer.ts';
 import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import { LAST_RELEASE, RELEASES } from '../../support/released-odradek.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import { LAST_RELEASE, RELEASES } from '../../support/checkout/released-odradek.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
@@ -19,7 +19,7 @@ import {
   QUICK_PROPERTIES,
   RestoreSite,
   readCommitted,
-} from '../../support/restore-site.ts';
+} from '../../support/tier/restore-site.ts';
 
 /* The remote segments, the tier's checkpoint files and the backup of a release open whole with this version. */
 

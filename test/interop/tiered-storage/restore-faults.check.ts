@@ -5,8 +5,8 @@ import { createTopics } from '../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { commitOffsets, committedOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
 import { RecordProducer } from '../../../src/common/client/producer/record-producer.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { projectRoot } from '../../support/project.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
@@ -16,9 +16,9 @@ import {
   QUICK_PROPERTIES,
   RestoreSite,
   readCommitted,
-} from '../../support/restore-site.ts';
-import { runCommand, startCommand } from '../../support/run-command.ts';
-import { until } from '../../support/until.ts';
+} from '../../support/tier/restore-site.ts';
+import { runCommand, startCommand } from '../../support/processes/run-command.ts';
+import { until } from '../../support/runner/until.ts';
 
 /* Restores of one backup that are killed, that meet a damaged store or a used disk, or that build another layout. */
 

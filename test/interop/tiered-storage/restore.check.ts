@@ -18,9 +18,9 @@ import { Errors, isRetriable } from '../../../src/common/protocol/errors.ts';
 import { PRODUCE } from '../../../src/common/protocol/messages/00-produce.ts';
 import { END_TXN } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
-import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { projectRoot } from '../../support/project.ts';
+import { ClusterProcess, combinedNodes } from '../../support/processes/cluster-process.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
@@ -28,9 +28,9 @@ import {
   manifestsIn,
   RestoreSite,
   readCommitted,
-} from '../../support/restore-site.ts';
-import { S3Server } from '../../support/s3-servers.ts';
-import { runCommand } from '../../support/run-command.ts';
+} from '../../support/tier/restore-site.ts';
+import { S3Server } from '../../support/tier/s3-servers.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 /*
  * Three brokers lose their disks under transactional load. Each transaction writes its number to one partition of each

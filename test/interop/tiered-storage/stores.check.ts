@@ -8,9 +8,9 @@ import type { Runtime } from '../../../src/common/runtime/runtime.ts';
 import { WORKER_TASKS } from '../../../src/broker/server/wiring/worker-tasks.ts';
 import { S3Store } from '../../../src/broker/tiered/store/s3-store.ts';
 import { checkStore } from '../../../src/broker/tiered/store/store-check.ts';
-import { startTarget, temporaryFolder } from '../../support/broker-target.ts';
-import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
-import { READER_KEY_ID, S3Server } from '../../support/s3-servers.ts';
+import { startTarget, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { createTopicsWithLeaders } from '../../support/clients/kafkajs-topics.ts';
+import { READER_KEY_ID, S3Server } from '../../support/tier/s3-servers.ts';
 import { CHECK, s3ConfigWith, testStoreContract } from '../../support/tier/store-contract.ts';
 
 /* The S3 store against two real servers, which differ from each other and from Amazon's in their details. */

@@ -6,19 +6,19 @@ import { createTopics } from '../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
 import { RecordProducer } from '../../../src/common/client/producer/record-producer.ts';
 import { hasLosses, type RestoreReport } from '../../../src/programs/restore/restore-report.ts';
-import { SimRandom } from '../../support/sim-random.ts';
-import { compileAgainst, fetchKafkaStreams, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { projectRoot } from '../../support/project.ts';
+import { SimRandom } from '../../support/runtime/sim-random.ts';
+import { compileAgainst, fetchKafkaStreams, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { ClusterProcess, combinedNodes } from '../../support/processes/cluster-process.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 import {
   BACKUP_KEY,
   filesIn,
   QUICK_PROPERTIES,
   RestoreSite,
   readCommitted,
-} from '../../support/restore-site.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
+} from '../../support/tier/restore-site.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
 
 /*
  * Kafka Streams counts words with exactly_once_v2 on three brokers, while the cleaner compacts its changelog and

@@ -6,10 +6,10 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import type { Runtime } from '../../../src/common/runtime/runtime.ts';
 import { S3Store } from '../../../src/broker/tiered/store/s3-store.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
-import { MockS3 } from '../../support/mock-s3.ts';
-import { projectRoot } from '../../support/project.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { CertificateAuthority } from '../../support/security/certificate-authority.ts';
+import { MockS3 } from '../../support/tier/mock-s3.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 import { failureOf, s3ConfigWith, testStoreContract } from '../../support/tier/store-contract.ts';
 
 /* The S3 store over TLS with the worker of transfers. Only the built runtime starts threads. */

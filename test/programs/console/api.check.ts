@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
-import { type StartedTarget, startTarget, targetName } from '../../support/broker-target.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { startTestConsole, type TestConsole } from '../../support/test-console.ts';
+import { type StartedTarget, startTarget, targetName } from '../../support/processes/broker-target.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { startTestConsole, type TestConsole } from '../../support/console/test-console.ts';
 import { clientAt } from '../../support/console/console-fixture.ts';
 import { DATA_PROPERTIES, describeData } from '../../support/console/data-suite.ts';
 import { describeRights } from '../../support/console/rights-suite.ts';

@@ -8,7 +8,7 @@ import { AcknowledgeType, ShareConsumer } from '../../../src/common/client/consu
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { STREAMS_GROUP_HEARTBEAT } from '../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 import { subtopology } from '../../support/groups/subtopology.ts';
 
 /** Markup that would add an element and run a script if a page took it for HTML. */

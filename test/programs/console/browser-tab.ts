@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import axe from 'axe-core';
 import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
 import { expect } from 'vitest';
-import { installSystemPackages } from '../../support/client-tools.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { untilPasses } from '../../support/until.ts';
+import { installSystemPackages } from '../../support/clients/client-tools.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { untilPasses } from '../../support/runner/until.ts';
 
 /** Not UTC, so that a time in the wrong zone shows. */
 export const TIME_ZONE = 'Asia/Tokyo';

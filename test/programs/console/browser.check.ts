@@ -2,11 +2,16 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { type StartedTarget, startTarget, targetName, temporaryFolder } from '../../support/broker-target.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
-import { until } from '../../support/until.ts';
+import {
+  type StartedTarget,
+  startTarget,
+  targetName,
+  temporaryFolder,
+} from '../../support/processes/broker-target.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
+import { until } from '../../support/runner/until.ts';
 import { MARKUP, ORDERS, order, PASSWORD, SHOP_PROPERTIES, Shop, tierProperties } from './browser-shop.ts';
 import { launchChromium, Tab, TIME_ZONE } from './browser-tab.ts';
 

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
-import { ConsoleClient } from '../../support/console-client.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { HostFolder, hasEnded, type RunningNodes } from '../../support/host-folder.ts';
-import { askRegistry } from '../../support/test-registry.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { CertificateAuthority } from '../../support/security/certificate-authority.ts';
+import { ConsoleClient } from '../../support/console/console-client.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { HostFolder, hasEnded, type RunningNodes } from '../../support/commands/host-folder.ts';
+import { askRegistry } from '../../support/schemas/test-registry.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 
 const LINK = /https?:\/\/127\.0\.0\.1:\d+\/(#token=[\w-]+)?/;
 

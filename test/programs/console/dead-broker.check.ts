@@ -7,9 +7,9 @@ import { ShareConsumer } from '../../../src/common/client/consumer/share-consume
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import type { Network, Runtime } from '../../../src/common/runtime/runtime.ts';
-import { ConsoleClient } from '../../support/console-client.ts';
-import { clientAt } from '../../support/searching.ts';
-import { startTestConsole } from '../../support/test-console.ts';
+import { ConsoleClient } from '../../support/console/console-client.ts';
+import { clientAt } from '../../support/records/searching.ts';
+import { startTestConsole } from '../../support/console/test-console.ts';
 import { searched } from '../../support/console/console-fixture.ts';
 
 /* A dead broker must delay only the answers that need it. The tests wait for the console's real timers. */

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 
 test("a broker's page tells why its disk is not getting emptier", async () => {

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 
 test('the first page shows what a separate controller has healed, and what it cannot heal', async () => {

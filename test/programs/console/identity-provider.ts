@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import Provider from 'oidc-provider';
-import { freePorts } from '../../support/free-ports.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
 
 const RESOURCE = 'https://kafka.example/';
 /** A resource that the provider knows, and the brokers do not. */

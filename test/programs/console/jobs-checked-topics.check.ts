@@ -2,10 +2,16 @@ import { Kafka, logLevel } from 'kafkajs';
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
-import { ConsoleClient } from '../../support/console-client.ts';
-import { BAD_ORDER, CHECKS_BYTES, framed, ORDER, ORDER_SCHEMA } from '../../support/schema-records.ts';
-import { askRegistry } from '../../support/test-registry.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { ConsoleClient } from '../../support/console/console-client.ts';
+import {
+  BAD_ORDER,
+  CHECKS_BYTES,
+  framed,
+  ORDER,
+  ORDER_SCHEMA,
+} from '../../support/schemas/schema-records.ts';
+import { askRegistry } from '../../support/schemas/test-registry.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 
 /* Jobs with topics that validate or delay their records, which Apache Kafka does not have. */

@@ -5,12 +5,12 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import type { Change, ServiceRights } from '../../../src/programs/console/api.ts';
-import { runKafkaTool } from '../../support/apache-kafka.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { fetchKcat } from '../../support/client-tools.ts';
-import { ConsoleClient } from '../../support/console-client.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { fetchKcat } from '../../support/clients/client-tools.ts';
+import { ConsoleClient } from '../../support/console/console-client.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 
 const folder = temporaryFolder('console-rights');

@@ -3,7 +3,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { commitOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
-import { ConsoleClient } from '../../support/console-client.ts';
+import { ConsoleClient } from '../../support/console/console-client.ts';
 import { clientAt } from '../../support/console/console-fixture.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
-import { fetchKcat } from '../../support/client-tools.ts';
-import { snippetWith } from '../../support/document-snippets.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { fetchKcat } from '../../support/clients/client-tools.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 import { TestProvider } from './identity-provider.ts';
 import { ProxiedConsoles } from './proxied-console.ts';

@@ -5,20 +5,20 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { Decoders } from '../../../src/programs/decoding/decoders.ts';
 import { SchemaRegistry } from '../../../src/programs/decoding/schema-registry.ts';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { fetchPythonClients } from '../../support/client-tools.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { fetchPythonClients } from '../../support/clients/client-tools.ts';
 import {
   connectHeaders,
   STACK_TRACE,
   springHeaders,
   springRetryHeaders,
-} from '../../support/dead-letter-headers.ts';
-import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { framed, SchemaRegistryMock } from '../../support/schema-registry-mock.ts';
-import { startTestConsole, type TestConsole } from '../../support/test-console.ts';
-import { until, untilPasses } from '../../support/until.ts';
+} from '../../support/groups/dead-letter-headers.ts';
+import { createTopicsWithLeaders } from '../../support/clients/kafkajs-topics.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { framed, SchemaRegistryMock } from '../../support/schemas/schema-registry-mock.ts';
+import { startTestConsole, type TestConsole } from '../../support/console/test-console.ts';
+import { until, untilPasses } from '../../support/runner/until.ts';
 import { order, SHOP_PROPERTIES, Shop } from './browser-shop.ts';
 import { launchChromium, Tab, TIME_ZONE } from './browser-tab.ts';
 

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { startEastAndWest } from '../../support/mirrored-clusters.ts';
+import { startEastAndWest } from '../../support/in-process/mirrored-clusters.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 
 test('the console shows a mirror, and explains why its topics cannot be changed', async () => {

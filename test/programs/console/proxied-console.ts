@@ -1,14 +1,14 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
-import { fetchNginx } from '../../support/client-tools.ts';
-import { ConsoleClient } from '../../support/console-client.ts';
-import { snippetWith } from '../../support/document-snippets.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type RunningCommand, startCommand } from '../../support/run-command.ts';
-import { until, untilPasses } from '../../support/until.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { CertificateAuthority } from '../../support/security/certificate-authority.ts';
+import { fetchNginx } from '../../support/clients/client-tools.ts';
+import { ConsoleClient } from '../../support/console/console-client.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type RunningCommand, startCommand } from '../../support/processes/run-command.ts';
+import { until, untilPasses } from '../../support/runner/until.ts';
 
 /** nginx connects from an address that differs from the browsers'. */
 export const PROXY_ADDRESS = '127.0.0.2';

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
-import { ConsoleClient } from '../../support/console-client.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { untilPasses } from '../../support/until.ts';
+import { ConsoleClient } from '../../support/console/console-client.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { untilPasses } from '../../support/runner/until.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 import { PROXY_ADDRESS, ProxiedConsoles, type Site } from './proxied-console.ts';
 

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
-import { HostFolder } from '../../support/host-folder.ts';
-import { askRegistry, recordSchema, TestRegistry } from '../../support/test-registry.ts';
+import { HostFolder } from '../../support/commands/host-folder.ts';
+import { askRegistry, recordSchema, TestRegistry } from '../../support/schemas/test-registry.ts';
 import { MARKUP } from './browser-shop.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 

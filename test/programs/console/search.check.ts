@@ -9,10 +9,10 @@ import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { Decoders } from '../../../src/programs/decoding/decoders.ts';
 import { search } from '../../../src/programs/search/search.ts';
-import { startTarget, temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { clientAt, collect, fullRead } from '../../support/searching.ts';
+import { startTarget, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess, combinedNodes } from '../../support/processes/cluster-process.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { clientAt, collect, fullRead } from '../../support/records/searching.ts';
 
 const decoders = new Decoders();
 const topic = 'orders';

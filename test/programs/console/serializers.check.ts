@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { fetchPythonClients } from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { SchemaRegistryMock } from '../../support/schema-registry-mock.ts';
-import { TestBroker } from '../../support/test-broker.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { fetchPythonClients } from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { SchemaRegistryMock } from '../../support/schemas/schema-registry-mock.ts';
+import { TestBroker } from '../../support/in-process/test-broker.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 
 /* The records are written by the serializers of confluent-kafka for Python: python/serialize.py. */
 

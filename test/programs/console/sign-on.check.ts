@@ -5,8 +5,8 @@ import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { parsePublicUrl } from '../../../src/programs/console/reverse-proxy.ts';
 import { IdentityProvider } from '../../../src/programs/console/sign-on/identity-provider.ts';
 import { parseSignOnConfig } from '../../../src/programs/console/sign-on/sign-on-config.ts';
-import { ConsoleClient } from '../../support/console-client.ts';
-import { startTestConsole } from '../../support/test-console.ts';
+import { ConsoleClient } from '../../support/console/console-client.ts';
+import { startTestConsole } from '../../support/console/test-console.ts';
 import { OTHER_RESOURCE, TestProvider } from './identity-provider.ts';
 
 /* Single sign-on over HTTP, with a real provider and a real broker. The tests move the console's clock. */

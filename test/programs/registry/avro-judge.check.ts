@@ -3,11 +3,11 @@ import { beforeAll, expect, test } from 'vitest';
 import { MalformedError } from '../../../src/common/base/bytes/byte-reader.ts';
 import { parseAvro } from '../../../src/programs/registry/formats/avro/avro-format.ts';
 import type { ParsedSchema } from '../../../src/programs/registry/formats/schema-format.ts';
-import { fetchWithMaven } from '../../support/apache-kafka.ts';
-import { compileAgainst, JAVA_FLAGS } from '../../support/client-tools.ts';
-import { projectRoot, toolsDirectory } from '../../support/project.ts';
-import { randomAvroPair } from '../../support/random-avro.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { fetchWithMaven } from '../../support/apache-kafka/apache-kafka.ts';
+import { compileAgainst, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { projectRoot, toolsDirectory } from '../../support/checkout/project.ts';
+import { randomAvroPair } from '../../support/schemas/random-avro.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 /** 1.12.2 refuses a name in the form `{"type":"R"}`, which stored schemas may have. */
 const AVRO_VERSION = '1.12.1';

@@ -2,11 +2,15 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type ClientSettings, type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
-import { buildFranzGoSerde, fetchPythonClients, fetchRegistryClients } from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { askRegistry } from '../../support/test-registry.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import {
+  buildFranzGoSerde,
+  fetchPythonClients,
+  fetchRegistryClients,
+} from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { askRegistry } from '../../support/schemas/test-registry.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 
 /* Four clients register schemas with a reference, write records, and read those of each other. */
 

@@ -3,14 +3,14 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { REGISTRY_PRODUCER_ID } from '../../../src/common/schemas/topic/topic-records.ts';
-import { type StartedTarget, startTarget, temporaryFolder } from '../../support/broker-target.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
-import { ConsoleClient } from '../../support/console-client.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { HostFolder, hasEnded } from '../../support/host-folder.ts';
-import { RegistryProcess } from '../../support/registry-process.ts';
-import { askRegistry, recordSchema, TestRegistry } from '../../support/test-registry.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { type StartedTarget, startTarget, temporaryFolder } from '../../support/processes/broker-target.ts';
+import { CertificateAuthority } from '../../support/security/certificate-authority.ts';
+import { ConsoleClient } from '../../support/console/console-client.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { HostFolder, hasEnded } from '../../support/commands/host-folder.ts';
+import { RegistryProcess } from '../../support/schemas/registry-process.ts';
+import { askRegistry, recordSchema, TestRegistry } from '../../support/schemas/test-registry.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 
 const USUAL_PORT = 8081;
 

@@ -9,10 +9,10 @@ import type { SchemaSource } from '../../../src/common/schemas/schema-source.ts'
 import { builtInFiles } from '../../../src/common/schemas/protobuf-built-in.ts';
 import { parseProtobuf } from '../../../src/programs/registry/formats/protobuf/protobuf-format.ts';
 import type { ParsedSchema } from '../../../src/programs/registry/formats/schema-format.ts';
-import { fetchProtoc } from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { PROTOBUF_SAMPLES } from '../../support/protobuf-samples.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { fetchProtoc } from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { PROTOBUF_SAMPLES } from '../../support/schemas/protobuf-samples.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { messagesAt } from '../../../src/common/schemas/frame.ts';
 
 /* Google's protoc and its protobuf for Python judge our texts and descriptors: python/protobuf_judge.py. */

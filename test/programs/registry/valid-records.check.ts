@@ -1,11 +1,17 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { whyTopic } from '../../../src/programs/diagnosis/why/why-topic.ts';
-import { type StartedTarget, startTarget } from '../../support/broker-target.ts';
-import { fetchPython, NEWEST_JAVA_CLIENT, runJava } from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { startCommand } from '../../support/run-command.ts';
-import { BAD_ORDER, CHECKS_BYTES, framed, SchemaClient, versionOf } from '../../support/schema-records.ts';
+import { type StartedTarget, startTarget } from '../../support/processes/broker-target.ts';
+import { fetchPython, NEWEST_JAVA_CLIENT, runJava } from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { startCommand } from '../../support/processes/run-command.ts';
+import {
+  BAD_ORDER,
+  CHECKS_BYTES,
+  framed,
+  SchemaClient,
+  versionOf,
+} from '../../support/schemas/schema-records.ts';
 
 /* What the users of real producers see when a topic refuses their records. */
 

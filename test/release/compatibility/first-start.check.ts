@@ -1,11 +1,11 @@
 import { existsSync, mkdirSync, readFileSync, readdirSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { freshClone, userEnvironment } from '../../support/fresh-clone.ts';
-import { runCommand, startCommand } from '../../support/run-command.ts';
-import { until } from '../../support/until.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { freshClone, userEnvironment } from '../../support/checkout/fresh-clone.ts';
+import { runCommand, startCommand } from '../../support/processes/run-command.ts';
+import { until } from '../../support/runner/until.ts';
 
 /* `npm start` in a fresh clone, in both configurations. The PATH has neither Python nor make nor Perl. */
 

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freshClone, userEnvironment } from '../../support/fresh-clone.ts';
-import { type CommandResult, runCommand } from '../../support/run-command.ts';
+import { freshClone, userEnvironment } from '../../support/checkout/fresh-clone.ts';
+import { type CommandResult, runCommand } from '../../support/processes/run-command.ts';
 
 /* The package from a git URL with `--ignore-scripts`, which leaves it without dist/. */
 

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { fetchNode } from '../../../bin/build/release-parts.mjs';
-import { projectRoot } from '../../support/project.ts';
-import { type CommandResult, runCommand } from '../../support/run-command.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type CommandResult, runCommand } from '../../support/processes/run-command.ts';
 
 /* The real versions of Node at the edges of `engines`, and those that Linux distributions have. */
 

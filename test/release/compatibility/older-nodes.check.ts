@@ -2,14 +2,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { OLD_PEER_MESSAGE } from '../../../src/common/protocol/old-peers.ts';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import type { BrokerLaunch } from '../../support/broker-process.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess } from '../../support/cluster-process.ts';
-import { ClusterWithClients } from '../../support/mirrored-clusters.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { LAST_RELEASE, releasedOdradek } from '../../support/released-odradek.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import type { BrokerLaunch } from '../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess } from '../../support/processes/cluster-process.ts';
+import { ClusterWithClients } from '../../support/in-process/mirrored-clusters.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { LAST_RELEASE, releasedOdradek } from '../../support/checkout/released-odradek.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 
 const TEST_MS = 420_000;
 

@@ -13,10 +13,10 @@ import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ADDON_PATH } from '../../../src/common/base/addon.ts';
 import { RELEASE } from '../../../src/common/base/version.ts';
-import { freshClone, userEnvironment } from '../../support/fresh-clone.ts';
-import { fetchNpmTool } from '../../support/npm-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type CommandResult, runCommand } from '../../support/run-command.ts';
+import { freshClone, userEnvironment } from '../../support/checkout/fresh-clone.ts';
+import { fetchNpmTool } from '../../support/downloads/npm-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type CommandResult, runCommand } from '../../support/processes/run-command.ts';
 
 /*
  * The package as its users get it, from a fresh clone. One user has a tarball of `npm pack` with test runners and

@@ -15,18 +15,18 @@ import { join } from 'node:path';
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { RELEASE, VERSION } from '../../../src/common/base/version.ts';
-import { ConsoleClient } from '../../support/console-client.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { userEnvironment } from '../../support/fresh-clone.ts';
-import { hasEnded } from '../../support/host-folder.ts';
-import { fetchNpmTool } from '../../support/npm-tools.ts';
-import { projectRoot } from '../../support/project.ts';
+import { ConsoleClient } from '../../support/console/console-client.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { userEnvironment } from '../../support/checkout/fresh-clone.ts';
+import { hasEnded } from '../../support/commands/host-folder.ts';
+import { fetchNpmTool } from '../../support/downloads/npm-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 import {
   type CommandOptions,
   type RunningCommand,
   runCommand,
   startCommand,
-} from '../../support/run-command.ts';
+} from '../../support/processes/run-command.ts';
 
 /* The files of `npm run release`. */
 

@@ -4,13 +4,13 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import { commandNamed } from '../../../src/programs/tools/frame/command.ts';
 import { NOUNS, VERBS } from '../../../src/programs/tools/odradek/nouns.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { documentSnippets } from '../../support/document-snippets.ts';
-import { projectRoot } from '../../support/project.ts';
-import { builtRelease, LAST_RELEASE } from '../../support/released-odradek.ts';
-import { runCommand } from '../../support/run-command.ts';
-import { programsOf, runProgram, runQuestions } from '../../support/run-snippets.ts';
-import { toolContext } from '../../support/tool-runner.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { documentSnippets } from '../../support/manual/document-snippets.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { builtRelease, LAST_RELEASE } from '../../support/checkout/released-odradek.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { programsOf, runProgram, runQuestions } from '../../support/manual/run-snippets.ts';
+import { toolContext } from '../../support/commands/tool-runner.ts';
 
 /* What the last release's manual tells its readers to run still runs with this version. */
 

@@ -2,10 +2,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { deleteRecords } from '../../../src/common/client/admin/delete-records.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { PATIENCE, ClusterWithClients } from '../../support/mirrored-clusters.ts';
-import { RELEASES } from '../../support/released-odradek.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { PATIENCE, ClusterWithClients } from '../../support/in-process/mirrored-clusters.ts';
+import { RELEASES } from '../../support/checkout/released-odradek.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
 
 const TEST_MS = 420_000;

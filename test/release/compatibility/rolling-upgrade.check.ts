@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { Arena } from '../../support/traffic/arena.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
-import { createTopic, leadersOf } from '../../support/cluster-process-admin.ts';
-import { writeTopic } from '../../support/kcat-records.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { LAST_RELEASE, RELEASES, releasedOdradek } from '../../support/released-odradek.ts';
-import { runTool } from '../../support/tool-runner.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess, combinedNodes } from '../../support/processes/cluster-process.ts';
+import { createTopic, leadersOf } from '../../support/processes/cluster-process-admin.ts';
+import { writeTopic } from '../../support/clients/kcat-records.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { LAST_RELEASE, RELEASES, releasedOdradek } from '../../support/checkout/released-odradek.ts';
+import { runTool } from '../../support/commands/tool-runner.ts';
 
 const TEST_MS = 420_000;
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { viewOf } from '../../support/stored-data/broker-view.ts';
-import { GATE_RELEASES, LAST_RELEASE } from '../../support/released-odradek.ts';
+import { GATE_RELEASES, LAST_RELEASE } from '../../support/checkout/released-odradek.ts';
 import { GROUP_PROPERTIES, LiveGroups } from '../../support/stored-data/live-groups.ts';
 import { onSameDirectory } from '../../support/stored-data/same-directory.ts';
 

@@ -6,12 +6,12 @@ import { DESCRIBE_ACLS } from '../../../src/common/protocol/messages/29-describe
 import { CREATE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
 import { DESCRIBE_DELEGATION_TOKEN } from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
 import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
-import { createTopic } from '../../support/client-records.ts';
-import type { BrokerProcess } from '../../support/broker-process.ts';
-import type { SingleNodeOptions } from '../../support/cluster-process.ts';
-import { freePort } from '../../support/free-ports.ts';
-import { builtRelease, GATE_RELEASES, LAST_RELEASE } from '../../support/released-odradek.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { createTopic } from '../../support/clients/client-records.ts';
+import type { BrokerProcess } from '../../support/processes/broker-process.ts';
+import type { SingleNodeOptions } from '../../support/processes/cluster-process.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import { builtRelease, GATE_RELEASES, LAST_RELEASE } from '../../support/checkout/released-odradek.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { logInByScram } from '../../support/wire/sasl-login.ts';
 import { onSameDirectory } from '../../support/stored-data/same-directory.ts';

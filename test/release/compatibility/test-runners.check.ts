@@ -2,10 +2,10 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } fr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { userEnvironment } from '../../support/fresh-clone.ts';
-import { fetchNpmTool } from '../../support/npm-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { type CommandResult, runCommand } from '../../support/run-command.ts';
+import { userEnvironment } from '../../support/checkout/fresh-clone.ts';
+import { fetchNpmTool } from '../../support/downloads/npm-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { type CommandResult, runCommand } from '../../support/processes/run-command.ts';
 
 /* `createCluster` where tests run: under the fake timers of three test runners, and in Bun and Deno. */
 

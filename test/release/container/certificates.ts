@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { CertificateAuthority } from '../../support/security/certificate-authority.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 /** Every password of these checks has this text, so that one search finds any of them. */
 export const SECRET = 's3cr3t';

@@ -1,11 +1,11 @@
 import { readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
-import { snippetWith } from '../../support/document-snippets.ts';
-import { projectRoot } from '../../support/project.ts';
-import { builtRelease, LAST_RELEASE } from '../../support/released-odradek.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { CertificateAuthority } from '../../support/security/certificate-authority.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { builtRelease, LAST_RELEASE } from '../../support/checkout/released-odradek.ts';
 import { ControlPlane } from './control-plane.ts';
 import { CLIENT_IMAGE, Engine, IMAGE } from './engine.ts';
 import { Kubelet, NETWORK } from './kubelet.ts';

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { snippetsOf } from '../../support/document-snippets.ts';
-import { projectRoot } from '../../support/project.ts';
+import { snippetsOf } from '../../support/manual/document-snippets.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 import { certificateFiles, SECRET } from './certificates.ts';
 import { Engine } from './engine.ts';
 import { Machine, parseYaml, type Service } from './machine.ts';

@@ -3,10 +3,10 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { fetchCondaProgram } from '../../support/conda.ts';
-import type { CommandOptions, CommandResult } from '../../support/run-command.ts';
-import { until, untilPasses } from '../../support/until.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { fetchCondaProgram } from '../../support/downloads/conda.ts';
+import type { CommandOptions, CommandResult } from '../../support/processes/run-command.ts';
+import { until, untilPasses } from '../../support/runner/until.ts';
 import type { Engine } from './engine.ts';
 
 /** The address of the API server. It exists only in the engine's network. Containers reach it by their gateway. */

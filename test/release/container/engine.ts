@@ -4,18 +4,18 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { installSystemPackages } from '../../support/client-tools.ts';
-import { fetchCondaProgram } from '../../support/conda.ts';
-import { preparedFolder } from '../../support/prepared-folder.ts';
-import { projectRoot, toolsDirectory } from '../../support/project.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { installSystemPackages } from '../../support/clients/client-tools.ts';
+import { fetchCondaProgram } from '../../support/downloads/conda.ts';
+import { preparedFolder } from '../../support/downloads/prepared-folder.ts';
+import { projectRoot, toolsDirectory } from '../../support/checkout/project.ts';
 import {
   type CommandOptions,
   type CommandResult,
   type RunningCommand,
   runCommand,
   startCommand,
-} from '../../support/run-command.ts';
+} from '../../support/processes/run-command.ts';
 
 export const IMAGE = 'odradek:0.4.0';
 /** The commit that the image names in its version. */

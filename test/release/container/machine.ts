@@ -1,9 +1,9 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, type TestContext } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { type CommandOptions, type CommandResult, runCommand } from '../../support/run-command.ts';
-import { until, untilPasses } from '../../support/until.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { type CommandOptions, type CommandResult, runCommand } from '../../support/processes/run-command.ts';
+import { until, untilPasses } from '../../support/runner/until.ts';
 import { CLIENT_IMAGE, type Engine, IMAGE } from './engine.ts';
 
 /** A service of a compose file. Without `image` it has Odradek's. */

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { fetchWithMaven } from '../../support/apache-kafka.ts';
+import { fetchWithMaven } from '../../support/apache-kafka/apache-kafka.ts';
 import {
   compileAgainst,
   goProgram,
   JAVA_FLAGS,
   npmPackages,
   pythonEnvironment,
-} from '../../support/client-tools.ts';
-import { projectRoot, toolsDirectory } from '../../support/project.ts';
+} from '../../support/clients/client-tools.ts';
+import { projectRoot, toolsDirectory } from '../../support/checkout/project.ts';
 import { certificateFiles, SECRET } from './certificates.ts';
 import { Engine } from './engine.ts';
 import { Container, Machine } from './machine.ts';

@@ -1,9 +1,9 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { apacheKafka } from '../../support/apache-kafka.ts';
-import { builtRelease, LAST_RELEASE } from '../../support/released-odradek.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { apacheKafka } from '../../support/apache-kafka/apache-kafka.ts';
+import { builtRelease, LAST_RELEASE } from '../../support/checkout/released-odradek.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { COMMIT, Engine, IMAGE } from './engine.ts';
 import { type Container, Machine, type Service } from './machine.ts';
 

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { projectRoot, toolsDirectory } from '../../support/project.ts';
-import { LAST_RELEASE, releaseWithCodecs } from '../../support/released-odradek.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { projectRoot, toolsDirectory } from '../../support/checkout/project.ts';
+import { LAST_RELEASE, releaseWithCodecs } from '../../support/checkout/released-odradek.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { ACCEPTED_GROWTH } from './accepted-growth.ts';
 import { CountedCluster } from './counted-cluster.ts';
 import { type Bill, problemsOf, tableOf } from './growth.ts';

@@ -3,12 +3,17 @@ import { join } from 'node:path';
 import type { Api } from '../../../src/common/protocol/api.ts';
 import { DESCRIBE_QUORUM } from '../../../src/common/protocol/messages/55-describe-quorum.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
-import type { BrokerLaunch } from '../../support/broker-process.ts';
-import { askMetadata, ClusterProcess, type NodeOptions, problemIn } from '../../support/cluster-process.ts';
-import { freePort } from '../../support/free-ports.ts';
-import type { NodeProperties } from '../../support/node-properties.ts';
-import { odradek } from '../../support/odradek-process.ts';
-import { startCommand } from '../../support/run-command.ts';
+import type { BrokerLaunch } from '../../support/processes/broker-process.ts';
+import {
+  askMetadata,
+  ClusterProcess,
+  type NodeOptions,
+  problemIn,
+} from '../../support/processes/cluster-process.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
+import type { NodeProperties } from '../../support/config/node-properties.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
+import { startCommand } from '../../support/processes/run-command.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 import { LockStep } from './lock-step.ts';
 import { Probe } from './probe.ts';

@@ -7,7 +7,7 @@ import { FrameDecoder } from '../../../src/common/protocol/frame-decoder.ts';
 import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { RequestHeader } from '../../../src/common/protocol/records/data.ts';
 import { inVersions } from '../../../src/common/protocol/schema.ts';
-import { freePort } from '../../support/free-ports.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
 import { decodeAnswer, framed } from '../../support/wire/frames.ts';
 
 const FRAME_BYTES_MAX = 0x7fff_ffff;

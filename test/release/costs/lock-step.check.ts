@@ -1,9 +1,9 @@
 import { mkdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { projectRoot } from '../../support/project.ts';
-import { startCommand } from '../../support/run-command.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { startCommand } from '../../support/processes/run-command.ts';
 import { type Costs, LockStep } from './lock-step.ts';
 import { Probe } from './probe.ts';
 

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { projectRoot } from '../../support/project.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 import { CountedCluster } from './counted-cluster.ts';
 import { commit, coordinatorOf, createTopic, range } from './requests.ts';
 

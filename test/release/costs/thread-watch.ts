@@ -1,5 +1,5 @@
 import { closeSync, openSync, readdirSync, readSync } from 'node:fs';
-import { processTree } from '../../support/server-process.ts';
+import { processTree } from '../../support/processes/server-process.ts';
 
 const STATUS_BYTES_MAX = 16_384;
 

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { propertiesOf, snippetsOf, snippetWith } from '../../support/document-snippets.ts';
-import type { CommandResult } from '../../support/run-command.ts';
-import { untilPasses } from '../../support/until.ts';
+import { propertiesOf, snippetsOf, snippetWith } from '../../support/manual/document-snippets.ts';
+import type { CommandResult } from '../../support/processes/run-command.ts';
+import { untilPasses } from '../../support/runner/until.ts';
 import { OPERATOR } from './base-system.ts';
 import { builtPackage } from './built-packages.ts';
 import { STEADY_PARTITIONS, STEADY_TOPIC, SteadyProducer } from './steady-producer.ts';

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { installSystemPackages } from '../../support/client-tools.ts';
-import { preparedFolder } from '../../support/prepared-folder.ts';
-import { toolsDirectory } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { installSystemPackages } from '../../support/clients/client-tools.ts';
+import { preparedFolder } from '../../support/downloads/prepared-folder.ts';
+import { toolsDirectory } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 /** The administrator's account on every machine. It has sudo, and logs in to the other machines by ssh. */
 export const OPERATOR = 'alice';

@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { RELEASE, VERSION } from '../../../src/common/base/version.ts';
-import { preparedFolder } from '../../support/prepared-folder.ts';
-import { projectRoot, toolsDirectory } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { preparedFolder } from '../../support/downloads/prepared-folder.ts';
+import { projectRoot, toolsDirectory } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 const SOURCES = ['src', 'bin', 'config', 'package.json', 'package-lock.json'];
 

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { snippetsOf, snippetWith } from '../../support/document-snippets.ts';
-import { LAST_RELEASE } from '../../support/released-odradek.ts';
+import { snippetsOf, snippetWith } from '../../support/manual/document-snippets.ts';
+import { LAST_RELEASE } from '../../support/checkout/released-odradek.ts';
 import { ADMIN, Administrator, blocksOf, CHECK, FIRST, GUIDE, PATIENCE, START } from './administrator.ts';
 import { OPERATOR } from './base-system.ts';
 import { builtPackage, releasedPackage } from './built-packages.ts';

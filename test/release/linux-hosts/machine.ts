@@ -1,13 +1,13 @@
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
+import { FAULT_PATIENCE } from '../../support/faults/fault-patience.ts';
 import {
   type CommandOptions,
   type CommandResult,
   type RunningCommand,
   startCommand,
-} from '../../support/run-command.ts';
-import { until } from '../../support/until.ts';
+} from '../../support/processes/run-command.ts';
+import { until } from '../../support/runner/until.ts';
 import type { OPERATOR } from './base-system.ts';
 import { LIFETIME_MS, type SiteNamespaces } from './site.ts';
 

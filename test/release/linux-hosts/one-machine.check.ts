@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { snippetWith } from '../../support/document-snippets.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
 import { ADMIN, Administrator, blocksOf, GUIDE, PATIENCE } from './administrator.ts';
 import { OPERATOR } from './base-system.ts';
 import { SteadyProducer } from './steady-producer.ts';

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { NODE_OF_PACKAGES, releaseNode } from '../../../bin/build/release-node.mjs';
 import { fetchNode } from '../../../bin/build/release-parts.mjs';
 import { RELEASE, VERSION } from '../../../src/common/base/version.ts';
-import { installSystemPackages } from '../../support/client-tools.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { installSystemPackages } from '../../support/clients/client-tools.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { builtPackage, reportedVersion, releasedFiles } from './built-packages.ts';
 import type { Machine } from './machine.ts';
 import { Machines } from './machines.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { RELEASE } from '../../../src/common/base/version.ts';
-import { propertiesOf } from '../../support/document-snippets.ts';
+import { propertiesOf } from '../../support/manual/document-snippets.ts';
 import { builtPackage, reportedVersion } from './built-packages.ts';
 import type { SteadyProducer } from './steady-producer.ts';
 import type { Machine, MachineCommandOptions } from './machine.ts';

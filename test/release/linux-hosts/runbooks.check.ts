@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { snippetWith } from '../../support/document-snippets.ts';
+import { snippetWith } from '../../support/manual/document-snippets.ts';
 import { OPERATOR } from './base-system.ts';
 import { builtPackage } from './built-packages.ts';
 import type { Machine } from './machine.ts';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { RELEASE } from '../../../src/common/base/version.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { OPERATOR } from './base-system.ts';
 import { builtPackage } from './built-packages.ts';
 import type { Machine } from './machine.ts';

@@ -7,7 +7,7 @@ import {
   type RunningCommand,
   runCommand,
   startCommand,
-} from '../../support/run-command.ts';
+} from '../../support/processes/run-command.ts';
 
 /** No site outlives this time, also if its test hangs. */
 export const LIFETIME_MS = 3_600_000;

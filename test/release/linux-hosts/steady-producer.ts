@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { FAULT_PATIENCE } from '../../support/fault-patience.ts';
+import { FAULT_PATIENCE } from '../../support/faults/fault-patience.ts';
 import type { Entry } from '../../support/ledger/entries.ts';
 import { problemsOf } from '../../support/ledger/problems.ts';
-import { projectRoot } from '../../support/project.ts';
-import type { RunningCommand } from '../../support/run-command.ts';
-import { until } from '../../support/until.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import type { RunningCommand } from '../../support/processes/run-command.ts';
+import { until } from '../../support/runner/until.ts';
 import type { Machine } from './machine.ts';
 import { LIFETIME_MS } from './site.ts';
 

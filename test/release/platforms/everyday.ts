@@ -1,8 +1,8 @@
 import * as fs from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { fetchKcat } from '../../support/client-tools.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { fetchKcat } from '../../support/clients/client-tools.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 import { Installation } from './installation.ts';
 import type { System } from './systems.ts';
 

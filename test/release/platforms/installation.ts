@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { userEnvironment } from '../../support/fresh-clone.ts';
-import { preparedFolder } from '../../support/prepared-folder.ts';
-import { projectRoot } from '../../support/project.ts';
+import { userEnvironment } from '../../support/checkout/fresh-clone.ts';
+import { preparedFolder } from '../../support/downloads/prepared-folder.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 import { runIn, type System, unpack } from './systems.ts';
 
 /** The package on another system. Programs run in its folder, so relative paths suit every system. */

@@ -1,9 +1,9 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { installSystemPackages } from '../../support/client-tools.ts';
-import { preparedFolder } from '../../support/prepared-folder.ts';
-import { toolsDirectory } from '../../support/project.ts';
-import { runCommand } from '../../support/run-command.ts';
+import { installSystemPackages } from '../../support/clients/client-tools.ts';
+import { preparedFolder } from '../../support/downloads/prepared-folder.ts';
+import { toolsDirectory } from '../../support/checkout/project.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
 
 /* Node for other systems, as it can run on Debian 12 for x86-64. */
 

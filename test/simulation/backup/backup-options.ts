@@ -1,4 +1,4 @@
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import { drawTieredOptions } from '../tier/tier-options.ts';
 import type { FaultKind, NodeOptions, WorldOptions } from '../world-options.ts';
 import { INPUT_TOPIC } from './ledger.ts';

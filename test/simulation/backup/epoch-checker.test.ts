@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { formatEpochs } from '../../../src/broker/log/state/leader-epoch-file-cache.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
-import { MemoryDisk } from '../../support/memory-disk.ts';
+import { MemoryDisk } from '../../support/runtime/memory-disk.ts';
 import type { ClusterNode } from '../sim-node.ts';
 import { checkEpochs } from './epoch-checker.ts';
 

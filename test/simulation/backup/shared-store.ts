@@ -1,11 +1,11 @@
 import type { Disk, Runtime } from '../../../src/common/runtime/runtime.ts';
 import type { StoreRuntime } from '../../../src/broker/tiered/layout/open-segment-store.ts';
-import { MemoryStore, type StoreFault } from '../../support/memory-store.ts';
+import { MemoryStore, type StoreFault } from '../../support/tier/memory-store.ts';
 import { Bandwidth } from '../bandwidth.ts';
 import { MountedDisk, SimDisk } from '../sim-disk.ts';
 import type { NodeStore } from '../sim-node.ts';
 import { type SimProcess, WALL_START_MS } from '../sim-process.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { SimScheduler } from '../sim-scheduler.ts';
 import type { World } from '../world.ts';
 

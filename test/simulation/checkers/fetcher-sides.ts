@@ -1,6 +1,6 @@
 import type { FetcherPartition } from '../../../src/broker/replication/follower/fetcher-partition.ts';
 import type { Partition } from '../../../src/broker/replication/partition/partition.ts';
-import type { Inner } from '../../support/patch.ts';
+import type { Inner } from '../../support/faults/patch.ts';
 import type { WorldView } from '../simulation-types.ts';
 
 /**

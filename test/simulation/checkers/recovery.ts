@@ -3,8 +3,8 @@ import { offsetByTimestamp } from '../../../src/broker/log/read/log-offset-looku
 import { runNow } from '../../../src/broker/log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { localLogOf } from '../../support/local-log-of.ts';
-import { turnReads } from '../../support/turn-reads.ts';
+import { localLogOf } from '../../support/logs/local-log-of.ts';
+import { turnReads } from '../../support/runtime/turn-reads.ts';
 import type { WorldView } from '../simulation-types.ts';
 import { Findings, type Violation } from './checker.ts';
 import { isCompacted } from './compaction.ts';

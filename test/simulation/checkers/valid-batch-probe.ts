@@ -1,8 +1,8 @@
 import type { BrokerLogManager } from '../../../src/broker/server/services/broker-log-manager.ts';
 import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
 import { max64, type Offset } from '../../../src/common/base/int64.ts';
-import { localLogOf } from '../../support/local-log-of.ts';
-import { isTemporary, missingFrom, validBatches } from '../../support/valid-batches.ts';
+import { localLogOf } from '../../support/logs/local-log-of.ts';
+import { isTemporary, missingFrom, validBatches } from '../../support/logs/valid-batches.ts';
 import type { SimNode, WorldView } from '../simulation-types.ts';
 
 /** Copies of `.log` files, by path. */

@@ -1,6 +1,6 @@
 import { CHANGELOG_TOPIC, COMPACTED_TOPIC } from '../checkers/compaction.ts';
 import { History } from '../checkers/history.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { SimClient, WorldView } from '../simulation-types.ts';
 import { hasTheme, type WorldOptions } from '../world-options.ts';
 import type { ClusterClient } from './cluster-client.ts';

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import { TestBroker } from '../../support/test-broker.ts';
+import { TestBroker } from '../../support/in-process/test-broker.ts';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import type { CheckOptions, Violation } from '../checkers/checker.ts';
 import { checkClientAnomalies, checkWatermarks } from '../checkers/client-anomalies.ts';
 import type { FinalState } from '../checkers/final-state.ts';
 import { History } from '../checkers/history.ts';
 import { checkMetadataLinearizable } from '../checkers/metadata-linearizability.ts';
-import { SimRandom } from '../../support/sim-random.ts';
+import { SimRandom } from '../../support/runtime/sim-random.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { SimAdmin } from './sim-admin.ts';
 import { SimConsumer } from './sim-consumer.ts';

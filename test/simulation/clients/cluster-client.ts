@@ -6,7 +6,7 @@ import { Errors } from '../../../src/common/protocol/errors.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import type { Runtime, Timer } from '../../../src/common/runtime/runtime.ts';
 import { type PartitionKey, partitionKey } from '../checkers/history.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import {
   type FinalizedFeatures,
   type LateBytes,

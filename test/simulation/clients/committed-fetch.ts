@@ -2,7 +2,7 @@ import { add64, type Offset } from '../../../src/common/base/int64.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { FETCH } from '../../../src/common/protocol/messages/01-fetch.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import { committedFilter, type FetchedPartition } from '../../support/committed-filter.ts';
+import { committedFilter, type FetchedPartition } from '../../support/records/committed-filter.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
 import { textOf } from './padded-value.ts';
 

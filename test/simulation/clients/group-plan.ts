@@ -1,5 +1,5 @@
 import { GROUPED_TOPIC } from '../checkers/consumer-groups.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { WorldOptions } from '../world-options.ts';
 import type { GroupAdminSettings } from './sim-group-admin.ts';
 import type { GroupMemberSettings } from './sim-group-member.ts';

@@ -1,4 +1,4 @@
-import { SimRandom } from '../../support/sim-random.ts';
+import { SimRandom } from '../../support/runtime/sim-random.ts';
 
 /**
  * The value of a record: `text`, a zero, and binary padding up to `size` bytes. The padding has random bytes and then

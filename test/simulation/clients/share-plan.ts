@@ -1,5 +1,5 @@
 import { LOCK_MS, SHARED_TOPIC } from '../checkers/share-groups.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { WorldOptions } from '../world-options.ts';
 import type { KeyedWriterSettings } from './sim-keyed-writer.ts';
 import type { ShareAdminSettings } from './sim-share-admin.ts';

@@ -7,7 +7,7 @@ import { JOIN_GROUP, type JoinGroupResponse } from '../../../src/common/protocol
 import { HEARTBEAT } from '../../../src/common/protocol/messages/12-heartbeat.ts';
 import { LEAVE_GROUP } from '../../../src/common/protocol/messages/13-leave-group.ts';
 import { SYNC_GROUP } from '../../../src/common/protocol/messages/14-sync-group.ts';
-import { subscriptionTo } from '../../support/consumer-subscription.ts';
+import { subscriptionTo } from '../../support/groups/consumer-subscription.ts';
 import { GROUPED_TOPICS, SESSION_MS } from '../checkers/consumer-groups.ts';
 import type { KnownPartition } from './cluster-client.ts';
 import { FORGOTTEN, JOIN } from './group-requests.ts';

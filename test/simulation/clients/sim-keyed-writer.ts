@@ -4,7 +4,7 @@ import { CompressionType } from '../../../src/common/compression/compression-typ
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import type { KeyedRecord } from '../checkers/history.ts';
 import { COMPACTED_TOPIC } from '../checkers/compaction.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { TopicPlan } from './sim-admin.ts';
 import { SimWorker, type WorkerSettings } from './sim-worker.ts';
 import { paddedValue } from './padded-value.ts';

@@ -3,7 +3,7 @@ import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
 import { LIST_OFFSETS } from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import { DELETE_RECORDS } from '../../../src/common/protocol/messages/21-delete-records.ts';
 import { ALTER_REPLICA_LOG_DIRS } from '../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { KnownPartition } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';
 import { SimWorker, type WorkerSettings } from './sim-worker.ts';

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { RecordBatch } from '../../../src/common/record/record-batch.ts';
-import { ManualRuntime } from '../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../support/runtime/manual-runtime.ts';
 import type { CheckOptions } from '../checkers/checker.ts';
 import { checkClientAnomalies } from '../checkers/client-anomalies.ts';
 import { History } from '../checkers/history.ts';
-import { SimRandom } from '../../support/sim-random.ts';
+import { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
 import { SimProducer } from './sim-producer.ts';
 

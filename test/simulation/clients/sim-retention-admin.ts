@@ -2,7 +2,7 @@ import { ConfigResourceType } from '../../../src/broker/metadata/config-resource
 import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { RETAINED_TOPIC, UNREACHED_LIMIT } from '../checkers/kept-records.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { WorldOptions } from '../world-options.ts';
 import { NO_BROKER } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';

@@ -1,5 +1,5 @@
 import { CompressionType } from '../../../src/common/compression/compression-type.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { TopicPlan } from './sim-admin.ts';
 import type { ConsumerSettings } from './sim-consumer.ts';
 import type { ProducerSettings } from './sim-producer.ts';

@@ -1,4 +1,4 @@
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import { hasTheme, type WorldOptions } from '../world-options.ts';
 import { FeatureName } from '../../../src/broker/metadata/features.ts';
 import type { TopicPlan } from './sim-admin.ts';

@@ -6,7 +6,7 @@ import {
 import { batchesIn } from '../disk-batches.ts';
 import { leads } from '../move-leader.ts';
 import type { ClusterNode } from '../sim-node.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { World } from '../world.ts';
 import { logOf, PLACE, type WrittenLog } from './written-log.ts';
 

@@ -4,7 +4,7 @@ import { transactionMarkerBatch } from '../../../src/common/record/transaction-m
 import { paddedValue } from '../clients/padded-value.ts';
 import { leads } from '../move-leader.ts';
 import type { ClusterNode } from '../sim-node.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { World } from '../world.ts';
 
 export const PLACE = { topic: 'corrupt', partition: 0 };

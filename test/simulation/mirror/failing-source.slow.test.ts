@@ -12,9 +12,9 @@ import {
   AclResourceType,
   PatternType,
 } from '../../../src/common/security/acl/acl.ts';
-import { oldFormatLog, recordsIn } from '../../support/old-format-log.ts';
+import { oldFormatLog, recordsIn } from '../../support/logs/old-format-log.ts';
 import type { ClusterNode } from '../sim-node.ts';
-import { SimRandom } from '../../support/sim-random.ts';
+import { SimRandom } from '../../support/runtime/sim-random.ts';
 import { MIRROR } from './mirror-stage.ts';
 import { TOPIC, TrialSite } from './mirror-trial.ts';
 

@@ -1,4 +1,4 @@
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import { Bandwidth } from '../bandwidth.ts';
 import type { World } from '../world.ts';
 

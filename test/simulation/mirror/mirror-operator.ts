@@ -15,7 +15,7 @@ import type { ClusterClient } from '../../../src/common/client/cluster/cluster-c
 import { Errors, errorCodeOf, KafkaError } from '../../../src/common/protocol/errors.ts';
 import type { MirrorNote, MirrorSelection } from '../../../src/common/protocol/mirror-structs.ts';
 import type { TopicDraft } from '../backup/backup-options.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { World } from '../world.ts';
 import { MIRROR, type MirrorStage } from './mirror-stage.ts';
 

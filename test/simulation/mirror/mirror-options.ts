@@ -2,7 +2,7 @@ import type { TopicDraft } from '../backup/backup-options.ts';
 import { INPUT_TOPIC } from '../backup/ledger.ts';
 import type { ClientOptions } from '../backup/ledger-clients.ts';
 import { COMPACTED_TOPIC } from '../checkers/compaction.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import { drawTieredOptions } from '../tier/tier-options.ts';
 import type { FaultKind, WorldOptions } from '../world-options.ts';
 

@@ -12,7 +12,7 @@ import { END_TXN } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import type { CopyProgress, MirrorSelection } from '../../../src/common/protocol/mirror-structs.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
-import { committedFilter } from '../../support/committed-filter.ts';
+import { committedFilter } from '../../support/records/committed-filter.ts';
 import { BROKER_PORT, type ClusterNode } from '../sim-node.ts';
 import { brokersAndController, testNode, testWorld } from '../test-world.ts';
 import type { World } from '../world.ts';

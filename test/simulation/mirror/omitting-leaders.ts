@@ -1,7 +1,7 @@
 import { CONSUMER } from '../../../src/broker/replication/fetch/fetch-params.ts';
 import type { TargetRead } from '../../../src/broker/replication/fetch/fetch-target.ts';
 import { ReplicaManager } from '../../../src/broker/replication/replica-manager.ts';
-import { type Inner, patch } from '../../support/patch.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
 
 /**
  * Makes all leaders answer a consumer's fetch session as Odradek 0.2.0 does when the answer is full or the disk is

@@ -4,7 +4,7 @@ import { ElectionType, electLeaders } from '../../../src/common/client/admin/ele
 import { reassign } from '../../../src/common/client/admin/reassignments.ts';
 import { Errors } from '../../../src/common/protocol/errors.ts';
 import { summarizeMirror } from '../../../src/programs/diagnosis/mirror-summary.ts';
-import { patch } from '../../support/patch.ts';
+import { patch } from '../../support/faults/patch.ts';
 import { mutants } from '../mutants/index.ts';
 import { LinkFaults } from './link-faults.ts';
 import { TOPIC, TrialSite } from './mirror-trial.ts';

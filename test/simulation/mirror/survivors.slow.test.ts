@@ -10,7 +10,7 @@ import {
 } from '../../../src/common/record/foreign-producer.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { REGISTRY_PRODUCER_ID } from '../../../src/common/schemas/topic/topic-records.ts';
-import { patch } from '../../support/patch.ts';
+import { patch } from '../../support/faults/patch.ts';
 import { BROKER_PORT } from '../sim-node.ts';
 import { TOPIC, TrialSite } from './mirror-trial.ts';
 

@@ -3,8 +3,8 @@ import { CleanerHolds } from '../../../src/broker/backup/upload/cleaner-holds.ts
 import { CompactionCheck } from '../../../src/programs/restore/cut/compaction-check.ts';
 import { OwnSegments } from '../../../src/programs/restore/source/own-segments.ts';
 import { Lineage } from '../../../src/broker/tiered/lineage.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import { all, type Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import { all, type Mutant } from '../../support/faults/mutant.ts';
 
 /** Defects of the backup and the restore. Only seeds with `--backup` can find them. */
 export const backupMutants: readonly Mutant[] = [

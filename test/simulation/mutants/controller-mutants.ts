@@ -1,7 +1,7 @@
 import { PartitionChangeBuilder } from '../../../src/broker/controller/partitions/partition-change-builder.ts';
 import { ReplicationControlManager } from '../../../src/broker/controller/partitions/replication-control-manager.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /** The latest partition of the image that an AlterPartition request is about. */
 function latestOf(image: Inner, topic: Inner, partition: Inner): Inner {

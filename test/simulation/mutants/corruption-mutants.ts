@@ -1,7 +1,7 @@
 import { SegmentInspection } from '../../../src/broker/healing/corruption/segment-inspection.ts';
-import { type Inner, patch } from '../../support/patch.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
 import { MountedDisk } from '../sim-disk.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /** Defects of the search for corruption, and of recovery. */
 export const corruptionMutants: readonly Mutant[] = [

@@ -3,8 +3,8 @@ import { ClassicGroup } from '../../../src/broker/coordinator/group/classic/clas
 import { ConsumerGroup } from '../../../src/broker/coordinator/group/consumer/consumer-group.ts';
 import { OffsetManager } from '../../../src/broker/coordinator/group/offsets/offset-manager.ts';
 import { CoordinatorRuntime } from '../../../src/broker/coordinator/runtime/coordinator-runtime.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /** Changes the records that a commit writes. */
 const patchCommit = (change: (records: Inner[]) => Inner[]) =>

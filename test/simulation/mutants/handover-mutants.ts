@@ -2,8 +2,8 @@ import { HandoverControlManager } from '../../../src/broker/healing/handover/han
 import { PartitionChangeBuilder } from '../../../src/broker/controller/partitions/partition-change-builder.ts';
 import { FollowerReplication } from '../../../src/broker/raft/core/follower-replication.ts';
 import { Symptom } from '../../../src/broker/healing/health/symptom.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import { type Mutant, patchGetter } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import { type Mutant, patchGetter } from '../../support/faults/mutant.ts';
 
 /** Defects of handovers, and of a voter with a full disk. */
 export const handoverMutants: readonly Mutant[] = [

@@ -10,8 +10,8 @@ import { SegmentCut } from '../../../src/broker/log/segment/segment-cut.ts';
 import { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
 import { MetadataLoader } from '../../../src/broker/metadata/loader/metadata-loader.ts';
 import { RecordBatch } from '../../../src/common/record/record-batch.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /** Defects of the log and of what is kept beside it. */
 export const logMutants: readonly Mutant[] = [

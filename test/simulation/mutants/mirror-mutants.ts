@@ -7,8 +7,8 @@ import { CheckpointTaker } from '../../../src/broker/mirror/sync/checkpoint-take
 import { Partition } from '../../../src/broker/replication/partition/partition.ts';
 import { FOREIGN_PRODUCER_ID_MIN } from '../../../src/common/record/foreign-producer.ts';
 import { batchesOf, PRODUCER_ID_POSITION } from '../../../src/common/record/record-batch.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import { all, type Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import { all, type Mutant } from '../../support/faults/mutant.ts';
 
 /** Defects of the mirror. Only seeds with `--mirror` can find them. */
 export const mirrorMutants: readonly Mutant[] = [

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { patch } from '../../support/patch.ts';
+import { patch } from '../../support/faults/patch.ts';
 import { mutants } from './index.ts';
 
 class Sample {

@@ -7,8 +7,8 @@ import { FileQuorumStateStore } from '../../../src/broker/raft/storage/quorum-st
 import { RaftCore } from '../../../src/broker/raft/core/raft-core.ts';
 import { RaftReplica } from '../../../src/broker/raft/core/raft-replica.ts';
 import { KafkaMetadataLog } from '../../../src/broker/quorum/kafka-metadata-log.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /** Defects of the metadata quorum. */
 export const raftMutants: readonly Mutant[] = [

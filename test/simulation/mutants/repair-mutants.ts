@@ -1,7 +1,7 @@
 import { CheckedSource } from '../../../src/broker/healing/repair/checked-source.ts';
 import { SegmentRepair } from '../../../src/broker/healing/repair/segment-repair.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /** Defects of the repair of corrupt records. Seeds with scattered rot find them. */
 export const repairMutants: readonly Mutant[] = [

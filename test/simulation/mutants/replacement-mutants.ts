@@ -1,7 +1,7 @@
 import { BrokerWatch } from '../../../src/broker/healing/replacement/broker-watch.ts';
 import { ReplacementChanges } from '../../../src/broker/healing/replacement/replacement-changes.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /** Defects of automatic replacement. */
 export const replacementMutants: readonly Mutant[] = [

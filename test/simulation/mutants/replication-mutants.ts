@@ -6,8 +6,8 @@ import { Partition } from '../../../src/broker/replication/partition/partition.t
 import { PartitionIsr } from '../../../src/broker/replication/partition/partition-isr.ts';
 import { PartitionWaits } from '../../../src/broker/replication/partition/partition-waits.ts';
 import { ReplicaFetcher } from '../../../src/broker/replication/follower/replica-fetcher.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import { type Mutant, patchGetter } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import { type Mutant, patchGetter } from '../../support/faults/mutant.ts';
 
 /** Defects of replication. */
 export const replicationMutants: readonly Mutant[] = [

@@ -1,7 +1,7 @@
 import { RemovalHistory } from '../../../src/broker/log/state/removal-history.ts';
 import { ReplicaResyncs } from '../../../src/broker/replication/follower/replica-resyncs.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /** Defects in the handling of removed tombstones and markers. Seeds with the theme `longAbsence` find them. */
 export const resyncMutants: readonly Mutant[] = [

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { SeedReport } from '../simulate-worker.ts';
 import { mutants } from './index.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /*
  * node test/simulation/mutants/run-mutants.ts --seeds 30                 all mutants, up to 30 seeds each

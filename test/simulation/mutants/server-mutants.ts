@@ -3,8 +3,8 @@ import { FairSlots } from '../../../src/broker/log/disk/fair-slots.ts';
 import { InFlightRequests } from '../../../src/broker/server/network/in-flight-requests.ts';
 import { ConnectionLimits } from '../../../src/broker/server/network/connection-limits.ts';
 import { RequestFence } from '../../../src/broker/server/handlers/request-fence.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /** Defects of connections, of the lanes of disks, of the roles of nodes and of their limits. */
 export const serverMutants: readonly Mutant[] = [

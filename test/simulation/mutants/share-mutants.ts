@@ -2,8 +2,8 @@ import { InFlightRecords } from '../../../src/broker/share-delivery/in-flight-re
 import { KeyChains } from '../../../src/broker/share-delivery/key-chains.ts';
 import { RecordState } from '../../../src/broker/share-delivery/record-state.ts';
 import { ShareStateWriter } from '../../../src/broker/share-delivery/share-state-writer.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /** Defects of share groups. */
 export const shareMutants: readonly Mutant[] = [

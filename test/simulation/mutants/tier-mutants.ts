@@ -1,6 +1,6 @@
 import { ReplicaRemoteLog } from '../../../src/broker/tiered/read/replica-remote-log.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import type { Mutant } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import type { Mutant } from '../../support/faults/mutant.ts';
 
 /** Defects of tiered storage. Only seeds with `--tiered` can find them. */
 export const tierMutants: readonly Mutant[] = [

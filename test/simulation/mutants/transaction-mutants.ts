@@ -8,8 +8,8 @@ import { LogState } from '../../../src/broker/log/state/log-state.ts';
 import { Errors, KafkaError } from '../../../src/common/protocol/errors.ts';
 import { Partition } from '../../../src/broker/replication/partition/partition.ts';
 import { TransactionMarkerChannel } from '../../../src/broker/channels/coordinators/transaction-marker-channel.ts';
-import { type Inner, patch } from '../../support/patch.ts';
-import { type Mutant, patchGetter } from '../../support/mutant.ts';
+import { type Inner, patch } from '../../support/faults/patch.ts';
+import { type Mutant, patchGetter } from '../../support/faults/mutant.ts';
 
 /** Defects of transactions, in their coordinator, in the logs and in groups. */
 export const transactionMutants: readonly Mutant[] = [

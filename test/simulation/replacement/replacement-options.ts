@@ -1,5 +1,5 @@
 import type { Swarm } from '../clients/swarm.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import { drawOptions, type FaultKind, type WorldOptions } from '../world-options.ts';
 
 /** Faults that get a broker fenced. All but `kill` and `wipe` are false alarms: the broker runs, and has its data. */

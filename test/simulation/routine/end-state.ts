@@ -1,6 +1,6 @@
 import type { CauseJournal } from '../../../src/common/base/cause-journal.ts';
 import type { Uuid } from '../../../src/common/base/uuid.ts';
-import { type DiskListing, deletedBytes, unusedPaths } from '../../support/leftovers.ts';
+import { type DiskListing, deletedBytes, unusedPaths } from '../../support/logs/leftovers.ts';
 import type { ClusterNode } from '../sim-node.ts';
 import type { World } from '../world.ts';
 

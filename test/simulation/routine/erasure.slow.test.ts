@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { uploadSizes } from '../../../src/broker/backup/upload/partition-uploader.ts';
 import { RECENT_MS } from '../../../src/broker/backup/upload/upload-plan.ts';
-import { deletedBytes } from '../../support/leftovers.ts';
+import { deletedBytes } from '../../support/logs/leftovers.ts';
 import { SharedStore, STORE_ROOT } from '../backup/shared-store.ts';
 import { History } from '../checkers/history.ts';
 import { Faults } from '../faults.ts';

@@ -1,4 +1,4 @@
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import { drawOptions, type FaultKind, type WorldOptions } from '../world-options.ts';
 
 /** The faults that the fault model calls routine. `wipe` replaces a broker, and `slowLoop` is a busy machine. */

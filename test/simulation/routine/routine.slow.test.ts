@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { runSeed } from '../run-seed.ts';
-import { SimRandom } from '../../support/sim-random.ts';
+import { SimRandom } from '../../support/runtime/sim-random.ts';
 import { drawRoutineOptions } from './routine-options.ts';
 
 const SEED = 2;

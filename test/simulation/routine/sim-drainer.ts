@@ -1,7 +1,7 @@
 import type { DrainAnswer } from '../../../src/broker/controller/controller-healer.ts';
 import { KafkaError } from '../../../src/common/protocol/errors.ts';
 import type { ClusterNode } from '../sim-node.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { World } from '../world.ts';
 
 const RETRY_MS = 200;

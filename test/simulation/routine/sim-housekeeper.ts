@@ -8,7 +8,7 @@ import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages
 import { ALTER_PARTITION_REASSIGNMENTS } from '../../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
 import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
-import { tracer } from '../../support/leftovers.ts';
+import { tracer } from '../../support/logs/leftovers.ts';
 import { HOUSEHOLD_TOPIC } from '../checkers/compaction.ts';
 import { type KnownPartition, NO_BROKER } from '../clients/cluster-client.ts';
 import { createTopic, ifAnswered, TIMEOUT_MS } from '../clients/plain-requests.ts';

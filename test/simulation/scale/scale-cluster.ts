@@ -11,7 +11,7 @@ import type { MetadataPublisher } from '../../../src/broker/metadata/loader/meta
 import { METADATA_VERSION_LATEST } from '../../../src/broker/metadata/metadata-version.ts';
 import type { AlterPartitionRequest } from '../../../src/common/protocol/messages/56-alter-partition.ts';
 import type { BrokerHeartbeatRequest } from '../../../src/common/protocol/messages/63-broker-heartbeat.ts';
-import { ManualRuntime } from '../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../support/runtime/manual-runtime.ts';
 import { InstantQuorum } from './instant-quorum.ts';
 import { Stopwatch } from './stopwatch.ts';
 

@@ -1,9 +1,9 @@
 import type { Runtime, Timers } from '../../../src/common/runtime/runtime.ts';
 import type { StoreRuntime } from '../../../src/broker/tiered/layout/open-segment-store.ts';
 import type { ObjectStore } from '../../../src/broker/tiered/store/object-store.ts';
-import { MemoryStore, type StoreFault, type StoreRequest } from '../../support/memory-store.ts';
+import { MemoryStore, type StoreFault, type StoreRequest } from '../../support/tier/memory-store.ts';
 import type { SimProcess } from '../sim-process.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { WorldView } from '../simulation-types.ts';
 
 /**

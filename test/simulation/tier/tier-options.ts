@@ -1,4 +1,4 @@
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import { drawOptions, type FaultKind, withScatteredRot, type WorldOptions } from '../world-options.ts';
 
 /** Faults that end a process or cut it off. They interrupt copies, and make followers fall behind. */

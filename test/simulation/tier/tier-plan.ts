@@ -11,7 +11,7 @@ import type { KeyedWriterSettings } from '../clients/sim-keyed-writer.ts';
 import { SimWorker, type WorkerSettings } from '../clients/sim-worker.ts';
 import type { Swarm } from '../clients/swarm.ts';
 import type { TransactionPlan } from '../clients/transaction-plan.ts';
-import type { SimRandom } from '../../support/sim-random.ts';
+import type { SimRandom } from '../../support/runtime/sim-random.ts';
 import type { WorldOptions } from '../world-options.ts';
 
 /** The topic that loses its oldest records to `retention.bytes`. */

@@ -13,10 +13,10 @@ import { READ_SHARE_GROUP_STATE_SUMMARY } from '../../../src/common/protocol/mes
 import type { Api } from '../../../src/common/protocol/api.ts';
 import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import { errorCodes } from '../wire/sample-request.ts';
-import type { BrokerLaunch, BrokerProcess } from '../broker-process.ts';
-import { launchOf, type TargetName, targetName, temporaryFolder } from '../broker-target.ts';
-import { ClusterProcess } from '../cluster-process.ts';
-import { freePort } from '../free-ports.ts';
+import type { BrokerLaunch, BrokerProcess } from '../processes/broker-process.ts';
+import { launchOf, type TargetName, targetName, temporaryFolder } from '../processes/broker-target.ts';
+import { ClusterProcess } from '../processes/cluster-process.ts';
+import { freePort } from '../processes/free-ports.ts';
 import type { WireClient } from '../wire/wire-client.ts';
 import type { Acl } from './acl-for.ts';
 import { connectAs, type Ports, SUPER_USER } from './connect-as.ts';

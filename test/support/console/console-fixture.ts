@@ -6,7 +6,7 @@ import { positionsAt, LATEST } from '../../../src/common/client/cluster/list-off
 import type { ConnectionSecurity } from '../../../src/common/client/connection/connection-security.ts';
 import type { Routes, SearchLine, SearchRequest } from '../../../src/programs/console/api.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import type { ConsoleClient } from '../console-client.ts';
+import type { ConsoleClient } from './console-client.ts';
 
 /** A client of the one broker at `host:port`. */
 export function clientAt(bootstrap: string, security: ConnectionSecurity = {}): ClusterClient {

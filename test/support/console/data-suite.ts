@@ -11,12 +11,12 @@ import { RecordProducer } from '../../../src/common/client/producer/record-produ
 import type { Change, Produce } from '../../../src/programs/console/api.ts';
 import { openPingedClient } from '../wire/pinged-client.ts';
 import { consumerMember, settle, streamsThread } from '../groups/large-groups.ts';
-import { ConsoleClient } from '../console-client.ts';
-import { springHeaders } from '../dead-letter-headers.ts';
-import { wordsOfAdvice } from '../suggested-commands.ts';
-import { startTestConsole, type TestConsole } from '../test-console.ts';
-import { runTool } from '../tool-runner.ts';
-import { untilPasses } from '../until.ts';
+import { ConsoleClient } from './console-client.ts';
+import { springHeaders } from '../groups/dead-letter-headers.ts';
+import { wordsOfAdvice } from '../commands/suggested-commands.ts';
+import { startTestConsole, type TestConsole } from './test-console.ts';
+import { runTool } from '../commands/tool-runner.ts';
+import { untilPasses } from '../runner/until.ts';
 import { clientAt, makeTopic, searched } from './console-fixture.ts';
 
 /** The properties that the broker of {@link describeData} needs. */

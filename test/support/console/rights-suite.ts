@@ -13,7 +13,7 @@ import {
   AclResourceType,
   PatternType,
 } from '../../../src/common/security/acl/acl.ts';
-import { ConsoleClient } from '../console-client.ts';
+import { ConsoleClient } from './console-client.ts';
 import { makeTopic, SAMPLES, SECRET, SECRET_GROUP, SECRET_TOPIC, searched } from './console-fixture.ts';
 
 export interface SecuredTarget {

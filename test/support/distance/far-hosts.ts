@@ -4,13 +4,13 @@ import { mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { installSystemPackages } from '../client-tools.ts';
-import { type ClusterOptions, ClusterProcess } from '../cluster-process.ts';
-import { ODRADEK } from '../dev-process.ts';
-import { odradek } from '../odradek-process.ts';
-import { projectRoot } from '../project.ts';
-import { type CommandOptions, runCommand } from '../run-command.ts';
-import type { ServerCommand } from '../server-process.ts';
+import { installSystemPackages } from '../clients/client-tools.ts';
+import { type ClusterOptions, ClusterProcess } from '../processes/cluster-process.ts';
+import { ODRADEK } from '../commands/dev-process.ts';
+import { odradek } from '../processes/odradek-process.ts';
+import { projectRoot } from '../checkout/project.ts';
+import { type CommandOptions, runCommand } from '../processes/run-command.ts';
+import type { ServerCommand } from '../processes/server-process.ts';
 
 /** The host of the sandbox's own process. */
 export const HOME = 1;

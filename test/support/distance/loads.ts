@@ -5,7 +5,7 @@ import { ClusterClient } from '../../../src/common/client/cluster/cluster-client
 import { RecordReader } from '../../../src/common/client/consumer/record-reader.ts';
 import { RecordProducer } from '../../../src/common/client/producer/record-producer.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import type { ClusterProcess } from '../cluster-process.ts';
+import type { ClusterProcess } from '../processes/cluster-process.ts';
 
 /* Loads from the sandbox's own process. Their connections end with it. */
 

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createTopic } from '../cluster-process-admin.ts';
-import type { ClusterProcess } from '../cluster-process.ts';
-import { type NodeProperties, ONE_REPLICA } from '../node-properties.ts';
-import { until } from '../until.ts';
+import { createTopic } from '../processes/cluster-process-admin.ts';
+import type { ClusterProcess } from '../processes/cluster-process.ts';
+import { type NodeProperties, ONE_REPLICA } from '../config/node-properties.ts';
+import { until } from '../runner/until.ts';
 import { type Distance, FarHosts, HOME } from './far-hosts.ts';
 import { fill, Trickle } from './loads.ts';
 

@@ -1,7 +1,7 @@
-import { fetchApacheKafka } from '../apache-kafka.ts';
-import { compileJava, JAVA_FLAGS, type JavaClientVersion } from '../client-tools.ts';
-import { sharedClasses } from '../shared-classes.ts';
-import { type CommandResult, type RunningCommand, startCommand } from '../run-command.ts';
+import { fetchApacheKafka } from '../apache-kafka/apache-kafka.ts';
+import { compileJava, JAVA_FLAGS, type JavaClientVersion } from '../clients/client-tools.ts';
+import { sharedClasses } from '../apache-kafka/shared-classes.ts';
+import { type CommandResult, type RunningCommand, startCommand } from '../processes/run-command.ts';
 
 const SESSION_MS = 1_800_000;
 const ANSWER_MS = 200_000;

@@ -2,9 +2,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { KafkaToolDriver } from './kafka-tool-driver.ts';
-import { launchOf, type TargetName, temporaryFolder } from '../broker-target.ts';
-import type { BrokerLaunch } from '../broker-process.ts';
-import { type ClusterOptions, ClusterProcess } from '../cluster-process.ts';
+import { launchOf, type TargetName, temporaryFolder } from '../processes/broker-target.ts';
+import type { BrokerLaunch } from '../processes/broker-process.ts';
+import { type ClusterOptions, ClusterProcess } from '../processes/cluster-process.ts';
 import { SAME_MEANINGS } from './tool-words.ts';
 
 /** Brokers 1, 2 and 3; voters 1 and this one, so that brokers 2 and 3 may both be down. */

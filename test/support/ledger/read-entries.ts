@@ -1,8 +1,8 @@
 import { EARLIEST, LATEST, positionsAt } from '../../../src/common/client/cluster/list-offsets.ts';
 import { TopicLeaders } from '../../../src/common/client/cluster/topic-leaders.ts';
 import { RecordReader } from '../../../src/common/client/consumer/record-reader.ts';
-import { clientAt } from '../searching.ts';
-import { until } from '../until.ts';
+import { clientAt } from '../records/searching.ts';
+import { until } from '../runner/until.ts';
 import type { Entry } from './entries.ts';
 
 /** Reads a topic from its start to its present end with Odradek's client. No transaction may stay open. */

@@ -2,8 +2,8 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import type { BrokerLaunch, BrokerProcess } from '../broker-process.ts';
-import { projectRoot } from '../project.ts';
+import type { BrokerLaunch, BrokerProcess } from '../processes/broker-process.ts';
+import { projectRoot } from '../checkout/project.ts';
 
 const PATIENCE_MS = 60_000;
 const LOOK_EVERY_MS = 5;

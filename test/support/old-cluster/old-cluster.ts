@@ -15,9 +15,9 @@ import type { MetadataImage } from '../../../src/broker/metadata/image/metadata-
 import { InternalTopic } from '../../../src/broker/metadata/topic-name.ts';
 import { METADATA_DIRECTORY } from '../../../src/broker/quorum/metadata-log-names.ts';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
-import { type ClusterNode, type ClusterOptions, ClusterProcess } from '../cluster-process.ts';
-import { createTopic } from '../cluster-process-admin.ts';
-import { checkpointEntries } from '../log-directory-files.ts';
+import { type ClusterNode, type ClusterOptions, ClusterProcess } from '../processes/cluster-process.ts';
+import { createTopic } from '../processes/cluster-process-admin.ts';
+import { checkpointEntries } from '../logs/log-directory-files.ts';
 import type { History } from './history.ts';
 import { firstProducerIdOf, MetadataHistory } from './metadata-history.ts';
 import { PartitionHistory, RECORDS_PER_BATCH } from './partition-history.ts';

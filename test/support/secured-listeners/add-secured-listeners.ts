@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { freePorts } from '../free-ports.ts';
+import { freePorts } from '../processes/free-ports.ts';
 
 /**
  * Adds the listeners CLIENTS and BROKERS to a broker's file, and returns the address of CLIENTS. The plain listener

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CertificateAuthority } from '../certificate-authority.ts';
+import { CertificateAuthority } from '../security/certificate-authority.ts';
 
 export type Properties = Readonly<Record<string, string>>;
 

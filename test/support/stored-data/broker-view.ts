@@ -7,9 +7,9 @@ import { DESCRIBE_CLIENT_QUOTAS } from '../../../src/common/protocol/messages/48
 import { DESCRIBE_PRODUCERS } from '../../../src/common/protocol/messages/61-describe-producers.ts';
 import { DESCRIBE_TRANSACTIONS } from '../../../src/common/protocol/messages/65-describe-transactions.ts';
 import { LIST_TRANSACTIONS } from '../../../src/common/protocol/messages/66-list-transactions.ts';
-import type { BrokerProcess } from '../broker-process.ts';
-import { readTopic } from '../kcat-records.ts';
-import { until } from '../until.ts';
+import type { BrokerProcess } from '../processes/broker-process.ts';
+import { readTopic } from '../clients/kcat-records.ts';
+import { until } from '../runner/until.ts';
 import { WireClient } from '../wire/wire-client.ts';
 
 const TOPIC = 2;

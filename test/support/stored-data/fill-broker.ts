@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
-import type { BrokerProcess } from '../broker-process.ts';
-import { createTopicsWithLeaders } from '../kafkajs-topics.ts';
-import { untilPasses } from '../until.ts';
+import type { BrokerProcess } from '../processes/broker-process.ts';
+import { createTopicsWithLeaders } from '../clients/kafkajs-topics.ts';
+import { untilPasses } from '../runner/until.ts';
 
 export const FILLED_TOPIC = 'orders';
 export const FILLED_PARTITIONS = 3;

@@ -19,11 +19,11 @@ import { CONSUMER_GROUP_DESCRIBE } from '../../../src/common/protocol/messages/6
 import { SHARE_FETCH } from '../../../src/common/protocol/messages/78-share-fetch.ts';
 import { SHARE_ACKNOWLEDGE } from '../../../src/common/protocol/messages/79-share-acknowledge.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
-import { createTopic } from '../client-records.ts';
+import { createTopic } from '../clients/client-records.ts';
 import { ShareGroup, TOPICS } from '../groups/share-group-requests.ts';
 import { StreamsBeats } from '../groups/streams-beats.ts';
-import type { BrokerProcess } from '../broker-process.ts';
-import { writeTopic } from '../kcat-records.ts';
+import type { BrokerProcess } from '../processes/broker-process.ts';
+import { writeTopic } from '../clients/kcat-records.ts';
 import { WireClient } from '../wire/wire-client.ts';
 
 const PATIENCE_MS = 90_000;

@@ -1,10 +1,10 @@
 import { onTestFinished } from 'vitest';
-import type { BrokerLaunch, BrokerProcess } from '../broker-process.ts';
-import { temporaryFolder } from '../broker-target.ts';
-import { ClusterProcess, type SingleNodeOptions } from '../cluster-process.ts';
-import { freePort } from '../free-ports.ts';
-import { odradek } from '../odradek-process.ts';
-import { releasedOdradek } from '../released-odradek.ts';
+import type { BrokerLaunch, BrokerProcess } from '../processes/broker-process.ts';
+import { temporaryFolder } from '../processes/broker-target.ts';
+import { ClusterProcess, type SingleNodeOptions } from '../processes/cluster-process.ts';
+import { freePort } from '../processes/free-ports.ts';
+import { odradek } from '../processes/odradek-process.ts';
+import { releasedOdradek } from '../checkout/released-odradek.ts';
 
 /**
  * A broker of a release and a broker of this version, with one data directory and the same ports. The release has

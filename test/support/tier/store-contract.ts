@@ -8,8 +8,8 @@ import {
   StoreError,
 } from '../../../src/broker/tiered/store/object-store.ts';
 import { checkStore } from '../../../src/broker/tiered/store/store-check.ts';
-import { NO_CLOUD } from '../no-cloud.ts';
-import { MINIMAL_LINES, machineWith, readConfig } from '../config-of-text.ts';
+import { NO_CLOUD } from '../runner/no-cloud.ts';
+import { MINIMAL_LINES, machineWith, readConfig } from '../config/config-of-text.ts';
 
 export const CHECK = { keyPrefix: 'p/', nodeId: 1, isReadOnly: false };
 

@@ -6,9 +6,9 @@ import { sleep } from '../../../src/common/runtime/waits.ts';
 import { RemoteReads } from '../../../src/broker/tiered/local/remote-reads.ts';
 import { RemoteReader } from '../../../src/broker/tiered/read/remote-reader.ts';
 import { SegmentState } from '../../../src/broker/tiered/remote-segment.ts';
-import { brokerConfig } from '../broker-config.ts';
-import { ManualRuntime } from '../manual-runtime.ts';
-import { MemoryCatalog } from '../memory-catalog.ts';
+import { brokerConfig } from '../config/broker-config.ts';
+import { ManualRuntime } from '../runtime/manual-runtime.ts';
+import { MemoryCatalog } from './memory-catalog.ts';
 import { ORDERS, segmentOf } from './catalog-fixture.ts';
 import { indexReads } from './index-fixture.ts';
 

@@ -1,9 +1,9 @@
 import { Kafka, logLevel, Partitioners, type Producer, type Transaction } from 'kafkajs';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
-import type { ClusterNode, ClusterProcess } from '../cluster-process.ts';
-import { createTopic, electPreferredLeaders, reassign } from '../cluster-process-admin.ts';
-import { lastValues, readTopic } from '../kcat-records.ts';
-import { readReplica } from '../replicas.ts';
+import type { ClusterNode, ClusterProcess } from '../processes/cluster-process.ts';
+import { createTopic, electPreferredLeaders, reassign } from '../processes/cluster-process-admin.ts';
+import { lastValues, readTopic } from '../clients/kcat-records.ts';
+import { readReplica } from '../logs/replicas.ts';
 
 export const ABSENCE_TOPIC = 'absence';
 /** Without this, a leader would keep tombstones and markers for an absent follower for an hour. */

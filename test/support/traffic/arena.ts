@@ -1,8 +1,8 @@
-import { SHORT_TIMEOUTS, THREE_REPLICAS } from '../node-properties.ts';
+import { SHORT_TIMEOUTS, THREE_REPLICAS } from '../config/node-properties.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { temporaryFolder } from '../broker-target.ts';
-import { ClusterProcess, type NodeOptions } from '../cluster-process.ts';
-import { committedOffsets, createTopic } from '../cluster-process-admin.ts';
+import { temporaryFolder } from '../processes/broker-target.ts';
+import { ClusterProcess, type NodeOptions } from '../processes/cluster-process.ts';
+import { committedOffsets, createTopic } from '../processes/cluster-process-admin.ts';
 import {
   contentsOf,
   describeEnd,
@@ -10,7 +10,7 @@ import {
   type Placement,
   readReplica,
   waitForEqualReplicas,
-} from '../replicas.ts';
+} from '../logs/replicas.ts';
 import { CLIENTS, type ClientName } from './client-history.ts';
 import { Traffic } from './traffic.ts';
 import { problemsIn } from './traffic-problems.ts';

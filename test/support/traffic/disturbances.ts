@@ -1,7 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { targetName } from '../broker-target.ts';
-import { electPreferredLeaders, leadersOf, reassign, waitForReassignment } from '../cluster-process-admin.ts';
-import type { ClusterNode } from '../cluster-process.ts';
+import { targetName } from '../processes/broker-target.ts';
+import {
+  electPreferredLeaders,
+  leadersOf,
+  reassign,
+  waitForReassignment,
+} from '../processes/cluster-process-admin.ts';
+import type { ClusterNode } from '../processes/cluster-process.ts';
 import type { Arena } from './arena.ts';
 
 /** Acknowledgements of a node that was taken away may still be on their way through sockets and pipes. */

@@ -1,12 +1,12 @@
 import { PARTITIONS } from './arena.ts';
-import { buildFranzGo } from '../client-tools.ts';
-import type { ClusterProcess } from '../cluster-process.ts';
-import { createTopic } from '../cluster-process-admin.ts';
-import { FAULT_PATIENCE } from '../fault-patience.ts';
+import { buildFranzGo } from '../clients/client-tools.ts';
+import type { ClusterProcess } from '../processes/cluster-process.ts';
+import { createTopic } from '../processes/cluster-process-admin.ts';
+import { FAULT_PATIENCE } from '../faults/fault-patience.ts';
 import type { Write } from '../ledger/entries.ts';
 import { problemsOf } from '../ledger/problems.ts';
-import { type RunningCommand, startCommand } from '../run-command.ts';
-import { until } from '../until.ts';
+import { type RunningCommand, startCommand } from '../processes/run-command.ts';
+import { until } from '../runner/until.ts';
 
 export const NUMBERED_TOPIC = 'numbered';
 

@@ -1,7 +1,7 @@
 import type { Entry, Policy } from '../ledger/entries.ts';
 import { findingsOf } from '../ledger/findings.ts';
 import { describeFindings, emptinessOf } from '../ledger/problems.ts';
-import type { LogContents } from '../replicas.ts';
+import type { LogContents } from '../logs/replicas.ts';
 import { type ClientHistory, IDEMPOTENT } from './client-history.ts';
 
 /** Such a producer sends records again, and its failed sends may be in the log. */

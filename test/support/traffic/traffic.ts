@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { buildFranzGo, compileJava, fetchPython, JAVA_FLAGS } from '../client-tools.ts';
-import { projectRoot } from '../project.ts';
-import { startCommand } from '../run-command.ts';
-import { noteOfClient } from '../step-logs.ts';
+import { buildFranzGo, compileJava, fetchPython, JAVA_FLAGS } from '../clients/client-tools.ts';
+import { projectRoot } from '../checkout/project.ts';
+import { startCommand } from '../processes/run-command.ts';
+import { noteOfClient } from '../processes/step-logs.ts';
 import { ClientHistory, type ClientName } from './client-history.ts';
 import { KafkajsProgram, type ProgramArguments } from './kafkajs-program.ts';
 

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { targetName, temporaryFolder } from '../broker-target.ts';
-import { compileJava, JAVA_FLAGS } from '../client-tools.ts';
-import { ClusterProcess } from '../cluster-process.ts';
-import { createTopic } from '../cluster-process-admin.ts';
-import type { LateBytesProxy } from '../late-bytes-proxy.ts';
-import { type RunningCommand, startCommand } from '../run-command.ts';
-import { transactionalCluster } from '../transactional-cluster.ts';
+import { targetName, temporaryFolder } from '../processes/broker-target.ts';
+import { compileJava, JAVA_FLAGS } from '../clients/client-tools.ts';
+import { ClusterProcess } from '../processes/cluster-process.ts';
+import { createTopic } from '../processes/cluster-process-admin.ts';
+import type { LateBytesProxy } from '../faults/late-bytes-proxy.ts';
+import { type RunningCommand, startCommand } from '../processes/run-command.ts';
+import { transactionalCluster } from './transactional-cluster.ts';
 import { BankBalances, type PartitionEnds } from './bank-balances.ts';
 
 const TOPICS = 6;

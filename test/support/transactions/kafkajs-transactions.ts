@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Consumer, Kafka, Transaction } from 'kafkajs';
 import { expect } from 'vitest';
-import { createTopicsWithLeaders } from '../kafkajs-topics.ts';
+import { createTopicsWithLeaders } from '../clients/kafkajs-topics.ts';
 
 const SOURCE = 'kafkajs-transactions';
 const COPY = 'kafkajs-copies';

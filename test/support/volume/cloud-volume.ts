@@ -1,10 +1,10 @@
 import { EventEmitter, once } from 'node:events';
 import { mkdirSync, readdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { installSystemPackages } from '../client-tools.ts';
-import { projectRoot } from '../project.ts';
-import { type RunningCommand, runCommand, startCommand } from '../run-command.ts';
-import { writeBack } from '../write-back.ts';
+import { installSystemPackages } from '../clients/client-tools.ts';
+import { projectRoot } from '../checkout/project.ts';
+import { type RunningCommand, runCommand, startCommand } from '../processes/run-command.ts';
+import { writeBack } from './write-back.ts';
 
 export type FileSystem = 'ext4' | 'xfs';
 

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { BrokerLaunch } from '../broker-process.ts';
-import { installSystemPackages } from '../client-tools.ts';
-import { projectRoot } from '../project.ts';
-import { runCommand } from '../run-command.ts';
-import type { ServerProcess } from '../server-process.ts';
-import { untilPasses } from '../until.ts';
+import type { BrokerLaunch } from '../processes/broker-process.ts';
+import { installSystemPackages } from '../clients/client-tools.ts';
+import { projectRoot } from '../checkout/project.ts';
+import { runCommand } from '../processes/run-command.ts';
+import type { ServerProcess } from '../processes/server-process.ts';
+import { untilPasses } from '../runner/until.ts';
 import type { FileSystem } from './cloud-volume.ts';
 
 const IMAGE_BYTES = 4 * 2 ** 30;

@@ -2,7 +2,7 @@ import { Errors } from '../../../src/common/protocol/errors.ts';
 import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { OFFSET_FETCH } from '../../../src/common/protocol/messages/09-offset-fetch.ts';
 import { API_VERSIONS } from '../../../src/common/protocol/messages/18-api-versions.ts';
-import { until } from '../until.ts';
+import { until } from '../runner/until.ts';
 import { WireClient } from './wire-client.ts';
 
 const FIND_COORDINATOR_VERSION = 4;

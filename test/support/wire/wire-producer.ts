@@ -3,7 +3,7 @@ import { FIND_COORDINATOR } from '../../../src/common/protocol/messages/10-find-
 import { INIT_PRODUCER_ID } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import { ADD_PARTITIONS_TO_TXN } from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
 import { END_TXN } from '../../../src/common/protocol/messages/26-end-txn.ts';
-import { until } from '../until.ts';
+import { until } from '../runner/until.ts';
 import { WireClient } from './wire-client.ts';
 import { type BatchOptions, batch } from './raw-batch.ts';
 

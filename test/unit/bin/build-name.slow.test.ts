@@ -3,8 +3,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { projectRoot } from '../../support/project.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 
 const { buildNameOf } = await import(pathToFileURL(join(projectRoot, 'bin/build/build-name.mjs')).href);
 

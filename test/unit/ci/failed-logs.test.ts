@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 
 import { basename, dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { keepLogs } from '../../../.ci/failed-logs.mjs';
-import { temporaryFolder } from '../../support/broker-target.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
 
 /** Creates the logs, each newer than the one before it. */
 function collect(logs: Readonly<Record<string, string>>): { home: string; collected: string } {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Progress } from '../../../.ci/progress.mjs';
-import { temporaryFolder } from '../../support/broker-target.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
 
 test('a run resumes only on the unchanged commit, with its seed, and repeats the failed steps', () => {
   const folder = temporaryFolder('progress');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { rootNotice, select } from '../../../.ci/selection.mjs';
 import { STEPS, withFoundSeeds } from '../../../.ci/steps.mjs';
-import { projectRoot } from '../../support/project.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 
 const namesIn = (...tiers: string[]) =>
   STEPS.filter(({ tier }) => tiers.includes(tier)).map(({ name }) => name);
@@ -136,7 +136,7 @@ describe('the steps for changed files', () => {
     expect(stepsFor('src/programs/tools/odradek/topic/topic-commands.ts')).not.toContain('simulation');
   });
 
-  test.each(['package-lock.json', 'test/support/broker-process.ts', 'src/new-folder/file.ts'])(
+  test.each(['package-lock.json', 'test/support/processes/broker-process.ts', 'src/new-folder/file.ts'])(
     'are all for %s, which no step claims',
     file => expect(stepsFor(file)).toEqual([...ALL, ...RELEASE]),
   );

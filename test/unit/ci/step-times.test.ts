@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { StepTimes } from '../../../.ci/step-times.mjs';
-import { temporaryFolder } from '../../support/broker-target.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
 
 test('the usual time changes only on request, to the median of the latest passes', () => {
   const folder = temporaryFolder('step-times');

@@ -15,8 +15,8 @@ import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/common/protocol/messages
 import { KafkaRaftServer } from '../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { NodeDisk } from '../../../src/common/runtime/node/disk/node-disk.ts';
 import { NodeTimers } from '../../../src/common/runtime/node/node-clock.ts';
-import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
-import { until } from '../../support/until.ts';
+import { createTopicsWithLeaders } from '../../support/clients/kafkajs-topics.ts';
+import { until } from '../../support/runner/until.ts';
 import { WireClient } from '../../support/wire/wire-client.ts';
 
 const PATIENCE = { timeout: 120_000 };

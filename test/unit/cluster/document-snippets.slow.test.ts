@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
-import { copyDemoCluster } from '../../support/demo-cluster.ts';
+import { copyDemoCluster } from '../../support/commands/demo-cluster.ts';
 import {
   atBroker,
   documentSnippets,
@@ -12,13 +12,13 @@ import {
   propertiesOf,
   snippetsTakenByName,
   snippetWith,
-} from '../../support/document-snippets.ts';
-import { freePorts } from '../../support/free-ports.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand, startCommand } from '../../support/run-command.ts';
-import { programsOf, questionsOf, runProgram, runQuestions } from '../../support/run-snippets.ts';
-import { TestBroker } from '../../support/test-broker.ts';
-import { buildProgram } from '../../support/built-program.ts';
+} from '../../support/manual/document-snippets.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand, startCommand } from '../../support/processes/run-command.ts';
+import { programsOf, questionsOf, runProgram, runQuestions } from '../../support/manual/run-snippets.ts';
+import { TestBroker } from '../../support/in-process/test-broker.ts';
+import { buildProgram } from '../../support/checkout/built-program.ts';
 
 buildProgram();
 

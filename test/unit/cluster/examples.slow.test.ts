@@ -7,9 +7,9 @@ import { RecordReader } from '../../../src/common/client/consumer/record-reader.
 import { RecordProducer } from '../../../src/common/client/producer/record-producer.ts';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
 import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import { projectRoot } from '../../support/project.ts';
-import { runCommand, startCommand } from '../../support/run-command.ts';
-import { buildProgram } from '../../support/built-program.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
+import { runCommand, startCommand } from '../../support/processes/run-command.ts';
+import { buildProgram } from '../../support/checkout/built-program.ts';
 
 buildProgram();
 

@@ -5,9 +5,9 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import { describeMirror } from '../../../src/common/client/admin/mirrors.ts';
 import { commitOffsets } from '../../../src/common/client/cluster/group-offsets.ts';
-import { ODRADEK, startWithDev } from '../../support/dev-process.ts';
-import { PATIENCE, ClusterWithClients } from '../../support/mirrored-clusters.ts';
-import { askRegistry } from '../../support/test-registry.ts';
+import { ODRADEK, startWithDev } from '../../support/commands/dev-process.ts';
+import { PATIENCE, ClusterWithClients } from '../../support/in-process/mirrored-clusters.ts';
+import { askRegistry } from '../../support/schemas/test-registry.ts';
 
 const order = (value: string) => ({ topic: 'orders', messages: [{ value }] });
 

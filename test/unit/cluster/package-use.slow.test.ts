@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { runCommand } from '../../support/run-command.ts';
-import { builtFile } from '../../support/built-program.ts';
+import { runCommand } from '../../support/processes/run-command.ts';
+import { builtFile } from '../../support/checkout/built-program.ts';
 
 const PACKAGE = builtFile('cluster/create-cluster.js');
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Kafka, type KafkaConfig, logLevel } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Cluster, type ClusterOptions, createCluster } from '../../../src/cluster/create-cluster.ts';
-import { freePort } from '../../support/free-ports.ts';
+import { freePort } from '../../support/processes/free-ports.ts';
 
 /** What a test leaves open, closed in reverse. */
 const open: (() => Promise<unknown>)[] = [];

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../support/project.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 
 const PAGES = [
   'README.md',

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../support/project.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 
 /** The names that the sources give to `Logger.child`. A running node has only the loggers of the features that it uses. */
 function namesInSources(): Set<string> {

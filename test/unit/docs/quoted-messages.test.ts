@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../support/project.ts';
+import { projectRoot } from '../../support/checkout/project.ts';
 
 /** Quotations of other programs: Node, OpenSSL, Kafka's clients, Kubernetes and GitHub. */
 const FOREIGN = [

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
-import { temporaryFolder } from '../../support/broker-target.ts';
-import { ClusterProcess, combinedNodes } from '../../support/cluster-process.ts';
-import { createTopic } from '../../support/cluster-process-admin.ts';
-import { odradek } from '../../support/odradek-process.ts';
+import { temporaryFolder } from '../../support/processes/broker-target.ts';
+import { ClusterProcess, combinedNodes } from '../../support/processes/cluster-process.ts';
+import { createTopic } from '../../support/processes/cluster-process-admin.ts';
+import { odradek } from '../../support/processes/odradek-process.ts';
 
 /* CONTRIBUTING.md shows these tests. */
 

@@ -9,9 +9,9 @@ import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messa
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
 import { STREAMS_GROUP_HEARTBEAT } from '../../../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
-import { subscriptionTo } from '../../../support/consumer-subscription.ts';
-import type { NodeProperties } from '../../../support/node-properties.ts';
-import { untilPasses } from '../../../support/until.ts';
+import { subscriptionTo } from '../../../support/groups/consumer-subscription.ts';
+import type { NodeProperties } from '../../../support/config/node-properties.ts';
+import { untilPasses } from '../../../support/runner/until.ts';
 import { check } from '../../../support/wire/pinged-client.ts';
 import { batch } from '../../../support/wire/raw-batch.ts';
 import type { WireClient } from '../../../support/wire/wire-client.ts';

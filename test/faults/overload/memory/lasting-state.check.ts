@@ -3,14 +3,18 @@ import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { FIND_COORDINATOR } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { DESCRIBE_HEALTH } from '../../../../src/common/protocol/messages/30005-describe-health.ts';
 import type { Problem } from '../../../../src/programs/diagnosis/health/problem.ts';
-import type { BrokerProcess } from '../../../support/broker-process.ts';
-import { temporaryFolder } from '../../../support/broker-target.ts';
-import { ClusterProcess, type ClusterOptions, singleNode } from '../../../support/cluster-process.ts';
-import { LiveMemory } from '../../../support/live-memory.ts';
-import { odradek } from '../../../support/odradek-process.ts';
-import { wordsOfAdvice } from '../../../support/suggested-commands.ts';
-import { runTool } from '../../../support/tool-runner.ts';
-import { until } from '../../../support/until.ts';
+import type { BrokerProcess } from '../../../support/processes/broker-process.ts';
+import { temporaryFolder } from '../../../support/processes/broker-target.ts';
+import {
+  ClusterProcess,
+  type ClusterOptions,
+  singleNode,
+} from '../../../support/processes/cluster-process.ts';
+import { LiveMemory } from '../../../support/memory/live-memory.ts';
+import { odradek } from '../../../support/processes/odradek-process.ts';
+import { wordsOfAdvice } from '../../../support/commands/suggested-commands.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
+import { until } from '../../../support/runner/until.ts';
 import { openPingedClient, waitForCoordinators } from '../../../support/wire/pinged-client.ts';
 import { batch } from '../../../support/wire/raw-batch.ts';
 import type { WireClient } from '../../../support/wire/wire-client.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BrokerLaunch } from '../../../support/broker-process.ts';
+import type { BrokerLaunch } from '../../../support/processes/broker-process.ts';
 
 const CGROUPS = '/sys/fs/cgroup';
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, test } from 'vitest';
-import { buildKadmWalk } from '../../../support/client-tools.ts';
+import { buildKadmWalk } from '../../../support/clients/client-tools.ts';
 import { type ShippedBrokers, startShipped } from './shipped-broker.ts';
 import { expectOutcomes, runWalk } from './walk.ts';
 

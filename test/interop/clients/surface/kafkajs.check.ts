@@ -1,8 +1,8 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, test } from 'vitest';
-import { fetchNestjs } from '../../../support/client-tools.ts';
-import { projectRoot } from '../../../support/project.ts';
+import { fetchNestjs } from '../../../support/clients/client-tools.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
 import { walkKafkajs } from './kafkajs-walk.ts';
 import { type ShippedBrokers, startShipped } from './shipped-broker.ts';
 import { expectOutcomes, runWalk } from './walk.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test } from 'vitest';
-import { fetchPythonClients } from '../../../support/client-tools.ts';
-import { projectRoot } from '../../../support/project.ts';
+import { fetchPythonClients } from '../../../support/clients/client-tools.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
 import { type ShippedBrokers, startShipped } from './shipped-broker.ts';
 import { type Call, expectOutcomes, runWalk } from './walk.ts';
 

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { launchOf, targetName, temporaryFolder } from '../../../support/broker-target.ts';
-import { ClusterProcess, type NodeOptions } from '../../../support/cluster-process.ts';
-import { freePorts } from '../../../support/free-ports.ts';
-import { projectRoot } from '../../../support/project.ts';
+import { launchOf, targetName, temporaryFolder } from '../../../support/processes/broker-target.ts';
+import { ClusterProcess, type NodeOptions } from '../../../support/processes/cluster-process.ts';
+import { freePorts } from '../../../support/processes/free-ports.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
 
 const CLUSTER_ID = 'c2hpcHBlZC1jb25maWd1cg';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { toolsDirectory } from '../../../support/project.ts';
-import { runCommand } from '../../../support/run-command.ts';
+import { toolsDirectory } from '../../../support/checkout/project.ts';
+import { runCommand } from '../../../support/processes/run-command.ts';
 
 /** One call of a public method of a client. */
 export interface Call {

@@ -11,7 +11,7 @@ import {
 } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { untilPublished } from '../published.ts';
 import type { DifferentialCase, Session } from '../../../support/wire/session.ts';
-import { OWN_GROUP_DEFAULTS, OWN_GROUP_KEYS } from '../../../support/own-keys.ts';
+import { OWN_GROUP_DEFAULTS, OWN_GROUP_KEYS } from '../../../support/config/own-keys.ts';
 
 const TOPIC = 2;
 const BROKER = 4;

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { brokerHandlers } from '../../../../src/broker/server/handlers/index.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { ask } from '../server/handlers/handler-harness.ts';
 
 const SECRET = 'a secret value';

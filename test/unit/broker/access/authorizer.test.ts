@@ -6,7 +6,7 @@ import { metadataRecord } from '../../../../src/broker/metadata/records/metadata
 import { Authorizer } from '../../../../src/broker/access/authorizer.ts';
 import { rightsOf } from '../../../../src/broker/server/handlers/rights.ts';
 import type { RequestContext } from '../../../../src/broker/server/network/request-context.ts';
-import { brokerConfig } from '../../../support/broker-config.ts';
+import { brokerConfig } from '../../../support/config/broker-config.ts';
 
 const READ = 3;
 const ALTER = 7;

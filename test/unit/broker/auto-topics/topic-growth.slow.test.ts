@@ -10,10 +10,10 @@ import { TopicGrowth } from '../../../../src/broker/auto-topics/topic-growth.ts'
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { FIND_COORDINATOR } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
-import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../../support/in-process/test-cluster.ts';
 import { testConfig } from '../controller/support/controller-harness.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { until } from '../../../support/until.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
+import { until } from '../../../support/runner/until.ts';
 import { sendOnce } from '../../../support/wire/wire-client.ts';
 import { broker, partition, topic } from '../server/handlers/cluster-image.ts';
 

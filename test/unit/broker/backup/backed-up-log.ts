@@ -9,8 +9,8 @@ import { metadataRecord } from '../../../../src/broker/metadata/records/metadata
 import { storedBatchesOf } from '../../../../src/common/record/stored-batch.ts';
 import { transactionMarkerBatch } from '../../../../src/common/record/transaction-marker.ts';
 import type { Partition } from '../../../../src/broker/replication/partition/partition.ts';
-import { brokerConfig } from '../../../support/broker-config.ts';
-import { MemoryStore } from '../../../support/memory-store.ts';
+import { brokerConfig } from '../../../support/config/broker-config.ts';
+import { MemoryStore } from '../../../support/tier/memory-store.ts';
 import {
   type KeyValue,
   keyedBatch,

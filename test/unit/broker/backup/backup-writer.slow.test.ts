@@ -7,7 +7,7 @@ import type { ClusterClient } from '../../../../src/common/client/cluster/cluste
 import { committedOffsets } from '../../../../src/common/client/cluster/group-offsets.ts';
 import { RecordProducer } from '../../../../src/common/client/producer/record-producer.ts';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
-import { snippetWith } from '../../../support/document-snippets.ts';
+import { snippetWith } from '../../../support/manual/document-snippets.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
@@ -17,7 +17,7 @@ import {
   QUICK_PROPERTIES,
   RestoreSite,
   readCommitted,
-} from '../../../support/restore-site.ts';
+} from '../../../support/tier/restore-site.ts';
 
 /* The backup of three brokers. Each test builds on the ones before. */
 

@@ -8,9 +8,9 @@ import {
   type MetadataRecord,
   metadataRecord,
 } from '../../../../src/broker/metadata/records/metadata-record.ts';
-import { brokerConfig } from '../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { MemoryStore } from '../../../support/memory-store.ts';
+import { brokerConfig } from '../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
+import { MemoryStore } from '../../../support/tier/memory-store.ts';
 import { imageOf, ledBy, TOPIC_RECORD } from './backup-samples.ts';
 
 const CATALOG = metadataRecord('TopicRecord', {

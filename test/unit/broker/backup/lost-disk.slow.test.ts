@@ -13,7 +13,7 @@ import {
   QUICK_PROPERTIES,
   RestoreSite,
   readCommitted,
-} from '../../../support/restore-site.ts';
+} from '../../../support/tier/restore-site.ts';
 
 /* Real brokers that lose records, and that stop. */
 

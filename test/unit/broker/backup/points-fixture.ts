@@ -16,10 +16,10 @@ import {
 import { AivenLayout } from '../../../../src/broker/tiered/layout/aiven-layout.ts';
 import { type RemoteSegment, SegmentState } from '../../../../src/broker/tiered/remote-segment.ts';
 import { TurnBudget } from '../../../../src/common/runtime/turn-budget.ts';
-import { brokerConfig } from '../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { MemoryCatalog } from '../../../support/memory-catalog.ts';
-import { MemoryStore } from '../../../support/memory-store.ts';
+import { brokerConfig } from '../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
+import { MemoryCatalog } from '../../../support/tier/memory-catalog.ts';
+import { MemoryStore } from '../../../support/tier/memory-store.ts';
 import { segmentOf } from '../../../support/tier/catalog-fixture.ts';
 import { entry, imageOf, ledBy, manifest, noPause, piece, TOPIC_ID, TOPIC_RECORD } from './backup-samples.ts';
 import { MemoryBudget } from '../../../../src/common/runtime/memory-budget.ts';

@@ -13,10 +13,10 @@ import {
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../../src/common/record/stored-batch.ts';
 import type { Partition } from '../../../../src/broker/replication/partition/partition.ts';
-import { brokerConfig } from '../../../support/broker-config.ts';
-import { localLogOf } from '../../../support/local-log-of.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { MemoryStore } from '../../../support/memory-store.ts';
+import { brokerConfig } from '../../../support/config/broker-config.ts';
+import { localLogOf } from '../../../support/logs/local-log-of.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
+import { MemoryStore } from '../../../support/tier/memory-store.ts';
 import { batchOf, LOG_CONFIG, openManager } from '../log/log-fixture.ts';
 import { imageOf, TOPIC_ID, TOPIC_RECORD } from './backup-samples.ts';
 

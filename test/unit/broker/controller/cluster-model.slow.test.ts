@@ -8,7 +8,7 @@ import type { MetadataRecord } from '../../../../src/broker/metadata/records/met
 import type { PartitionRegistration } from '../../../../src/broker/metadata/image/partition-registration.ts';
 import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { ControllerHarness, heartbeat } from './support/controller-harness.ts';
-import { reassignmentRequest } from '../../../support/reassignment-request.ts';
+import { reassignmentRequest } from '../../../support/wire/reassignment-request.ts';
 
 const BROKERS = [1, 2, 3, 4];
 const SAFE = 'safe';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { AppendTimes } from '../../../../src/broker/delay/append-times.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 
 function spanCount(times: AppendTimes): number {
   let count = 1;

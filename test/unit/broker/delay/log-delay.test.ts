@@ -4,7 +4,7 @@ import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
 import { appendKeyed, openCompacted, readKeyed } from '../log/cleaner/cleaner-fixture.ts';
 import {
   type BatchOptions,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { runInTurns } from '../../../../src/broker/log/segment/read-steps.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { NOW_MS } from '../../../support/manual-runtime.ts';
+import { NOW_MS } from '../../../support/runtime/manual-runtime.ts';
 import { batchOf, openLog } from './log-fixture.ts';
 
 /** A log with the offsets 0 to 8 in three segments, of which those below 7 are committed. */

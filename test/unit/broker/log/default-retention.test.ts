@@ -3,8 +3,8 @@ import { appendCopied } from '../../../../src/broker/log/directories/log-copying
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { DynamicBrokerConfig } from '../../../../src/common/config/dynamic/dynamic-broker-config.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
-import { MINIMAL_LINES, readConfig } from '../../../support/config-of-text.ts';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { MINIMAL_LINES, readConfig } from '../../../support/config/config-of-text.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
 import { TestCluster } from '../replication/replication-fixture.ts';
 import { appendKeyed, CLEANER_CONFIG, COMPACT } from './cleaner/cleaner-fixture.ts';
 import { batchOf, bytesOf, closeManager, openLog } from './log-fixture.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
 import { appendKeyed, openCompacted, readKeyed } from './cleaner/cleaner-fixture.ts';
 import { batchOf, closeManager, DIRECTORY, LOG_DIR, openLog, readAll, TP } from './log-fixture.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import type { MemoryDisk } from '../../../support/memory-disk.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
+import type { MemoryDisk } from '../../../support/runtime/memory-disk.ts';
 import { batchOf, closeManager, DIRECTORY, openLog, readAll } from './log-fixture.ts';
 import { Replica } from '../healing/repair/repair-fixture.ts';
 

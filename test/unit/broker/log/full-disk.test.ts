@@ -3,8 +3,8 @@ import type { BrokerLogManagerOptions } from '../../../../src/broker/server/serv
 import type { Offset } from '../../../../src/common/base/int64.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
-import { localLogOf } from '../../../support/local-log-of.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { localLogOf } from '../../../support/logs/local-log-of.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 import {
   batchOf,
   closeManager,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 import { batchOf, bytesOf, DIRECTORY, LOG_DIR, openLog, readAll, TP } from './log-fixture.ts';
 
 const NOT_LEADER = { code: Errors.NOT_LEADER_OR_FOLLOWER };

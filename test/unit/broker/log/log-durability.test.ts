@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { Errors, type KafkaError } from '../../../../src/common/protocol/errors.ts';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
 import {
   batchOf,
   bytesOf,
@@ -14,7 +14,7 @@ import {
   readAll,
   TP,
 } from './log-fixture.ts';
-import { seeds } from '../../../support/seed.ts';
+import { seeds } from '../../../support/runner/seed.ts';
 
 const failing = (operation: string, code: string, writtenBytes?: number) => (done: string, path: string) =>
   done === operation && path.endsWith('.log')

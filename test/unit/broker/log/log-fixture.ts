@@ -12,8 +12,8 @@ import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-b
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import type { FetchDataInfo } from '../../../../src/broker/log/read/fetch-data-info.ts';
 import type { Offset } from '../../../../src/common/base/int64.ts';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
-import { MINIMAL_LINES, readConfig } from '../../../support/config-of-text.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
+import { MINIMAL_LINES, readConfig } from '../../../support/config/config-of-text.ts';
 
 export const LOG_CONFIG: LogConfig = {
   ...logConfigOf(readConfig(MINIMAL_LINES).config!, new Map()),

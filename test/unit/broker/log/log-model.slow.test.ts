@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import { RecordBatch } from '../../../../src/common/record/record-batch.ts';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
 import { batchOf, bytesOf, closeManager, LOG_DIR, type OpenedLog, openLog, readAll } from './log-fixture.ts';
 
 /** What the log should be: its batches as an array. */

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
 import { batchOf, bytesOf, closeManager, openLog, readAll } from './log-fixture.ts';
 
 const CHECK_MS = 300_000;

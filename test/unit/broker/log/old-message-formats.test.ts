@@ -5,9 +5,9 @@ import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { MAGIC_POSITION } from '../../../../src/common/record/record-batch.ts';
 import { inFormatV2, storedBatchesOf } from '../../../../src/common/record/stored-batch.ts';
-import { downConverted } from '../../../support/down-converted.ts';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
-import { compacted, DAY_MS, oldFormatLog, recordsIn } from '../../../support/old-format-log.ts';
+import { downConverted } from '../../../support/records/down-converted.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
+import { compacted, DAY_MS, oldFormatLog, recordsIn } from '../../../support/logs/old-format-log.ts';
 import { COMPACT, CLEANER_CONFIG } from './cleaner/cleaner-fixture.ts';
 import { batchOf, bytesOf, closeManager, DIRECTORY, type OpenedLog, openLog } from './log-fixture.ts';
 

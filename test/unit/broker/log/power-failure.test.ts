@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
-import type { CrashMode } from '../../../support/memory-disk.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
+import type { CrashMode } from '../../../support/runtime/memory-disk.ts';
 import {
   batchOf,
   closeManager,
@@ -13,7 +13,7 @@ import {
   openLog,
   readAll,
 } from './log-fixture.ts';
-import { seeds } from '../../../support/seed.ts';
+import { seeds } from '../../../support/runner/seed.ts';
 
 const COMPACTED: Partial<LogConfig> = { cleanupPolicy: new Set(['compact']) };
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
 import { batchOf, markerOf, openLog } from './log-fixture.ts';
 
 const EXPIRATION_MS = 60_000;

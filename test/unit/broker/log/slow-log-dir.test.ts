@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
 import { batchOf, closeManager, LOG_CONFIG, openManager, readAll } from './log-fixture.ts';
 
 const ON_SLOW = { topic: 'slow', partition: 0 };

@@ -5,7 +5,7 @@ import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import { Errors, type KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { ControlRecordType, controlRecordTypeId } from '../../../../src/common/record/control-records.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 import { batchOf, bytesOf, closeManager, markerOf, type OpenedLog, openLog } from './log-fixture.ts';
 
 /** A batch of the log, as it should be. */

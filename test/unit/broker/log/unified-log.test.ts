@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Errors, type KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { RecordBatch } from '../../../../src/common/record/record-batch.ts';
-import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/runtime/manual-runtime.ts';
 import {
   abortedIn,
   batchOf,

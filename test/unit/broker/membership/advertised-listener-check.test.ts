@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { checkAdvertisedListeners } from '../../../../src/broker/membership/advertised-listener-check.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 
 let broker: TestBroker;
 

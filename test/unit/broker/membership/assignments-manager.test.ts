@@ -5,7 +5,7 @@ import { MetadataImage } from '../../../../src/broker/metadata/image/metadata-im
 import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { AssignmentsManager } from '../../../../src/broker/membership/assignments-manager.ts';
 import type { BrokerToControllerChannel } from '../../../../src/broker/channels/controller/broker-to-controller-channel.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 import { broker } from '../server/handlers/cluster-image.ts';
 import { imageOf } from '../server/handlers/handler-harness.ts';
 

@@ -11,7 +11,7 @@ import { BrokerLifecycleManager } from '../../../../src/broker/membership/broker
 import { incarnationIdAt } from '../../../../src/broker/metadata/incarnation-id.ts';
 import { MetaPropertiesError } from '../../../../src/broker/log/directories/meta-properties.ts';
 import type { BrokerToControllerChannel } from '../../../../src/broker/channels/controller/broker-to-controller-channel.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 import { broker } from '../server/handlers/cluster-image.ts';
 import { imageOf } from '../server/handlers/handler-harness.ts';
 

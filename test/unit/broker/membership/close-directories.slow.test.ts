@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { closeDirectories } from '../../../../src/broker/membership/close-directories.ts';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
-import { temporaryFolder } from '../../../support/broker-target.ts';
-import { brokerConfig } from '../../../support/broker-config.ts';
-import { MemoryDisk } from '../../../support/memory-disk.ts';
-import { ClusterWithClients } from '../../../support/mirrored-clusters.ts';
-import { until } from '../../../support/until.ts';
+import { temporaryFolder } from '../../../support/processes/broker-target.ts';
+import { brokerConfig } from '../../../support/config/broker-config.ts';
+import { MemoryDisk } from '../../../support/runtime/memory-disk.ts';
+import { ClusterWithClients } from '../../../support/in-process/mirrored-clusters.ts';
+import { until } from '../../../support/runner/until.ts';
 
 const isOpen = (path: string): boolean =>
   ((statSync(path, { throwIfNoEntry: false })?.mode ?? 0) & 0o006) !== 0;

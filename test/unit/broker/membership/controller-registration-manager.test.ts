@@ -5,7 +5,7 @@ import { MetadataImage } from '../../../../src/broker/metadata/image/metadata-im
 import { metadataRecord } from '../../../../src/broker/metadata/records/metadata-record.ts';
 import type { BrokerToControllerChannel } from '../../../../src/broker/channels/controller/broker-to-controller-channel.ts';
 import { ControllerRegistrationManager } from '../../../../src/broker/membership/controller-registration-manager.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 import { imageOf } from '../server/handlers/handler-harness.ts';
 
 const [OWN, OTHER] = ['YWFhYWFhYWFhYWFhYWFhYQ', 'YmJiYmJiYmJiYmJiYmJiYg'];

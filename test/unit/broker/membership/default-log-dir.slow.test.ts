@@ -4,8 +4,8 @@ import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { loadConfig, readNodes } from '../../../../src/programs/nodes/configuration-files.ts';
 import { formatNodes } from '../../../../src/programs/nodes/format/format-nodes.ts';
 import { formatStorage } from '../../../../src/programs/nodes/format/storage-formatter.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { runTool, toolContext } from '../../../support/tool-runner.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
+import { runTool, toolContext } from '../../../support/commands/tool-runner.ts';
 
 const DEFAULT = '/tmp/kafka-logs';
 const REFUSAL = 'log.dirs is not set, and a reboot may empty its default';

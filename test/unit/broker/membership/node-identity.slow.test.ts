@@ -5,12 +5,12 @@ import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { loadKafkaConfig } from '../../../../src/common/config/loader/config-loader.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { loadIdentity } from '../../../../src/broker/membership/node-identity.ts';
-import { temporaryFolder } from '../../../support/broker-target.ts';
-import { projectRoot } from '../../../support/project.ts';
-import { runCommand } from '../../../support/run-command.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { runTool } from '../../../support/tool-runner.ts';
-import { buildProgram } from '../../../support/built-program.ts';
+import { temporaryFolder } from '../../../support/processes/broker-target.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
+import { runCommand } from '../../../support/processes/run-command.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
+import { buildProgram } from '../../../support/checkout/built-program.ts';
 
 buildProgram();
 

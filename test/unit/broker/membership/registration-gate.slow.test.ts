@@ -3,9 +3,9 @@ import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { LIST_OFFSETS } from '../../../../src/common/protocol/messages/02-list-offsets.ts';
 import { METADATA } from '../../../../src/common/protocol/messages/03-metadata.ts';
 import { UNREGISTER_BROKER } from '../../../../src/common/protocol/messages/64-unregister-broker.ts';
-import { BACKUP_KEY } from '../../../support/restore-site.ts';
-import { TieredCluster } from '../../../support/tiered-cluster.ts';
-import { until } from '../../../support/until.ts';
+import { BACKUP_KEY } from '../../../support/tier/restore-site.ts';
+import { TieredCluster } from '../../../support/tier/tiered-cluster.ts';
+import { until } from '../../../support/runner/until.ts';
 import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 test('an unregistered broker serves no replica and writes no backup, but still answers, and joins at its next start', async () => {

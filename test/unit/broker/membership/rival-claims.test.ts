@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { RivalClaims } from '../../../../src/broker/membership/rival-claims.ts';
 import { HealingJournal } from '../../../../src/common/base/cause-journal.ts';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 
 const CLAIMANT = {
   nodeId: 3,

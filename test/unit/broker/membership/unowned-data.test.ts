@@ -7,7 +7,7 @@ import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { MetaPropertiesError } from '../../../../src/broker/log/directories/meta-properties.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { formatStorage } from '../../../../src/programs/nodes/format/storage-formatter.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';
 const PARTITIONS = 6;

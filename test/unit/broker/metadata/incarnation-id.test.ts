@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { hasRunAt, incarnationIdAt } from '../../../../src/broker/metadata/incarnation-id.ts';
 import { isUuid, randomUuid } from '../../../../src/common/base/uuid.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
-import { temporaryFolder } from '../../../support/broker-target.ts';
+import { temporaryFolder } from '../../../support/processes/broker-target.ts';
 
 test('an incarnation id shows the directory of its process, and not a copy of that directory', () => {
   const folder = temporaryFolder('incarnation');

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { problemsOf } from '../../../support/ledger/problems.ts';
 import { readEntries } from '../../../support/ledger/read-entries.ts';
-import { startEastAndWest } from '../../../support/mirrored-clusters.ts';
+import { startEastAndWest } from '../../../support/in-process/mirrored-clusters.ts';
 
 const PARTITIONS = 12;
 const BATCHES = 6;

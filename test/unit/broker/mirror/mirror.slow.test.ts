@@ -3,7 +3,11 @@ import { alterConfigs, ConfigType, describeConfigs } from '../../../../src/commo
 import { deleteRecords } from '../../../../src/common/client/admin/delete-records.ts';
 import { commitOffsets } from '../../../../src/common/client/cluster/group-offsets.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { PATIENCE, type ClusterWithClients, startEastAndWest } from '../../../support/mirrored-clusters.ts';
+import {
+  PATIENCE,
+  type ClusterWithClients,
+  startEastAndWest,
+} from '../../../support/in-process/mirrored-clusters.ts';
 
 const messages = (...values: string[]) => values.map(value => ({ value, partition: 0 }));
 

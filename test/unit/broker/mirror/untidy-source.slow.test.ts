@@ -7,7 +7,7 @@ import {
   ClusterWithClients,
   startEastAndWest,
   startWest,
-} from '../../../support/mirrored-clusters.ts';
+} from '../../../support/in-process/mirrored-clusters.ts';
 
 const OPEN_KEY = 'allow.everyone.if.no.acl.found';
 

@@ -37,7 +37,7 @@ import {
 } from '../../../../src/broker/quorum/kafka-metadata-log.ts';
 import { parseSnapshotFileName, snapshotFileName } from '../../../../src/broker/quorum/snapshot-files.ts';
 import { DYNAMIC_FIRST_BATCH, FORMATTED_CHECKPOINT } from '../raft/support/kafka-bytes.ts';
-import { MINIMAL_LINES, readConfig } from '../../../support/config-of-text.ts';
+import { MINIMAL_LINES, readConfig } from '../../../support/config/config-of-text.ts';
 
 const DEFAULT_CONFIG = logConfigOf(readConfig(MINIMAL_LINES).config!, new Map());
 

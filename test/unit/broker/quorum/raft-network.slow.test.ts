@@ -16,7 +16,7 @@ import { UPDATE_RAFT_VOTER } from '../../../../src/common/protocol/messages/82-u
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import type { InitialVoters } from '../../../../src/programs/nodes/format/storage-formatter.ts';
 import { Quorum, type QuorumNode } from '../raft/support/quorum-node.ts';
-import { freePort } from '../../../support/free-ports.ts';
+import { freePort } from '../../../support/processes/free-ports.ts';
 
 const TOPIC = '__cluster_metadata';
 const WITHIN = { timeoutMs: 20_000 };

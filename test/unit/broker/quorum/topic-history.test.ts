@@ -7,7 +7,7 @@ import {
 import { encodeMetadataRecord } from '../../../../src/broker/metadata/records/metadata-record-serde.ts';
 import { TopicHistory } from '../../../../src/broker/quorum/topic-history.ts';
 import { silentLogger } from '../../../../src/common/base/logger.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 
 const ID = '4sYNNVlkRVWWN2t2xZ0lpg';
 const CREATE = metadataRecord('TopicRecord', { name: 'orders', topicId: ID });

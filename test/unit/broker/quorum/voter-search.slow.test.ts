@@ -1,8 +1,8 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../../support/free-ports.ts';
-import { RestoreSite } from '../../../support/restore-site.ts';
+import { freePorts } from '../../../support/processes/free-ports.ts';
+import { RestoreSite } from '../../../support/tier/restore-site.ts';
 
 const ID = 'bW92ZWQtdm90ZXJzLXRlcw';
 

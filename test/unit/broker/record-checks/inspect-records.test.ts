@@ -6,7 +6,7 @@ import {
 } from '../../../../src/broker/record-checks/inspect-records.ts';
 import { RecordBatch } from '../../../../src/common/record/record-batch.ts';
 import { CompiledSchemas, schemaTexts } from '../../../../src/common/schemas/check/compiled-schemas.ts';
-import { BAD_ORDER, batchOf, framed, ORDER, ORDER_SCHEMA } from '../../../support/schema-records.ts';
+import { BAD_ORDER, batchOf, framed, ORDER, ORDER_SCHEMA } from '../../../support/schemas/schema-records.ts';
 
 const GUID = '00010203-0405-0607-0809-0a0b0c0d0e0f';
 const texts = schemaTexts('AVRO', [{ name: 'schema', text: ORDER_SCHEMA }]);

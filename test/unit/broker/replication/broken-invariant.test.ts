@@ -4,8 +4,8 @@ import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import { DirectoryId } from '../../../../src/broker/metadata/directory-id.ts';
 import { invariant } from '../../../../src/common/base/assert.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { runTool } from '../../../support/tool-runner.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
 import { batch, TestCluster } from './replication-fixture.ts';
 
 /** No input violates an invariant, so a method of the log is given the defect. */

@@ -19,9 +19,9 @@ import {
 import { ReplicaManager } from '../../../../src/broker/replication/replica-manager.ts';
 import type { Runtime } from '../../../../src/common/runtime/runtime.ts';
 import { LOG_CONFIG } from '../log/log-fixture.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { brokerConfig } from '../../../support/broker-config.ts';
-import { MemoryDisk } from '../../../support/memory-disk.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
+import { brokerConfig } from '../../../support/config/broker-config.ts';
+import { MemoryDisk } from '../../../support/runtime/memory-disk.ts';
 
 const BROKER = 1;
 const OTHER = 2;

@@ -56,9 +56,9 @@ import { offsetForLeaderEpochHandler } from '../../../../src/broker/server/handl
 import type { RemoteLog } from '../../../../src/broker/tiered/local/remote-log.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import { LOG_CONFIG } from '../log/log-fixture.ts';
-import { brokerConfig } from '../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { MemoryDisk } from '../../../support/memory-disk.ts';
+import { brokerConfig } from '../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
+import { MemoryDisk } from '../../../support/runtime/memory-disk.ts';
 
 export const TOPIC = 't';
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAEA';

@@ -4,7 +4,7 @@ import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import type { PartitionAppendResult } from '../../../../src/broker/replication/append/delayed-produce.ts';
 import { batch, TestCluster } from './replication-fixture.ts';
-import { seeds } from '../../../support/seed.ts';
+import { seeds } from '../../../support/runner/seed.ts';
 
 const BROKERS = [1, 2, 3];
 const SEEDS = 60;

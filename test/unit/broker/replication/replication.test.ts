@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { brokerConfig } from '../../../support/broker-config.ts';
+import { brokerConfig } from '../../../support/config/broker-config.ts';
 import { batch, TestCluster, TOPIC, TOPIC_ID } from './replication-fixture.ts';
 
 const THREE = { replicas: [1, 2, 3] };

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { type Admin, Kafka, logLevel } from 'kafkajs';
 import { afterEach, expect, it } from 'vitest';
-import { createTopicsWithLeaders } from '../../../support/kafkajs-topics.ts';
-import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
-import { until } from '../../../support/until.ts';
+import { createTopicsWithLeaders } from '../../../support/clients/kafkajs-topics.ts';
+import { TestCluster, type TestNode } from '../../../support/in-process/test-cluster.ts';
+import { until } from '../../../support/runner/until.ts';
 
 const TOPIC = 'replicated';
 const PARTITIONS = 3;

@@ -1,6 +1,6 @@
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import type { RecordBatchOptions } from '../../../../src/common/record/record-batch-builder.ts';
-import { NOW_MS } from '../../../support/manual-runtime.ts';
+import { NOW_MS } from '../../../support/runtime/manual-runtime.ts';
 import { batchOf } from '../log/log-fixture.ts';
 import { FakeTier } from '../tiered/local/fake-tier.ts';
 import { TestCluster } from './replication-fixture.ts';

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CREATE_ACLS } from '../../../../src/common/protocol/messages/30-create-acls.ts';
 import { fetchHandler } from '../../../../src/broker/server/handlers/01-fetch.ts';
 import type { RequestContext } from '../../../../src/broker/server/network/request-context.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 /* What users may do who have logged in, with kafkajs over real sockets. */

@@ -7,8 +7,8 @@ import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-creat
 import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
 import { ALTER_CONFIGS } from '../../../../src/common/protocol/messages/33-alter-configs.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
-import { until } from '../../../support/until.ts';
+import { TestCluster, type TestNode } from '../../../support/in-process/test-cluster.ts';
+import { until } from '../../../support/runner/until.ts';
 import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 /* The levels of the loggers of running nodes, over the wire. */

@@ -1,7 +1,7 @@
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
-import { createTopicsWithLeaders } from '../../../support/kafkajs-topics.ts';
+import { createTopicsWithLeaders } from '../../../support/clients/kafkajs-topics.ts';
 
 const TOPIC = 'events';
 /** Much longer than any start, so that a start which waits for the end of the session is told from a slow one. */

@@ -11,8 +11,8 @@ import { INIT_PRODUCER_ID } from '../../../../src/common/protocol/messages/22-in
 import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
 import { UPDATE_FEATURES } from '../../../../src/common/protocol/messages/57-update-features.ts';
 import { DESCRIBE_CLUSTER } from '../../../../src/common/protocol/messages/60-describe-cluster.ts';
-import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
-import { until } from '../../../support/until.ts';
+import { TestCluster, type TestNode } from '../../../support/in-process/test-cluster.ts';
+import { until } from '../../../support/runner/until.ts';
 import { sendOnce } from '../../../support/wire/wire-client.ts';
 import { sampleRecords } from '../../../support/wire/sample-request.ts';
 

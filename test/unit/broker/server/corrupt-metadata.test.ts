@@ -15,9 +15,9 @@ import { ConfigType } from '../../../../src/common/client/admin/configs.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import type { Disk, Runtime } from '../../../../src/common/runtime/runtime.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { TestCluster } from '../../../support/test-cluster.ts';
-import { until, untilPasses } from '../../../support/until.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { TestCluster } from '../../../support/in-process/test-cluster.ts';
+import { until, untilPasses } from '../../../support/runner/until.ts';
 import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 const FIRST_SNAPSHOT = '__cluster_metadata-0/00000000000000000000-0000000000.checkpoint';

@@ -15,7 +15,7 @@ import {
   AclResourceType,
   PatternType,
 } from '../../../../src/common/security/acl/acl.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { sendOnce, type WireClient } from '../../../support/wire/wire-client.ts';
 import { logInByPlain, logInByScram } from '../../../support/wire/sasl-login.ts';
 

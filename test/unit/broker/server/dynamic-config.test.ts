@@ -10,8 +10,8 @@ import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-creat
 import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { untilPasses } from '../../../support/until.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { untilPasses } from '../../../support/runner/until.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 
 /** A broker whose configuration is changed while it runs, over the wire. */

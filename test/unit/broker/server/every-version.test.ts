@@ -6,7 +6,7 @@ import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-creat
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { metadata } from '../../../../src/broker/server/handlers/03-metadata.ts';
 import { brokerHandlers, ownHandlers } from '../../../../src/broker/server/handlers/index.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { framed, requestFrame, responseBody } from '../../../support/wire/frames.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 import { sampleRecords, sampleRequest } from '../../../support/wire/sample-request.ts';

@@ -15,11 +15,11 @@ import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { WORKER_TASKS } from '../../../../src/broker/server/wiring/worker-tasks.ts';
-import { type DiskOperation, MemoryDisk } from '../../../support/memory-disk.ts';
-import { createTopicsWithLeaders } from '../../../support/kafkajs-topics.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
-import { until } from '../../../support/until.ts';
+import { type DiskOperation, MemoryDisk } from '../../../support/runtime/memory-disk.ts';
+import { createTopicsWithLeaders } from '../../../support/clients/kafkajs-topics.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { TestCluster, type TestNode } from '../../../support/in-process/test-cluster.ts';
+import { until } from '../../../support/runner/until.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 
 /*

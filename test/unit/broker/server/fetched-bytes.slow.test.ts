@@ -11,8 +11,8 @@ import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { hasNativeBatchCheck } from '../../../../src/common/runtime/node/disk/native-batch-check.ts';
 import { NodeDiskFile } from '../../../../src/common/runtime/node/disk/node-disk-file.ts';
-import { SimRandom } from '../../../support/sim-random.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { SimRandom } from '../../../support/runtime/sim-random.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { sendOnce, WireClient } from '../../../support/wire/wire-client.ts';
 
 /*

@@ -13,7 +13,7 @@ import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-creat
 import { DELETE_TOPICS } from '../../../../src/common/protocol/messages/20-delete-topics.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 
 const MIB = 1024 * 1024;

@@ -7,7 +7,7 @@ import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { type ArrayType, f, type Input, type Message } from '../../../../src/common/protocol/schema.ts';
 import { brokerHandlers } from '../../../../src/broker/server/handlers/index.ts';
 import { names, type Values } from '../../../support/wire/large-requests.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { requestFrame } from '../../../support/wire/frames.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 import { errorCodes, sampleRequest } from '../../../support/wire/sample-request.ts';

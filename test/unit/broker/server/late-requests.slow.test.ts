@@ -8,9 +8,9 @@ import { EnvelopeResponse } from '../../../../src/common/protocol/messages/58-en
 import { InitializeShareGroupStateResponse } from '../../../../src/common/protocol/messages/83-initialize-share-group-state.ts';
 import { DeleteShareGroupStateResponse } from '../../../../src/common/protocol/messages/86-delete-share-group-state.ts';
 import type { Message } from '../../../../src/common/protocol/schema.ts';
-import { type HeldRequest, LateBytesProxy } from '../../../support/late-bytes-proxy.ts';
-import { TestCluster } from '../../../support/test-cluster.ts';
-import { until } from '../../../support/until.ts';
+import { type HeldRequest, LateBytesProxy } from '../../../support/faults/late-bytes-proxy.ts';
+import { TestCluster } from '../../../support/in-process/test-cluster.ts';
+import { until } from '../../../support/runner/until.ts';
 
 // Every connection to a node passes a proxy. The proxy cuts a connection between two nodes and keeps its last request,
 // so the sender tries again. The first attempt arrives when the work has moved on.

@@ -7,7 +7,7 @@ import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts'
 import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
 import { ALTER_REPLICA_LOG_DIRS } from '../../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
 import { DESCRIBE_LOG_DIRS } from '../../../../src/common/protocol/messages/35-describe-log-dirs.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 import { sampleRecords } from '../../../support/wire/sample-request.ts';
 

@@ -7,8 +7,8 @@ import {
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
 import { UPDATE_FEATURES } from '../../../../src/common/protocol/messages/57-update-features.ts';
-import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
-import { until } from '../../../support/until.ts';
+import { TestCluster, type TestNode } from '../../../support/in-process/test-cluster.ts';
+import { until } from '../../../support/runner/until.ts';
 import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 const TOPIC = 'events';

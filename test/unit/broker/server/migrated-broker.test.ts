@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { TestCluster, type TestClusterOptions } from '../../../support/test-cluster.ts';
+import { TestCluster, type TestClusterOptions } from '../../../support/in-process/test-cluster.ts';
 
 /** A cluster whose last node has the `meta.properties` that Apache Kafka wrote when it ran with ZooKeeper. */
 async function withZooKeeperFile(roles: TestClusterOptions['roles']) {

@@ -14,9 +14,9 @@ import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messa
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { OAuthBearerClient } from '../../../../src/common/security/oauth/oauth-bearer.ts';
 import { runOdradek } from '../../../../src/programs/tools/odradek/odradek-command.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { TestCluster } from '../../../support/test-cluster.ts';
-import { AUDIENCE, ISSUER, TokenIssuer } from '../../../support/token-issuer.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { TestCluster } from '../../../support/in-process/test-cluster.ts';
+import { AUDIENCE, ISSUER, TokenIssuer } from '../../../support/security/token-issuer.ts';
 import { framed, requestFrame, responseBody } from '../../../support/wire/frames.ts';
 import { sendOnce, WireClient } from '../../../support/wire/wire-client.ts';
 

@@ -14,7 +14,7 @@ import { OFFSET_DELETE } from '../../../../src/common/protocol/messages/47-offse
 import { DESCRIBE_TRANSACTIONS } from '../../../../src/common/protocol/messages/65-describe-transactions.ts';
 import { LIST_TRANSACTIONS } from '../../../../src/common/protocol/messages/66-list-transactions.ts';
 import { CONSUMER_GROUP_DESCRIBE } from '../../../../src/common/protocol/messages/69-consumer-group-describe.ts';
-import { untilPasses } from '../../../support/until.ts';
+import { untilPasses } from '../../../support/runner/until.ts';
 import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 const OFFSETS = '__consumer_offsets';

@@ -17,8 +17,8 @@ import {
   InitProducerIdRequest,
   InitProducerIdResponse,
 } from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { untilPasses } from '../../../support/until.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { untilPasses } from '../../../support/runner/until.ts';
 import { framed, requestFrame, responseBody } from '../../../support/wire/frames.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 import { batchOf } from '../log/log-fixture.ts';

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { controllerHandlers } from '../../../../src/broker/server/handlers/index.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 import { errorCodes, sampleRequest } from '../../../support/wire/sample-request.ts';
 

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
-import { CertificateAuthority } from '../../../support/certificate-authority.ts';
-import { TestCluster, type TestClusterOptions } from '../../../support/test-cluster.ts';
+import { CertificateAuthority } from '../../../support/security/certificate-authority.ts';
+import { TestCluster, type TestClusterOptions } from '../../../support/in-process/test-cluster.ts';
 
 /* Nodes that log in to each other: brokers by SCRAM, everybody at the controllers by PLAIN. */
 

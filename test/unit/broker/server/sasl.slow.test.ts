@@ -16,7 +16,7 @@ import {
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { runOdradek } from '../../../../src/programs/tools/odradek/odradek-command.ts';
 import type { ToolContext } from '../../../../src/programs/tools/frame/tool-context.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { framed } from '../../../support/wire/frames.ts';
 import { sendOnce, WireClient } from '../../../support/wire/wire-client.ts';
 

@@ -28,11 +28,11 @@ import { OAuthBearerClient } from '../../../../src/common/security/oauth/oauth-b
 import { tokenSourceOf } from '../../../../src/common/security/oauth/token-source.ts';
 import { readListenerTls, tlsValuesOf } from '../../../../src/common/security/tls/listener-tls.ts';
 import { tlsInputOf } from '../../../../src/common/security/tls/node-listeners.ts';
-import { CertificateAuthority } from '../../../support/certificate-authority.ts';
-import { startProxy } from '../../../support/mock-proxy.ts';
-import { projectRoot } from '../../../support/project.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { AUDIENCE, ISSUER, type TokenClaims, TokenIssuer } from '../../../support/token-issuer.ts';
+import { CertificateAuthority } from '../../../support/security/certificate-authority.ts';
+import { startProxy } from '../../../support/tier/mock-proxy.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { AUDIENCE, ISSUER, type TokenClaims, TokenIssuer } from '../../../support/security/token-issuer.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 import { logIn, logInByPlain, logInByScram } from '../../../support/wire/sasl-login.ts';
 

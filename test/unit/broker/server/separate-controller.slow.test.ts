@@ -7,8 +7,8 @@ import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-creat
 import { CREATE_PARTITIONS } from '../../../../src/common/protocol/messages/37-create-partitions.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { DeadLetterChannel } from '../../../../src/broker/share-delivery/dead-letter-channel.ts';
-import { TestCluster } from '../../../support/test-cluster.ts';
-import { until } from '../../../support/until.ts';
+import { TestCluster } from '../../../support/in-process/test-cluster.ts';
+import { until } from '../../../support/runner/until.ts';
 import { sendOnce } from '../../../support/wire/wire-client.ts';
 
 /** Node 1 is only a controller, and its file lacks the keys of the brokers 2, 3 and 4. */

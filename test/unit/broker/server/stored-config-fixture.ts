@@ -11,9 +11,9 @@ import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-b
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { KafkaRaftServer } from '../../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { WORKER_TASKS } from '../../../../src/broker/server/wiring/worker-tasks.ts';
-import type { TestNode } from '../../../support/test-cluster.ts';
-import { runTool } from '../../../support/tool-runner.ts';
-import { until } from '../../../support/until.ts';
+import type { TestNode } from '../../../support/in-process/test-cluster.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
+import { until } from '../../../support/runner/until.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 
 /** Older than the default retention of seven days. */

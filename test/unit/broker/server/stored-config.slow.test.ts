@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { snippetWith } from '../../../support/document-snippets.ts';
-import { localLogOf } from '../../../support/local-log-of.ts';
-import { segmentFiles } from '../../../support/log-directory-files.ts';
-import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
-import { until } from '../../../support/until.ts';
-import { machineWith } from '../../../support/config-of-text.ts';
+import { snippetWith } from '../../../support/manual/document-snippets.ts';
+import { localLogOf } from '../../../support/logs/local-log-of.ts';
+import { segmentFiles } from '../../../support/logs/log-directory-files.ts';
+import { TestCluster, type TestNode } from '../../../support/in-process/test-cluster.ts';
+import { until } from '../../../support/runner/until.ts';
+import { machineWith } from '../../../support/config/config-of-text.ts';
 import {
   closeRuntime,
   complaintsOf,

@@ -10,9 +10,9 @@ import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts
 import { KafkaRaftServer } from '../../../../src/broker/server/wiring/kafka-raft-server.ts';
 import { WORKER_TASKS } from '../../../../src/broker/server/wiring/worker-tasks.ts';
 import { formatStorage } from '../../../../src/programs/nodes/format/storage-formatter.ts';
-import { CertificateAuthority } from '../../../support/certificate-authority.ts';
-import { freePorts } from '../../../support/free-ports.ts';
-import { untilPasses } from '../../../support/until.ts';
+import { CertificateAuthority } from '../../../support/security/certificate-authority.ts';
+import { freePorts } from '../../../support/processes/free-ports.ts';
+import { untilPasses } from '../../../support/runner/until.ts';
 
 const IDS = [1, 2, 3] as const;
 const runtime = new NodeRuntime({ tasks: WORKER_TASKS });

@@ -5,7 +5,7 @@ import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts'
 import { FETCH } from '../../../../src/common/protocol/messages/01-fetch.ts';
 import { CREATE_TOPICS } from '../../../../src/common/protocol/messages/19-create-topics.ts';
 import { DELETE_TOPICS } from '../../../../src/common/protocol/messages/20-delete-topics.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 import { sampleRecords } from '../../../support/wire/sample-request.ts';
 

@@ -10,8 +10,8 @@ import type { TransactionVerification } from '../../../../src/broker/replication
 import { TransactionalAppends } from '../../../../src/broker/replication/append/transactional-appends.ts';
 import type { RecordBatchOptions } from '../../../../src/common/record/record-batch-builder.ts';
 import { batchOf } from '../log/log-fixture.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { untilPasses } from '../../../support/until.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { untilPasses } from '../../../support/runner/until.ts';
 import { framed, requestFrame, responseBody } from '../../../support/wire/frames.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 

@@ -3,10 +3,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { PRODUCE } from '../../../../src/common/protocol/messages/00-produce.ts';
 import { FETCH } from '../../../../src/common/protocol/messages/01-fetch.ts';
-import { TestCluster, type TestNode } from '../../../support/test-cluster.ts';
-import { runTool } from '../../../support/tool-runner.ts';
-import { FLAWS, unreadableBatch } from '../../../support/unreadable-batches.ts';
-import { until, untilPasses } from '../../../support/until.ts';
+import { TestCluster, type TestNode } from '../../../support/in-process/test-cluster.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
+import { FLAWS, unreadableBatch } from '../../../support/records/unreadable-batches.ts';
+import { until, untilPasses } from '../../../support/runner/until.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 import { keyedBatch } from '../log/cleaner/cleaner-fixture.ts';
 

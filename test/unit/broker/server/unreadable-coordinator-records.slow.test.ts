@@ -2,7 +2,7 @@ import { Kafka, logLevel, type Producer } from 'kafkajs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 
 /** What a client can have written to an internal topic while brokers took it. */
 const GARBAGE: readonly (readonly [key: Buffer, value: Buffer | null])[] = [

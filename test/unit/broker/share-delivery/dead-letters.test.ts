@@ -5,7 +5,7 @@ import { AcknowledgeType } from '../../../../src/broker/share-delivery/record-st
 import type { RecordHeader } from '../../../../src/common/record/record.ts';
 import { RecordBatch } from '../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
-import { FLAWS, unreadableBatch } from '../../../support/unreadable-batches.ts';
+import { FLAWS, unreadableBatch } from '../../../support/records/unreadable-batches.ts';
 import { GROUP, PARTITION, ShareWorld, type TestMember, TOPIC_ID } from './share-harness.ts';
 
 const { ACCEPT, REJECT } = AcknowledgeType;

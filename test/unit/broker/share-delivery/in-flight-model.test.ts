@@ -13,7 +13,7 @@ import {
   type StateBatch,
 } from '../../../../src/broker/share-delivery/record-state.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { seeds } from '../../../support/seed.ts';
+import { seeds } from '../../../support/runner/seed.ts';
 
 /* The records in flight, compared with a model that has an entry for each offset and looks at all of them each time. */
 

@@ -8,9 +8,9 @@ import { SHARE_FETCH } from '../../../../src/common/protocol/messages/78-share-f
 import { SHARE_ACKNOWLEDGE } from '../../../../src/common/protocol/messages/79-share-acknowledge.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
 import { AcknowledgeType, RecordState } from '../../../../src/broker/share-delivery/record-state.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { runTool } from '../../../support/tool-runner.ts';
-import { untilPasses } from '../../../support/until.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
+import { untilPasses } from '../../../support/runner/until.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 
 /* Share groups over real sockets, on a broker with its own share coordinator. */

@@ -28,7 +28,7 @@ import {
 import type { ShareLog, ShareLogEvent, ShareLogs } from '../../../../src/broker/share-delivery/share-log.ts';
 import { SharePartitionManager } from '../../../../src/broker/share-delivery/share-partition-manager.ts';
 import type { ShareSession } from '../../../../src/broker/share-delivery/share-session.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 import { MemoryPersister } from './memory-persister.ts';
 
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAEA';

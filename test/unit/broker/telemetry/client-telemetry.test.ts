@@ -8,7 +8,7 @@ import { ConfigurationsImage } from '../../../../src/broker/metadata/image/confi
 import { Errors, errorCodeOf } from '../../../../src/common/protocol/errors.ts';
 import type { RequestContext } from '../../../../src/broker/server/network/request-context.ts';
 import { ClientTelemetry } from '../../../../src/broker/telemetry/client-telemetry.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 import { deltaSum, push } from './otlp-writer.ts';
 
 const MAX_BYTES = 2_000;

@@ -6,11 +6,11 @@ import type { PartitionTier } from '../../../../src/common/client/admin/tier.ts'
 import { createCluster } from '../../../../src/cluster/create-cluster.ts';
 import { loadKafkaConfig } from '../../../../src/common/config/loader/config-loader.ts';
 import { tierConfigOf } from '../../../../src/common/config/tier/tier-config.ts';
-import { propertiesOf, snippetsOf } from '../../../support/document-snippets.ts';
-import { projectRoot } from '../../../support/project.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { runTool } from '../../../support/tool-runner.ts';
-import { scrape } from '../../../support/scrape.ts';
+import { propertiesOf, snippetsOf } from '../../../support/manual/document-snippets.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
+import { scrape } from '../../../support/metrics/scrape.ts';
 
 /* The tier as an operator sees it: the snippets of docs/operators/TIERED-STORAGE.md, the commands and the metrics. */
 

@@ -16,7 +16,7 @@ import {
   zstdHeader,
   zstdMatch,
   zstdRaw,
-} from '../../../support/odd-frames.ts';
+} from '../../../support/records/odd-frames.ts';
 
 /*
  * test/interop/kafka-comparison/odd-frames.check.ts holds these rules against the decoders of the Java client and of

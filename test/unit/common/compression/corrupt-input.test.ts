@@ -4,7 +4,13 @@ import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts
 import type { CheckingCodec } from '../../../../src/common/compression/codec.ts';
 import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
 import { outputBound } from '../../../../src/common/compression/output-bound.ts';
-import { IMPLEMENTATIONS, join, OddFrames, zstdHeader, zstdMatch } from '../../../support/odd-frames.ts';
+import {
+  IMPLEMENTATIONS,
+  join,
+  OddFrames,
+  zstdHeader,
+  zstdMatch,
+} from '../../../support/records/odd-frames.ts';
 
 const { LZ4, ZSTD } = CompressionType;
 const SEED = Number(process.env['SEED'] ?? 7);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
-import { IMPLEMENTATIONS, OddFrames } from '../../../support/odd-frames.ts';
+import { IMPLEMENTATIONS, OddFrames } from '../../../support/records/odd-frames.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const CODECS = IMPLEMENTATIONS.get(CompressionType.ZSTD)!;

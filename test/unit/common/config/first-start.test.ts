@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryFolder } from '../../../support/broker-target.ts';
-import { projectRoot } from '../../../support/project.ts';
+import { temporaryFolder } from '../../../support/processes/broker-target.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
 
 /*
  * When `bin/kafka-server-start.sh` lets a node format its storage. The sample has fixed ports, so `node` is replaced by a

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { httpProxiesOf, proxyFor } from '../../../../src/common/config/http-proxies.ts';
-import { MINIMAL_LINES, machineWith, readConfig } from '../../../support/config-of-text.ts';
+import { MINIMAL_LINES, machineWith, readConfig } from '../../../support/config/config-of-text.ts';
 
 /* These tests only choose a route. They make no request. */
 

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { inspectKafkaConfig } from '../../../../src/common/config/loader/config-loader.ts';
 import { parsePropertiesFile } from '../../../../src/common/config/properties/properties-file.ts';
-import { temporaryFolder } from '../../../support/broker-target.ts';
-import { freePorts } from '../../../support/free-ports.ts';
-import { projectRoot } from '../../../support/project.ts';
-import { runCommand, startCommand } from '../../../support/run-command.ts';
+import { temporaryFolder } from '../../../support/processes/broker-target.ts';
+import { freePorts } from '../../../support/processes/free-ports.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
+import { runCommand, startCommand } from '../../../support/processes/run-command.ts';
 
 /* What `config/` has for services, containers and Kubernetes names programs, paths, keys and versions of this project. */
 

@@ -9,12 +9,12 @@ import { parsePropertiesFile } from '../../../../src/common/config/properties/pr
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { formatStorage } from '../../../../src/programs/nodes/format/storage-formatter.ts';
-import { answersMetadata } from '../../../support/broker-process.ts';
-import { freePort } from '../../../support/free-ports.ts';
-import { projectRoot } from '../../../support/project.ts';
-import { type ServerCommand, ServerProcess } from '../../../support/server-process.ts';
-import { buildProgram } from '../../../support/built-program.ts';
-import { until } from '../../../support/until.ts';
+import { answersMetadata } from '../../../support/processes/broker-process.ts';
+import { freePort } from '../../../support/processes/free-ports.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
+import { type ServerCommand, ServerProcess } from '../../../support/processes/server-process.ts';
+import { buildProgram } from '../../../support/checkout/built-program.ts';
+import { until } from '../../../support/runner/until.ts';
 
 buildProgram();
 

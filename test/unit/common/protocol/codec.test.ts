@@ -8,7 +8,7 @@ import { OffsetFetchRequest } from '../../../../src/common/protocol/messages/09-
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { ALL_MESSAGES } from '../../../support/protocol/all-messages.ts';
 import { interpretEncode, type Pick, randomValue } from '../../../support/protocol/interpreter.ts';
-import { seeds } from '../../../support/seed.ts';
+import { seeds } from '../../../support/runner/seed.ts';
 
 function picker(seed: number): Pick {
   let state = seed | 1;

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { apiKeyOf } from '../../../../src/common/protocol/api.ts';
 import { ApiKeys } from '../../../../src/common/protocol/api-keys.ts';
 import { KAFKA_APIS } from '../../../../src/common/protocol/kafka-apis.ts';
-import { projectRoot } from '../../../support/project.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
 
 test('kafka-apis.ts lists the files of messages/ (npm run docs prints it)', () => {
   const script = join(projectRoot, 'bin/build/print-kafka-apis.mjs');

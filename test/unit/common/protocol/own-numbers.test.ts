@@ -9,7 +9,7 @@ import {
   type Message,
   parseVersions,
 } from '../../../../src/common/protocol/schema.ts';
-import { projectRoot } from '../../../support/project.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
 import { ALL_MESSAGES, innerFields } from '../../../support/protocol/all-messages.ts';
 import { OWN_APIS, OWN_TAGS, RETIRED_TAGS } from './own-numbers.ts';
 

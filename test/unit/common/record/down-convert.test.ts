@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { type LegacyMagic, legacyRecords, messagesOf } from '../../../../src/common/record/message-set.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
-import { downConverted } from '../../../support/down-converted.ts';
+import { downConverted } from '../../../support/records/down-converted.ts';
 import { goldenRecords } from './golden-records.ts';
 
 const golden = goldenRecords('golden-down-conversions');

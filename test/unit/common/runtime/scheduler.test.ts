@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Scheduler } from '../../../../src/common/runtime/scheduler.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 
 describe('Scheduler', () => {
   it('runs periodic work at the end of each period, and what is due once, once', () => {

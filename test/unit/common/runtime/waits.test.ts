@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
 import { Sleepers, sleep, within } from '../../../../src/common/runtime/waits.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 
 test('a sleep ends after its delay, and leaves no listener on its signal', async () => {
   const runtime = new ManualRuntime();

@@ -3,9 +3,9 @@ import { type Cluster, createCluster } from '../../../../src/cluster/create-clus
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { Decoders } from '../../../../src/programs/decoding/decoders.ts';
 import { SchemaRegistry } from '../../../../src/programs/decoding/schema-registry.ts';
-import { ConsoleClient } from '../../../support/console-client.ts';
-import { SchemaRegistryMock } from '../../../support/schema-registry-mock.ts';
-import { startTestConsole } from '../../../support/test-console.ts';
+import { ConsoleClient } from '../../../support/console/console-client.ts';
+import { SchemaRegistryMock } from '../../../support/schemas/schema-registry-mock.ts';
+import { startTestConsole } from '../../../support/console/test-console.ts';
 import { searched } from '../../../support/console/console-fixture.ts';
 import { DATA_PROPERTIES, describeData } from '../../../support/console/data-suite.ts';
 

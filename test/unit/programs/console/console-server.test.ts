@@ -7,13 +7,13 @@ import type { ConsoleSettings } from '../../../../src/programs/console/console-s
 import { ProblemError } from '../../../../src/programs/console/problem.ts';
 import { ROUTES } from '../../../../src/programs/console/routes.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
-import { CertificateAuthority } from '../../../support/certificate-authority.ts';
-import { ConsoleClient } from '../../../support/console-client.ts';
-import { projectRoot } from '../../../support/project.ts';
-import { startTestConsole } from '../../../support/test-console.ts';
+import { CertificateAuthority } from '../../../support/security/certificate-authority.ts';
+import { ConsoleClient } from '../../../support/console/console-client.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
+import { startTestConsole } from '../../../support/console/test-console.ts';
 import { SAMPLES } from '../../../support/console/console-fixture.ts';
 import { GUARDED } from '../../../support/console/rights-suite.ts';
-import { buildProgram } from '../../../support/built-program.ts';
+import { buildProgram } from '../../../support/checkout/built-program.ts';
 
 buildProgram();
 

@@ -7,9 +7,9 @@ import { LATEST, listOffsets } from '../../../../src/common/client/cluster/list-
 import { GroupMember } from '../../../../src/common/client/consumer/group-member.ts';
 import { ProducerTransaction } from '../../../../src/common/client/producer/producer-transaction.ts';
 import { RecordProducer } from '../../../../src/common/client/producer/record-producer.ts';
-import { ConsoleClient } from '../../../support/console-client.ts';
-import { startTestConsole, type TestConsole } from '../../../support/test-console.ts';
-import { runTool } from '../../../support/tool-runner.ts';
+import { ConsoleClient } from '../../../support/console/console-client.ts';
+import { startTestConsole, type TestConsole } from '../../../support/console/test-console.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
 import { clientAt, makeTopic } from '../../../support/console/console-fixture.ts';
 import { DATA_PROPERTIES } from '../../../support/console/data-suite.ts';
 

@@ -2,8 +2,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { describeCluster } from '../../../../src/common/client/cluster/cluster-nodes.ts';
 import { createCluster } from '../../../../src/cluster/create-cluster.ts';
 import { connectionSecurity } from '../../../../src/programs/tools/frame/command-config.ts';
-import { ConsoleClient } from '../../../support/console-client.ts';
-import { toolContext } from '../../../support/tool-runner.ts';
+import { ConsoleClient } from '../../../support/console/console-client.ts';
+import { toolContext } from '../../../support/commands/tool-runner.ts';
 import { clientAt } from '../../../support/console/console-fixture.ts';
 
 test('a wrong password is named and counted when the broker delays its refusal for the longest time', async () => {

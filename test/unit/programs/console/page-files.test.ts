@@ -1,7 +1,7 @@
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { PageFiles } from '../../../../src/programs/console/page-files.ts';
-import { MemoryDisk } from '../../../support/memory-disk.ts';
+import { MemoryDisk } from '../../../support/runtime/memory-disk.ts';
 
 function pageWith(files: Readonly<Record<string, string>>) {
   const disk = new MemoryDisk();

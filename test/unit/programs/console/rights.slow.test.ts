@@ -4,8 +4,8 @@ import { alterScramCredentials } from '../../../../src/common/client/admin/scram
 import type { ClusterClient } from '../../../../src/common/client/cluster/cluster-client.ts';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
 import { connectionSecurity } from '../../../../src/programs/tools/frame/command-config.ts';
-import { ConsoleClient } from '../../../support/console-client.ts';
-import { toolContext } from '../../../support/tool-runner.ts';
+import { ConsoleClient } from '../../../support/console/console-client.ts';
+import { toolContext } from '../../../support/commands/tool-runner.ts';
 import { clientAt } from '../../../support/console/console-fixture.ts';
 import { describeRights } from '../../../support/console/rights-suite.ts';
 

@@ -8,10 +8,10 @@ import {
 } from '../../../../src/programs/console/console-settings.ts';
 import { Decoders } from '../../../../src/programs/decoding/decoders.ts';
 import { SchemaRegistry } from '../../../../src/programs/decoding/schema-registry.ts';
-import { ConsoleClient } from '../../../support/console-client.ts';
-import { startTestConsole, type TestConsole } from '../../../support/test-console.ts';
-import { recordSchema, TestRegistry } from '../../../support/test-registry.ts';
-import { runTool } from '../../../support/tool-runner.ts';
+import { ConsoleClient } from '../../../support/console/console-client.ts';
+import { startTestConsole, type TestConsole } from '../../../support/console/test-console.ts';
+import { recordSchema, TestRegistry } from '../../../support/schemas/test-registry.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
 
 const runtime = new NodeRuntime();
 const ORDER = '{"type":"record","name":"Order","fields":[{"name":"sum","type":"Money"}]}';

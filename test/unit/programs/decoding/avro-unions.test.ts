@@ -4,7 +4,7 @@ import { parseAvroSchema } from '../../../../src/common/schemas/avro-parser.ts';
 import { parseJsonInput } from '../../../../src/common/schemas/json-input.ts';
 import { avroBytes } from '../../../../src/programs/decoding/avro-bytes.ts';
 import { avroJson } from '../../../../src/programs/decoding/avro-json.ts';
-import { SEED } from '../../../support/seed.ts';
+import { SEED } from '../../../support/runner/seed.ts';
 
 const logical = (type: string, logicalType: string, more = {}) => ({ type, logicalType, ...more });
 const record = (name: string, ...names: string[]) => ({

@@ -9,8 +9,8 @@ import { encodeKey, encodeValue } from '../../../../src/common/protocol/coordina
 import { OffsetCommitKey, OffsetCommitValue } from '../../../../src/common/protocol/records/group-records.ts';
 import type { RecordHeader } from '../../../../src/common/record/record.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
-import { CertificateAuthority } from '../../../support/certificate-authority.ts';
-import { framed, SchemaRegistryMock } from '../../../support/schema-registry-mock.ts';
+import { CertificateAuthority } from '../../../support/security/certificate-authority.ts';
+import { framed, SchemaRegistryMock } from '../../../support/schemas/schema-registry-mock.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'odradek-decoders-'));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -5,7 +5,11 @@ import { decodersOf } from '../../../../src/programs/decoding/decoder-settings.t
 import type { Decoders } from '../../../../src/programs/decoding/decoders.ts';
 import { encodedRecordOfJson } from '../../../../src/programs/tools/odradek/records/encoded-lines.ts';
 import { recordOfJson } from '../../../../src/programs/tools/odradek/records/record-lines.ts';
-import { framed, type RegisteredSchema, SchemaRegistryMock } from '../../../support/schema-registry-mock.ts';
+import {
+  framed,
+  type RegisteredSchema,
+  SchemaRegistryMock,
+} from '../../../support/schemas/schema-registry-mock.ts';
 
 /* test/programs/console/serializers.check.ts compares the bytes with those of Confluent's serializers. */
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Problem } from '../../../../src/programs/diagnosis/health/problem.ts';
-import { PATIENCE, startEastAndWest } from '../../../support/mirrored-clusters.ts';
+import { PATIENCE, startEastAndWest } from '../../../support/in-process/mirrored-clusters.ts';
 
 test('commands give advice that works for a copy', { timeout: 120_000 }, async () => {
   const { east, west } = await startEastAndWest(

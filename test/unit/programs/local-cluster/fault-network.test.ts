@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { FaultNetwork } from '../../../../src/programs/local-cluster/fault-network.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import type { Socket } from '../../../../src/common/runtime/runtime.ts';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../support/runner/until.ts';
 
 const PATIENCE = { timeout: 120_000, interval: 1 };
 

@@ -7,7 +7,7 @@ import { QuorumController } from '../../../../src/broker/controller/quorum-contr
 import { createCluster } from '../../../../src/cluster/create-cluster.ts';
 import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { LocalCluster } from '../../../../src/programs/local-cluster/local-cluster.ts';
-import { runTool } from '../../../support/tool-runner.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();

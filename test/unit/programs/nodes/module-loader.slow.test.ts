@@ -6,9 +6,9 @@ import { type Admin, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
-import { projectRoot } from '../../../support/project.ts';
-import { runCommand } from '../../../support/run-command.ts';
-import { builtFile } from '../../../support/built-program.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
+import { runCommand } from '../../../support/processes/run-command.ts';
+import { builtFile } from '../../../support/checkout/built-program.ts';
 
 const PROGRAM = builtFile('programs/tools/odradek.js');
 const TOPIC = 2;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { prefixedOutput } from '../../../../src/programs/nodes/node-supervisor.ts';
 import type { ToolContext } from '../../../../src/programs/tools/frame/tool-context.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { projectRoot } from '../../../support/project.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
 import { testConfig } from '../../broker/controller/support/controller-harness.ts';
 import { supervise } from '../../../../src/programs/tools/odradek/server/supervise.ts';
 

@@ -4,7 +4,7 @@ import { type Cluster, createCluster } from '../../../../src/cluster/create-clus
 import { parseConnectionSecurity } from '../../../../src/common/client/connection/connection-security.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { PASSWORD_MECHANISMS } from '../../../../src/programs/console/console-settings.ts';
-import { recordSchema, TestRegistry } from '../../../support/test-registry.ts';
+import { recordSchema, TestRegistry } from '../../../support/schemas/test-registry.ts';
 
 let cluster: Cluster;
 let registry: TestRegistry;

@@ -18,9 +18,14 @@ import {
 import type { LocalCluster } from '../../../../src/programs/local-cluster/local-cluster.ts';
 import type { RegistrySettings } from '../../../../src/programs/registry/registry-settings.ts';
 import { ID_GAP } from '../../../../src/programs/registry/topic/schemas-topic.ts';
-import { awaitBackup, BACKUP_KEY, RestoreSite, readCommitted } from '../../../support/restore-site.ts';
-import { clientOf, recordSchema, TestRegistry, writeRecords } from '../../../support/test-registry.ts';
-import { runTool } from '../../../support/tool-runner.ts';
+import { awaitBackup, BACKUP_KEY, RestoreSite, readCommitted } from '../../../support/tier/restore-site.ts';
+import {
+  clientOf,
+  recordSchema,
+  TestRegistry,
+  writeRecords,
+} from '../../../support/schemas/test-registry.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
 
 /* No id is given twice, whatever happens to the topic and its writers. */
 

@@ -5,11 +5,16 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { RecordProducer } from '../../../../src/common/client/producer/record-producer.ts';
 import { SCHEMAS_TOPIC, schemaRecord } from '../../../../src/common/schemas/topic/topic-records.ts';
 import { ID_GAP } from '../../../../src/programs/registry/topic/schemas-topic.ts';
-import { snippetWith } from '../../../support/document-snippets.ts';
-import { ClusterWithClients, startEastAndWest } from '../../../support/mirrored-clusters.ts';
-import { framed, versionOf } from '../../../support/schema-records.ts';
-import { askRegistry, recordSchema, TestRegistry, writeRecords } from '../../../support/test-registry.ts';
-import { runTool } from '../../../support/tool-runner.ts';
+import { snippetWith } from '../../../support/manual/document-snippets.ts';
+import { ClusterWithClients, startEastAndWest } from '../../../support/in-process/mirrored-clusters.ts';
+import { framed, versionOf } from '../../../support/schemas/schema-records.ts';
+import {
+  askRegistry,
+  recordSchema,
+  TestRegistry,
+  writeRecords,
+} from '../../../support/schemas/test-registry.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
 
 async function registryAt({ cluster }: ClusterWithClients, topic = SCHEMAS_TOPIC): Promise<TestRegistry> {
   const registry = await TestRegistry.start(cluster.bootstrapServers, { topic });

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
-import { projectRoot } from '../../../support/project.ts';
-import { clientOf, TestRegistry, writeRecords } from '../../../support/test-registry.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
+import { clientOf, TestRegistry, writeRecords } from '../../../support/schemas/test-registry.ts';
 
 /* Replays the answers of Confluent's registry. The README beside them gives their format. */
 

@@ -1,9 +1,9 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { RecordProducer } from '../../../../src/common/client/producer/record-producer.ts';
 import { SCHEMAS_TOPIC, type TopicRecord } from '../../../../src/common/schemas/topic/topic-records.ts';
-import { ClusterWithClients, startEastAndWest } from '../../../support/mirrored-clusters.ts';
-import { framed } from '../../../support/schema-records.ts';
-import { TestRegistry, writeRecords } from '../../../support/test-registry.ts';
+import { ClusterWithClients, startEastAndWest } from '../../../support/in-process/mirrored-clusters.ts';
+import { framed } from '../../../support/schemas/schema-records.ts';
+import { TestRegistry, writeRecords } from '../../../support/schemas/test-registry.ts';
 
 /** A record that Redpanda has made for the offset `seq`. */
 function record(seq: number, keytype: string, key: object, value: object | null, node = 0): TopicRecord {

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
 import { SCHEMA_CONTEXT_KEY } from '../../../../src/common/config/keys/topic-keys.ts';
-import { temporaryFolder } from '../../../support/broker-target.ts';
-import { snippetWith } from '../../../support/document-snippets.ts';
-import { freePorts } from '../../../support/free-ports.ts';
-import { CHECKS_BYTES, CHECKS_IDS, SchemaClient } from '../../../support/schema-records.ts';
-import { addressesOf, askRegistry, recordSchema } from '../../../support/test-registry.ts';
-import { runTool } from '../../../support/tool-runner.ts';
+import { temporaryFolder } from '../../../support/processes/broker-target.ts';
+import { snippetWith } from '../../../support/manual/document-snippets.ts';
+import { freePorts } from '../../../support/processes/free-ports.ts';
+import { CHECKS_BYTES, CHECKS_IDS, SchemaClient } from '../../../support/schemas/schema-records.ts';
+import { addressesOf, askRegistry, recordSchema } from '../../../support/schemas/test-registry.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
 
 const folder = temporaryFolder('schemas');
 let cluster: Cluster;

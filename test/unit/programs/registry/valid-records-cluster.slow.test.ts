@@ -12,7 +12,7 @@ import {
   framed,
   SchemaClient,
   versionOf,
-} from '../../../support/schema-records.ts';
+} from '../../../support/schemas/schema-records.ts';
 
 /* Three brokers. Broker 1 leads `_schemas`, and broker 2 the topic `orders`. */
 

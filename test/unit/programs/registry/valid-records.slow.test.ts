@@ -26,8 +26,8 @@ import {
   ORDER,
   SchemaClient,
   versionOf,
-} from '../../../support/schema-records.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+} from '../../../support/schemas/schema-records.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 
 /* One broker with topics that demand valid records. */
 

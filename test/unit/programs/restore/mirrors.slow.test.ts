@@ -4,8 +4,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { deleteRecords } from '../../../../src/common/client/admin/delete-records.ts';
 import { describeMirror } from '../../../../src/common/client/admin/mirrors.ts';
 import { commitOffsets, committedOffsets } from '../../../../src/common/client/cluster/group-offsets.ts';
-import { freePort } from '../../../support/free-ports.ts';
-import { PATIENCE, ClusterWithClients, startEastAndWest } from '../../../support/mirrored-clusters.ts';
+import { freePort } from '../../../support/processes/free-ports.ts';
+import {
+  PATIENCE,
+  ClusterWithClients,
+  startEastAndWest,
+} from '../../../support/in-process/mirrored-clusters.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
@@ -13,7 +17,7 @@ import {
   manifestsIn,
   RestoreSite,
   readCommitted,
-} from '../../../support/restore-site.ts';
+} from '../../../support/tier/restore-site.ts';
 
 const TEST_MS = 180_000;
 const messages = (...values: string[]) => values.map(value => ({ value }));

@@ -8,7 +8,7 @@ import { hasLosses, reportOf } from '../../../../src/programs/restore/restore-re
 import type { RestoreSource } from '../../../../src/programs/restore/source/restore-source.ts';
 import { writeRestoredLog } from '../../../../src/programs/restore/directories/restored-log.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
 import { entry, NOW_MS, piece } from '../../broker/backup/backup-samples.ts';
 import { SampleTier } from './tiered-samples.ts';
 

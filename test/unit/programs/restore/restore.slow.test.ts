@@ -14,7 +14,7 @@ import { ShareConsumer } from '../../../../src/common/client/consumer/share-cons
 import { RecordProducer } from '../../../../src/common/client/producer/record-producer.ts';
 import type { MetadataImage } from '../../../../src/broker/metadata/image/metadata-image.ts';
 import { NodeClock } from '../../../../src/common/runtime/node/node-clock.ts';
-import { atBroker, snippetWith } from '../../../support/document-snippets.ts';
+import { atBroker, snippetWith } from '../../../support/manual/document-snippets.ts';
 import {
   awaitBackup,
   contentOf,
@@ -22,9 +22,9 @@ import {
   manifestsIn,
   RestoreSite,
   readCommitted,
-} from '../../../support/restore-site.ts';
-import { runCommand } from '../../../support/run-command.ts';
-import { until } from '../../../support/until.ts';
+} from '../../../support/tier/restore-site.ts';
+import { runCommand } from '../../../support/processes/run-command.ts';
+import { until } from '../../../support/runner/until.ts';
 
 /* One node is backed up, lost and restored with the commands of BACKUP.md and RESTORE.md. Each test builds on the ones before. */
 

@@ -12,8 +12,8 @@ import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-b
 import { AivenLayout } from '../../../../src/broker/tiered/layout/aiven-layout.ts';
 import { epochAt } from '../../../../src/broker/tiered/lineage.ts';
 import { type RemoteSegment, SegmentState } from '../../../../src/broker/tiered/remote-segment.ts';
-import { ManualRuntime } from '../../../support/manual-runtime.ts';
-import { MemoryStore } from '../../../support/memory-store.ts';
+import { ManualRuntime } from '../../../support/runtime/manual-runtime.ts';
+import { MemoryStore } from '../../../support/tier/memory-store.ts';
 import { imageOf, ledBy, NOW_MS, TOPIC_ID, TOPIC_RECORD } from '../../broker/backup/backup-samples.ts';
 
 export const PARTITION = { topic: 'orders', topicId: TOPIC_ID, partition: 0 };

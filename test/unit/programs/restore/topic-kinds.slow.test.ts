@@ -20,16 +20,16 @@ import { SCHEMAS_TOPIC, schemaRecord } from '../../../../src/common/schemas/topi
 import { CLOCK_SKEW_MS } from '../../../../src/programs/restore/cut/transaction-cut.ts';
 import type { Policy } from '../../../support/ledger/entries.ts';
 import { problemsOf } from '../../../support/ledger/problems.ts';
-import { SimRandom } from '../../../support/sim-random.ts';
+import { SimRandom } from '../../../support/runtime/sim-random.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
   filesIn,
   RestoreSite,
   readCommitted,
-} from '../../../support/restore-site.ts';
-import { framed, versionOf } from '../../../support/schema-records.ts';
-import { freePorts } from '../../../support/free-ports.ts';
+} from '../../../support/tier/restore-site.ts';
+import { framed, versionOf } from '../../../support/schemas/schema-records.ts';
+import { freePorts } from '../../../support/processes/free-ports.ts';
 
 /*
  * Every kind of topic goes through every operation. After each one, clients must find the topic's records and offsets,

@@ -12,7 +12,7 @@ import { FetchScan } from '../../../../src/programs/search/fetch-scan.ts';
 import { RecordMatcher } from '../../../../src/programs/search/record-matcher.ts';
 import type { SearchQuery } from '../../../../src/programs/search/search-query.ts';
 import { Tally } from '../../../../src/programs/search/tally.ts';
-import { downConverted } from '../../../support/down-converted.ts';
+import { downConverted } from '../../../support/records/down-converted.ts';
 
 const runtime = new NodeRuntime();
 const decoders = new Decoders();

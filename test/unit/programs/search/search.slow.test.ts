@@ -12,9 +12,9 @@ import { Decoders } from '../../../../src/programs/decoding/decoders.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
 import { readRecord, search } from '../../../../src/programs/search/search.ts';
 import type { SearchQuery } from '../../../../src/programs/search/search-query.ts';
-import { framed, SchemaRegistryMock } from '../../../support/schema-registry-mock.ts';
-import { clientAt, collect, fullRead, placeOf } from '../../../support/searching.ts';
-import { TestCluster } from '../../../support/test-cluster.ts';
+import { framed, SchemaRegistryMock } from '../../../support/schemas/schema-registry-mock.ts';
+import { clientAt, collect, fullRead, placeOf } from '../../../support/records/searching.ts';
+import { TestCluster } from '../../../support/in-process/test-cluster.ts';
 
 const COUNT = 12_000;
 const START_MS = Date.now() - 3_600_000;

@@ -3,8 +3,8 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import type { Gap } from '../../../../src/programs/support/support-bundle.ts';
-import { temporaryFolder } from '../../../support/broker-target.ts';
-import { runTool } from '../../../support/tool-runner.ts';
+import { temporaryFolder } from '../../../support/processes/broker-target.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
 
 export interface Unpacked {
   readonly files: Readonly<Record<string, string>>;

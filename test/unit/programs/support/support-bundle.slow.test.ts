@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../../src/cluster/create-cluster.ts';
-import { freePorts } from '../../../support/free-ports.ts';
+import { freePorts } from '../../../support/processes/free-ports.ts';
 import { logLine, runBundle } from './run-bundle.ts';
 
 test('a cluster that is down gives the verdict, the checks and the log', async () => {

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { VERSION } from '../../../../src/common/base/version.ts';
 import { REFUSED_RECORDS_CAUSE } from '../../../../src/common/schemas/check/causes.ts';
-import { temporaryFolder } from '../../../support/broker-target.ts';
-import { CertificateAuthority } from '../../../support/certificate-authority.ts';
-import { freePorts } from '../../../support/free-ports.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
-import { runTool } from '../../../support/tool-runner.ts';
+import { temporaryFolder } from '../../../support/processes/broker-target.ts';
+import { CertificateAuthority } from '../../../support/security/certificate-authority.ts';
+import { freePorts } from '../../../support/processes/free-ports.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
 import { logLine, propertiesText, runBundle } from './run-bundle.ts';
 
 /* Every planted secret and record has the word PLANTED in it, except for the private key. */

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
-import { runCommand } from '../../../support/run-command.ts';
-import { runTool } from '../../../support/tool-runner.ts';
-import { builtFile } from '../../../support/built-program.ts';
+import { runCommand } from '../../../support/processes/run-command.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
+import { builtFile } from '../../../support/checkout/built-program.ts';
 
 const PROGRAM = builtFile('programs/tools/odradek.js');
 

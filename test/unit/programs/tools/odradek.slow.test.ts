@@ -9,11 +9,11 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { ConfigResourceType } from '../../../../src/broker/metadata/config-resource.ts';
 import { DESCRIBE_CONFIGS } from '../../../../src/common/protocol/messages/32-describe-configs.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import { freePorts } from '../../../support/free-ports.ts';
-import { projectRoot } from '../../../support/project.ts';
-import { type CommandResult, runCommand } from '../../../support/run-command.ts';
-import { builtFile } from '../../../support/built-program.ts';
-import { until } from '../../../support/until.ts';
+import { freePorts } from '../../../support/processes/free-ports.ts';
+import { projectRoot } from '../../../support/checkout/project.ts';
+import { type CommandResult, runCommand } from '../../../support/processes/run-command.ts';
+import { builtFile } from '../../../support/checkout/built-program.ts';
+import { until } from '../../../support/runner/until.ts';
 import { WireClient } from '../../../support/wire/wire-client.ts';
 
 const PROGRAM = builtFile('programs/tools/odradek.js');

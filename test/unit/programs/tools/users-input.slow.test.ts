@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
-import { freePorts } from '../../../support/free-ports.ts';
-import { untilPasses } from '../../../support/until.ts';
-import { runTool } from '../../../support/tool-runner.ts';
+import { freePorts } from '../../../support/processes/free-ports.ts';
+import { untilPasses } from '../../../support/runner/until.ts';
+import { runTool } from '../../../support/commands/tool-runner.ts';
 
 /* Addresses, files and flags as people have them from Apache Kafka, Windows and spreadsheets. */
 

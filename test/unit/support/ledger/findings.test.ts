@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Outcome, Policy, Write } from '../../../support/ledger/entries.ts';
 import { findingsOf, KINDS, type Kind } from '../../../support/ledger/findings.ts';
-import { SEED } from '../../../support/seed.ts';
-import { SimRandom } from '../../../support/sim-random.ts';
+import { SEED } from '../../../support/runner/seed.ts';
+import { SimRandom } from '../../../support/runtime/sim-random.ts';
 
 const OUTCOMES: Record<string, Outcome> = {
   '': 'acknowledged',

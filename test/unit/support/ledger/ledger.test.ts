@@ -2,8 +2,8 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { deleteRecords } from '../../../../src/common/client/admin/delete-records.ts';
 import { Ledger } from '../../../support/ledger/ledger.ts';
 import { readEntries } from '../../../support/ledger/read-entries.ts';
-import { clientAt } from '../../../support/searching.ts';
-import { TestBroker } from '../../../support/test-broker.ts';
+import { clientAt } from '../../../support/records/searching.ts';
+import { TestBroker } from '../../../support/in-process/test-broker.ts';
 import { createServingTopics } from '../../../support/wire/serving-topics.ts';
 import { WireProducer } from '../../../support/wire/wire-producer.ts';
 

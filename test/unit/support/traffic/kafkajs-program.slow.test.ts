@@ -1,10 +1,10 @@
 import { createRequire } from 'node:module';
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../../src/cluster/create-cluster.ts';
-import { FAULT_PATIENCE } from '../../../support/fault-patience.ts';
-import { patch } from '../../../support/patch.ts';
+import { FAULT_PATIENCE } from '../../../support/faults/fault-patience.ts';
+import { patch } from '../../../support/faults/patch.ts';
 import { Traffic } from '../../../support/traffic/traffic.ts';
-import { until } from '../../../support/until.ts';
+import { until } from '../../../support/runner/until.ts';
 
 const require = createRequire(import.meta.url);
 const ConsumerGroup = require('kafkajs/src/consumer/consumerGroup');

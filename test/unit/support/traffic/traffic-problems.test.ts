@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { ClientHistory, type ClientName } from '../../../support/traffic/client-history.ts';
-import type { LogContents } from '../../../support/replicas.ts';
+import type { LogContents } from '../../../support/logs/replicas.ts';
 import { problemsIn } from '../../../support/traffic/traffic-problems.ts';
 
 /** A history of one partition from the lines of a program, one ms apart. */

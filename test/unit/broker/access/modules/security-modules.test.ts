@@ -14,8 +14,8 @@ import type { RequestContext } from '../../../../../src/broker/server/network/re
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { runningBrokerKey } from '../../../../../src/common/config/dynamic/dynamic-broker-keys.ts';
 import { AclOperationCode, AclPermission } from '../../../../../src/common/security/acl/acl.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const CONFIG = brokerConfig(`password.module=m
 principal.module=m

@@ -13,7 +13,7 @@ import { crc32c } from '../../../../../src/common/base/bytes/crc32c.ts';
 import type { KafkaConfig } from '../../../../../src/common/config/kafka-config.ts';
 import { MetadataImage } from '../../../../../src/broker/metadata/image/metadata-image.ts';
 import { metadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { entry, imageOf, manifest, noPause, piece, TOPIC_RECORD } from '../backup-samples.ts';
 
 const SAMPLE = manifest([

@@ -7,15 +7,15 @@ import { commitOffsets, committedOffsets } from '../../../../../src/common/clien
 import { RecordProducer } from '../../../../../src/common/client/producer/record-producer.ts';
 import { ALTER_CONFIGS } from '../../../../../src/common/protocol/messages/33-alter-configs.ts';
 import { NodeClock } from '../../../../../src/common/runtime/node/node-clock.ts';
-import { atBroker, snippetWith } from '../../../../support/document-snippets.ts';
+import { atBroker, snippetWith } from '../../../../support/manual/document-snippets.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
   filesIn,
   RestoreSite,
   readCommitted,
-} from '../../../../support/restore-site.ts';
-import { until } from '../../../../support/until.ts';
+} from '../../../../support/tier/restore-site.ts';
+import { until } from '../../../../support/runner/until.ts';
 
 /* A tiered topic is deleted by mistake, and the cluster is restored a month later. Each test builds on the ones before. */
 

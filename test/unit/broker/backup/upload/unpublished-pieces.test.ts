@@ -1,6 +1,6 @@
 import { uploadSizes } from '../../../../../src/broker/backup/upload/partition-uploader.ts';
 import { afterAll, beforeEach, expect, test } from 'vitest';
-import type { StoreFault } from '../../../../support/memory-store.ts';
+import type { StoreFault } from '../../../../support/tier/memory-store.ts';
 import { broker } from '../../server/handlers/cluster-image.ts';
 import { BackupSite, numbered, type Replica } from '../writer-fixture.ts';
 

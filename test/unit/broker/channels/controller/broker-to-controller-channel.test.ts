@@ -8,7 +8,7 @@ import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts
 import { ALLOCATE_PRODUCER_IDS } from '../../../../../src/common/protocol/messages/67-allocate-producer-ids.ts';
 import { BrokerToControllerChannel } from '../../../../../src/broker/channels/controller/broker-to-controller-channel.ts';
 import type { ControllerEndpoint, QuorumAccess } from '../../../../../src/broker/quorum/quorum-access.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 let runtime: ManualRuntime;
 let leader: ControllerEndpoint | undefined;

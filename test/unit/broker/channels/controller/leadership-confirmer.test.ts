@@ -8,7 +8,7 @@ import {
   LeadershipConfirmer,
   type LedPartition,
 } from '../../../../../src/broker/channels/controller/leadership-confirmer.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const CONTROLLER = 0;
 const REGISTRATION = { replicas: [1, 2, 3, 4], elr: [], partitionEpoch: 0 };

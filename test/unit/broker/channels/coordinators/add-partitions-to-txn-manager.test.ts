@@ -4,7 +4,7 @@ import type { HostAndPort } from '../../../../../src/common/client/connection/ne
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import type { TransactionOperation } from '../../../../../src/common/protocol/transaction-operation.ts';
 import { AddPartitionsToTxnManager } from '../../../../../src/broker/channels/coordinators/add-partitions-to-txn-manager.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { channelOf, imageOf } from '../leader/fake-leaders.ts';
 
 interface Asked {

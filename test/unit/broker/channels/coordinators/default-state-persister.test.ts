@@ -8,7 +8,7 @@ import type {
 import type { ShareStatePersister } from '../../../../../src/broker/coordinator/share-state/share-state-persister.ts';
 import { Errors, errorName, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import { DefaultStatePersister } from '../../../../../src/broker/channels/coordinators/default-state-persister.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { channelOf, imageOf } from '../leader/fake-leaders.ts';
 
 const TOPIC_ID = 'dHR0dHR0dHR0dHR0dHR0dA';

@@ -4,8 +4,8 @@ import { NetworkClient } from '../../../../../src/common/client/connection/netwo
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { EndOffsetReader } from '../../../../../src/broker/channels/coordinators/end-offset-reader.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 import { channelOf, imageOf } from '../leader/fake-leaders.ts';
 
 test('end offsets and errors come in the order of the question, not grouped by topic', async () => {

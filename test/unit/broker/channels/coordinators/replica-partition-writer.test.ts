@@ -7,8 +7,8 @@ import { transactionMarkerBatch } from '../../../../../src/common/record/transac
 import type { TransactionVerification } from '../../../../../src/broker/replication/append/transaction-verifier.ts';
 import { ReplicaPartitionWriter } from '../../../../../src/broker/channels/coordinators/replica-partition-writer.ts';
 import { batchOf } from '../../log/log-fixture.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { untilPasses } from '../../../../support/until.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { untilPasses } from '../../../../support/runner/until.ts';
 import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 const STATE = { topic: 'state', partition: 0 };

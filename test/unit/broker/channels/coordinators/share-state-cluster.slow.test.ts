@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
-import { TestCluster, type TestNode } from '../../../../support/test-cluster.ts';
-import { until } from '../../../../support/until.ts';
+import { TestCluster, type TestNode } from '../../../../support/in-process/test-cluster.ts';
+import { until } from '../../../../support/runner/until.ts';
 import { sendOnce } from '../../../../support/wire/wire-client.ts';
 
 const PARTITIONS = [0, 1, 2, 3, 4, 5, 6, 7, 8];

@@ -5,7 +5,7 @@ import type { TransactionMarkers } from '../../../../../src/broker/coordinator/t
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import type { Leadership } from '../../../../../src/common/protocol/request-stamp.ts';
 import { TransactionMarkerChannel } from '../../../../../src/broker/channels/coordinators/transaction-marker-channel.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { channelOf, imageOf } from '../leader/fake-leaders.ts';
 
 const NODE = 1;

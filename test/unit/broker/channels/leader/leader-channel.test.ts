@@ -20,7 +20,7 @@ import {
 import type { Input, Message } from '../../../../../src/common/protocol/schema.ts';
 import type { Runtime } from '../../../../../src/common/runtime/runtime.ts';
 import type { IfLate } from '../../../../../src/broker/channels/leader/leader-channel.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { framed } from '../../../../support/wire/frames.ts';
 import { FakeSocket } from '../../server/fake-network.ts';
 import { channelOf, imageOf, TIMEOUT_MS } from './fake-leaders.ts';

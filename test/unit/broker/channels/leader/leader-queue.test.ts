@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { LeaderQueue } from '../../../../../src/broker/channels/leader/leader-queue.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 /** A queue of items such as `a1x`: kind `a`, key `1`, and any suffix. A request is full with three of them. */
 function setUp() {

@@ -3,7 +3,7 @@ import { Errors, errorCodeOf, KafkaError } from '../../../../../src/common/proto
 import { EndOffsetReader } from '../../../../../src/broker/channels/coordinators/end-offset-reader.ts';
 import { DeadLetterChannel } from '../../../../../src/broker/share-delivery/dead-letter-channel.ts';
 import { BrokerCatalogChannel } from '../../../../../src/broker/tiered/catalog/broker-catalog-channel.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { channelOf, imageOf } from './fake-leaders.ts';
 
 /** Broker 1, whose only peer is the leader of every partition and never answers. */

@@ -3,7 +3,7 @@ import { BrokerHeartbeatManager } from '../../../../../src/broker/controller/clu
 import { CrashedBrokerDetector } from '../../../../../src/broker/controller/cluster/crashed-broker-detector.ts';
 import type { BrokerRegistration } from '../../../../../src/broker/metadata/image/broker-registration.ts';
 import type { Runtime, Socket } from '../../../../../src/common/runtime/runtime.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const SESSION_MS = 9000;
 const HEARTBEAT_MS = 500;

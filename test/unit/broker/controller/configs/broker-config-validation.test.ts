@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { brokerConfigProblem } from '../../../../../src/broker/controller/configs/broker-config-validation.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
 
 /** As if nothing was set before, for a broker of this process. */
 function problemOf(brokerName: string, key: string, value: string | undefined): string | undefined {

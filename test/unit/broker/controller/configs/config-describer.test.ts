@@ -8,7 +8,7 @@ import {
   describeGroupConfigs,
   describeTopicConfigs,
 } from '../../../../../src/broker/controller/configs/config-describer.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
 
 describe('the configuration of a broker', () => {
   test('has the keys that exist only while the cluster runs once they are set', () => {

@@ -10,7 +10,7 @@ import { OWN_NODE_FEATURE } from '../../../../../src/broker/metadata/features.ts
 import { metadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
 import { encodeMetadataRecord } from '../../../../../src/broker/metadata/records/metadata-record-serde.ts';
 import { errorName } from '../../../../../src/common/protocol/errors.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
 import { ControllerHarness } from '../support/controller-harness.ts';
 
 const { SET, DELETE, APPEND, SUBTRACT } = ConfigOperation;

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { errorName } from '../../../../../src/common/protocol/errors.ts';
 import { ControllerHarness, heartbeat } from '../support/controller-harness.ts';
 import { epochOf, partitionOf, withReplicas } from '../support/topics.ts';
-import { reassignmentRequest } from '../../../../support/reassignment-request.ts';
+import { reassignmentRequest } from '../../../../support/wire/reassignment-request.ts';
 
 describe('ReassignmentControlManager', () => {
   let harness: ControllerHarness;

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { BrokerRegistration } from '../../../../../src/broker/metadata/image/broker-registration.ts';
 import { DirectoryId } from '../../../../../src/broker/metadata/directory-id.ts';
 import { ReplicaPlacer } from '../../../../../src/broker/controller/partitions/replica-placer.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 function broker(
   id: number,

@@ -7,7 +7,7 @@ import { errorName } from '../../../../../src/common/protocol/errors.ts';
 import type { AlterPartitionRequest } from '../../../../../src/common/protocol/messages/56-alter-partition.ts';
 import { ControllerHarness, heartbeat, OWN_INCARNATION_ID } from '../support/controller-harness.ts';
 import { epochOf, errorOf, partitionOf, withReplicas } from '../support/topics.ts';
-import { reassignmentRequest } from '../../../../support/reassignment-request.ts';
+import { reassignmentRequest } from '../../../../support/wire/reassignment-request.ts';
 
 const NOBODY = 'zzzzzzzzQzzzzzzzzzzzzA';
 

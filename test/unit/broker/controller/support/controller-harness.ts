@@ -13,7 +13,7 @@ import type { MetadataRecord } from '../../../../../src/broker/metadata/records/
 import { METADATA_VERSION_LATEST } from '../../../../../src/broker/metadata/metadata-version.ts';
 import type { BrokerHeartbeatRequest } from '../../../../../src/common/protocol/messages/63-broker-heartbeat.ts';
 import type { BrokerRegistrationRequest } from '../../../../../src/common/protocol/messages/62-broker-registration.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { FakeQuorum } from './fake-quorum.ts';
 import type { HealingRecorder } from '../../../../../src/common/base/healing.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { describeTopicConfigs } from '../../../../../src/broker/controller/configs/config-describer.ts';
 import { ConfigResourceType } from '../../../../../src/broker/metadata/config-resource.ts';
 import { awaitsBrokers } from '../../../../../src/broker/metadata/growing-topics.ts';
-import { reassignmentRequest } from '../../../../support/reassignment-request.ts';
+import { reassignmentRequest } from '../../../../support/wire/reassignment-request.ts';
 import { ControllerHarness, heartbeat } from '../support/controller-harness.ts';
 import { epochOf, partitionOf, withReplicas } from '../support/topics.ts';
 

@@ -21,9 +21,9 @@ import {
   DEFAULT_GROUP_COORDINATOR_CONFIG,
   DEFAULT_SHARE_GROUP_CONFIG,
   DEFAULT_STREAMS_GROUP_CONFIG,
-} from '../../../../support/coordinator-configs.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { MemorySharePersister } from '../../../../support/memory-share-persister.ts';
+} from '../../../../support/groups/coordinator-configs.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { MemorySharePersister } from '../../../../support/groups/memory-share-persister.ts';
 import { MemoryPartitions } from '../memory-partition.ts';
 import { Pending } from '../pending.ts';
 

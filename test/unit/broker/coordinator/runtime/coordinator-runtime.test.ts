@@ -9,7 +9,7 @@ import type {
 } from '../../../../../src/broker/coordinator/runtime/coordinator-shard.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { markerOf } from '../../log/log-fixture.ts';
 import { MemoryPartitions } from '../memory-partition.ts';
 import { outcomeOf, type Pending } from '../pending.ts';

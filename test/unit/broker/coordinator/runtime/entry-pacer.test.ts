@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { EntryPacer } from '../../../../../src/broker/coordinator/runtime/entry-pacer.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 test('work that is ready at one moment runs over several turns by its time, in its order', async () => {
   const runtime = new ManualRuntime();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ShardConfirmations } from '../../../../../src/broker/coordinator/runtime/shard-confirmations.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const ROUND_TRIP_MS = 60;
 

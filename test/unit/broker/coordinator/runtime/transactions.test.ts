@@ -12,7 +12,7 @@ import type { PartitionWriter } from '../../../../../src/broker/coordinator/runt
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import { batchesOf, RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import type { TransactionMarker } from '../../../../../src/common/record/transaction-marker.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { MemoryPartitions } from '../memory-partition.ts';
 import { outcomeOf, type Pending } from '../pending.ts';
 

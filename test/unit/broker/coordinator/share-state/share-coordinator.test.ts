@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { StateBatch } from '../../../../../src/broker/coordinator/share-state/state-batches.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { imageWith, ShareHarness } from './share-state-harness.ts';
 
 const OFFSETS = 40;

@@ -12,10 +12,10 @@ import type {
 import { ShareCoordinator } from '../../../../../src/broker/coordinator/share-coordinator.ts';
 import type { MetadataImage } from '../../../../../src/broker/metadata/image/metadata-image.ts';
 import { errorName } from '../../../../../src/common/protocol/errors.ts';
-import { DEFAULT_SHARE_COORDINATOR_CONFIG } from '../../../../support/coordinator-configs.ts';
+import { DEFAULT_SHARE_COORDINATOR_CONFIG } from '../../../../support/groups/coordinator-configs.ts';
 import { broker, partition, topic } from '../../server/handlers/cluster-image.ts';
 import { imageOf } from '../../server/handlers/handler-harness.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { MemoryPartitions } from '../memory-partition.ts';
 
 export const TOPIC_ID = 'dHR0dHR0dHR0dHR0dHR0dA';

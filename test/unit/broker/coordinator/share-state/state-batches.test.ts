@@ -3,8 +3,8 @@ import {
   combineStateBatches,
   type StateBatch,
 } from '../../../../../src/broker/coordinator/share-state/state-batches.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { SEED } from '../../../../support/seed.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { SEED } from '../../../../support/runner/seed.ts';
 
 const OFFSETS = 30;
 

@@ -15,8 +15,8 @@ import { TRANSACTION_STATE_NAMES } from '../../../../../src/broker/coordinator/t
 import { TransactionCoordinator } from '../../../../../src/broker/coordinator/transaction-coordinator.ts';
 import { errorName } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
-import { DEFAULT_TRANSACTION_COORDINATOR_CONFIG } from '../../../../support/coordinator-configs.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { DEFAULT_TRANSACTION_COORDINATOR_CONFIG } from '../../../../support/groups/coordinator-configs.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { MemoryPartitions } from '../memory-partition.ts';
 
 /** Markers on their way, which arrive when the test says so. */

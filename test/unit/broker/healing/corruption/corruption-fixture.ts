@@ -2,7 +2,7 @@ import type { BrokerLogManagerOptions } from '../../../../../src/broker/server/s
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, DIRECTORY, type OpenedLog, openLog, TP } from '../../log/log-fixture.ts';
 
 export const FIRST_FILE = `${DIRECTORY}/00000000000000000000.log`;

@@ -4,7 +4,7 @@ import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
-import { MemoryFile } from '../../../../support/memory-disk.ts';
+import { MemoryFile } from '../../../../support/runtime/memory-disk.ts';
 import { batchOf, bytesOf, readAll } from '../../log/log-fixture.ts';
 import { FIRST_FILE, filledLog, finished, flip, pass, rangesOf } from './corruption-fixture.ts';
 

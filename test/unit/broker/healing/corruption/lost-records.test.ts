@@ -4,7 +4,7 @@ import { tierOf } from '../../../../../src/broker/tiered/local/log-tier.ts';
 import { AbsentError } from '../../../../../src/broker/healing/repair/repair-source.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import { NOW_MS } from '../../../../support/manual-runtime.ts';
+import { NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { COMPACT, keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
 import { batchOf, DIRECTORY, LOG_DIR, markerOf, readAll } from '../../log/log-fixture.ts';
 import { Replica, SCRUBBED, uncheckedSource } from '../repair/repair-fixture.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Replica } from '../../../../../src/broker/replication/partition/replica.ts';
 import { CutOffBroker } from '../../../../../src/broker/healing/health/cut-off-broker.ts';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const SESSION_MS = 9_000;
 

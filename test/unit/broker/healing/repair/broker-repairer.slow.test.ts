@@ -6,9 +6,9 @@ import { alterQuotas } from '../../../../../src/common/client/admin/quotas.ts';
 import { awaitPropagation } from '../../../../../src/common/client/admin/metadata-propagation.ts';
 import { READ_REPLICA } from '../../../../../src/common/protocol/messages/30006-read-replica.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
-import { temporaryFolder } from '../../../../support/broker-target.ts';
-import { awaitBackup, BACKUP_KEY } from '../../../../support/restore-site.ts';
-import { numbers, TieredCluster } from '../../../../support/tiered-cluster.ts';
+import { temporaryFolder } from '../../../../support/processes/broker-target.ts';
+import { awaitBackup, BACKUP_KEY } from '../../../../support/tier/restore-site.ts';
+import { numbers, TieredCluster } from '../../../../support/tier/tiered-cluster.ts';
 
 const SCRUB = { 'healing.scrub.interval.ms': 1_000 };
 

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { BLOCKED_AFTER_MS } from '../../../../../src/broker/healing/repair/log-repairer.ts';
 import { InvariantError } from '../../../../../src/common/base/assert.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import type { CrashMode } from '../../../../support/memory-disk.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import type { CrashMode } from '../../../../support/runtime/memory-disk.ts';
 import { batchOf, bytesOf, markerOf, readAll } from '../../log/log-fixture.ts';
 import { Replica, uncheckedSource } from './repair-fixture.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
-import { localLogOf } from '../../../../support/local-log-of.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { localLogOf } from '../../../../support/logs/local-log-of.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import {
   COMPACT,
   keyedBatch,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { localLogOf } from '../../../../support/local-log-of.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { localLogOf } from '../../../../support/logs/local-log-of.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { COMPACT, keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
 import { LOG_DIR } from '../../log/log-fixture.ts';
 import { rangesOf } from '../corruption/corruption-fixture.ts';

@@ -14,8 +14,8 @@ import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
-import { localLogOf } from '../../../../support/local-log-of.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { localLogOf } from '../../../../support/logs/local-log-of.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { CLEANER_CONFIG } from '../../log/cleaner/cleaner-fixture.ts';
 import { bytesOf, closeManager, DIRECTORY, type OpenedLog, openLog } from '../../log/log-fixture.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { THIS_BROKER } from '../../../../../src/broker/healing/repair/repair-attempt.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, openManager, readAll, TP } from '../../log/log-fixture.ts';
 import { PATIENCE_MS, Replica } from './repair-fixture.ts';
 

@@ -3,7 +3,7 @@ import { CauseJournal } from '../../../../../src/common/base/cause-journal.ts';
 import type { Uuid } from '../../../../../src/common/base/uuid.ts';
 import { ControllerHarness, heartbeat } from '../../controller/support/controller-harness.ts';
 import { epochOf, partitionOf, withReplicas } from '../../controller/support/topics.ts';
-import { reassignmentRequest } from '../../../../support/reassignment-request.ts';
+import { reassignmentRequest } from '../../../../support/wire/reassignment-request.ts';
 
 export const DELAY_MS = 60_000;
 const ROUND_MS = 2_000;

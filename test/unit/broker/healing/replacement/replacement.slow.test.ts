@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../../../src/cluster/create-cluster.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 const PATIENCE = { timeout: 60_000, interval: 100 };
 const PARTITIONS = 4;

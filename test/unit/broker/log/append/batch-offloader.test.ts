@@ -19,7 +19,7 @@ import {
   RecordBatch,
 } from '../../../../../src/common/record/record-batch.ts';
 import type { Executor, ProcessStats } from '../../../../../src/common/runtime/runtime.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { LOG_CONFIG } from '../log-fixture.ts';
 
 const { NONE, GZIP, SNAPPY, LZ4, ZSTD } = CompressionType;

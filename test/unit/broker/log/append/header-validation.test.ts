@@ -11,8 +11,8 @@ import {
   RECORD_COUNT_POSITION,
   RecordBatch,
 } from '../../../../../src/common/record/record-batch.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { FLAWS, unreadableBatch } from '../../../../support/unreadable-batches.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { FLAWS, unreadableBatch } from '../../../../support/records/unreadable-batches.ts';
 
 const NOW = 1_700_000_000_000;
 const HEADER = 'log.compressed.batch.validation=header';

@@ -9,7 +9,7 @@ import { validateAndAssignOffsets } from '../../../../../src/broker/log/append/l
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { LOG_CONFIG } from '../log-fixture.ts';
 
 const CODECS = [

@@ -26,7 +26,7 @@ import {
   RecordBatchBuilder,
   type RecordBatchOptions,
 } from '../../../../../src/common/record/record-batch-builder.ts';
-import { batchAround, recordOf, zstdHeader, zstdRaw } from '../../../../support/odd-frames.ts';
+import { batchAround, recordOf, zstdHeader, zstdRaw } from '../../../../support/records/odd-frames.ts';
 import { plain } from '../../../common/record/golden-records.ts';
 
 const NOW = 1_700_000_000_500;

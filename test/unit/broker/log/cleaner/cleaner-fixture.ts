@@ -10,7 +10,7 @@ import {
   RecordBatchBuilder,
   type RecordBatchOptions,
 } from '../../../../../src/common/record/record-batch-builder.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { bytesOf, type OpenedLog, openLog } from '../log-fixture.ts';
 
 export const CLEANER_CONFIG: CleanerConfig = {

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
-import type { CrashMode, DiskOperation } from '../../../../support/memory-disk.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import type { CrashMode, DiskOperation } from '../../../../support/runtime/memory-disk.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { closeManager, DIRECTORY, markerOf, type OpenedLog } from '../log-fixture.ts';
 import {
   appendKeyed,

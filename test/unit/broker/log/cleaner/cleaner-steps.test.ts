@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { markerOf } from '../log-fixture.ts';
 import { appendKeyed, openCompacted, readKeyed } from './cleaner-fixture.ts';
 

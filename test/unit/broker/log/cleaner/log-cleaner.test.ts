@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { runNow } from '../../../../../src/broker/log/segment/read-steps.ts';
-import { checkpointEntries } from '../../../../support/log-directory-files.ts';
+import { checkpointEntries } from '../../../../support/logs/log-directory-files.ts';
 import { MemoryLogger, silentLogger } from '../../../../../src/common/base/logger.ts';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { bytesOf, closeManager, DIRECTORY, LOG_DIR, markerOf, type OpenedLog, TP } from '../log-fixture.ts';
 import {
   appendKeyed,

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { localLogOf } from '../../../../support/local-log-of.ts';
-import { checkpointEntries } from '../../../../support/log-directory-files.ts';
+import { localLogOf } from '../../../../support/logs/local-log-of.ts';
+import { checkpointEntries } from '../../../../support/logs/log-directory-files.ts';
 import type { LogManager } from '../../../../../src/broker/log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { appendKeyed, CLEANER_CONFIG, COMPACT, readKeyed } from '../cleaner/cleaner-fixture.ts';
 import { batchOf, bytesOf, LOG_CONFIG, openManager, readAll, TP } from '../log-fixture.ts';
 

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 test('kept files are shown, and the advised commands remove them and nothing else', {
   timeout: 60_000,

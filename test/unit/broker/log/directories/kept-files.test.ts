@@ -3,7 +3,7 @@ import type { PartitionFacts } from '../../../../../src/broker/log/directories/k
 import type { LogManager } from '../../../../../src/broker/log/directories/log-manager.ts';
 import type { StrayMark } from '../../../../../src/broker/log/format/log-file-names.ts';
 import type { OpenHealingSource } from '../../../../../src/common/base/healing.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, DIRECTORY, LOG_CONFIG, openManager, TP } from '../log-fixture.ts';
 
 const ID = '4sYNNVlkRVWWN2t2xZ0lpg';

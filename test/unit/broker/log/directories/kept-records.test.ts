@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { CLEAN_SHUTDOWN_FILE } from '../../../../../src/broker/log/format/log-file-names.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { appendKeyed, openCompacted, readKeyed } from '../cleaner/cleaner-fixture.ts';
 import {
   closeManager,

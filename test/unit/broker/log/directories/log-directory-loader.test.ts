@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, closeManager, DIRECTORY, LOG_CONFIG, openLog, openManager } from '../log-fixture.ts';
 
 it('a long recovery logs its progress', async () => {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { localLogOf } from '../../../../support/local-log-of.ts';
-import { checkpointEntries } from '../../../../support/log-directory-files.ts';
+import { localLogOf } from '../../../../support/logs/local-log-of.ts';
+import { checkpointEntries } from '../../../../support/logs/log-directory-files.ts';
 import { MemoryLogger, silentLogger } from '../../../../../src/common/base/logger.ts';
 import { LogManager } from '../../../../../src/broker/log/directories/log-manager.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { LockedError } from '../../../../../src/common/runtime/runtime.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, closeManager, LOG_CONFIG, openManager, readAll, TP } from '../log-fixture.ts';
 
 const ID = '4sYNNVlkRVWWN2t2xZ0lpg';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { localLogOf } from '../../../../support/local-log-of.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { localLogOf } from '../../../../support/logs/local-log-of.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, DIRECTORY, LOG_CONFIG, openManager, TP } from '../log-fixture.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAEA';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { DELETION_SEGMENTS_MAX } from '../../../../../src/broker/log/retention-run.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { steppingBudget } from '../../../../support/stepping-budget.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { steppingBudget } from '../../../../support/runtime/stepping-budget.ts';
 import { batchOf, LOG_CONFIG, LOG_DIR, openManager, TP } from '../log-fixture.ts';
 
 /** Forty logs that begin at offset 1, on a machine that needs 1 ms for each step of a loop. */

@@ -9,7 +9,7 @@ import {
   writeMetaProperties,
 } from '../../../../../src/broker/log/directories/meta-properties.ts';
 import { NodeDisk } from '../../../../../src/common/runtime/node/disk/node-disk.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';
 const DIRECTORY_ID = 'uDle0zWhSACrzlBfHwnO0Q';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { remainingDirectories } from '../../../../../src/broker/log/directories/retired-directory.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 
 test('a lost+found counts only if the broker can read files in it', async () => {
   const disk = new MemoryDisk();

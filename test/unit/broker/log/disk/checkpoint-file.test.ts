@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { OffsetCheckpointFile } from '../../../../../src/broker/log/disk/checkpoint-file.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 import { COMPACT, keyedBatch } from '../cleaner/cleaner-fixture.ts';
 import { LOG_DIR, readAll, TP } from '../log-fixture.ts';
 import { Replica } from '../../healing/repair/repair-fixture.ts';

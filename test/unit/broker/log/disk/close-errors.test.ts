@@ -3,8 +3,8 @@ import type { BrokerLogManagerOptions } from '../../../../../src/broker/server/s
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { DirectoryLanes } from '../../../../../src/broker/log/disk/directory-lanes.ts';
 import { KafkaMetadataLog } from '../../../../../src/broker/quorum/kafka-metadata-log.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { MemoryFile } from '../../../../support/memory-disk.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { MemoryFile } from '../../../../support/runtime/memory-disk.ts';
 import { batchOf, closeManager, LOG_CONFIG, openManager } from '../log-fixture.ts';
 
 afterEach(() => vi.restoreAllMocks());

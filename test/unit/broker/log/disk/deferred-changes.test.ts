@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import type { Disk } from '../../../../../src/common/runtime/runtime.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { CLEANER_CONFIG, keyedBatch, readCommitted, readKeyed } from '../cleaner/cleaner-fixture.ts';
 import { batchOf, closeManager, LOG_CONFIG, markerOf, openManager, readAll, TP } from '../log-fixture.ts';
 

@@ -13,8 +13,8 @@ import { FileInLane } from '../../../../../src/broker/log/disk/file-in-lane.ts';
 import { LogFile } from '../../../../../src/broker/log/segment/log-file.ts';
 import { NodeDisk } from '../../../../../src/common/runtime/node/disk/node-disk.ts';
 import type { DiskFile, OpenMode } from '../../../../../src/common/runtime/runtime.ts';
-import { SimRandom } from '../../../../support/sim-random.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { SimRandom } from '../../../../support/runtime/sim-random.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, bytesOf, closeManager, LOG_CONFIG, openManager } from '../log-fixture.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { DirectoryLane } from '../../../../../src/broker/log/disk/directory-lane.ts';
 import { DirectoryLanes } from '../../../../../src/broker/log/disk/directory-lanes.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 /** Operations that end when the test says so. */
 class Operations {

@@ -4,7 +4,7 @@ import { DirectoryLanes } from '../../../../../src/broker/log/disk/directory-lan
 import type { FileInLane } from '../../../../../src/broker/log/disk/file-in-lane.ts';
 import { PIECE_BYTES } from '../../../../../src/broker/log/disk/file-pacer.ts';
 import type { DiskFile, Paging } from '../../../../../src/common/runtime/runtime.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const MIB = 2 ** 20;
 

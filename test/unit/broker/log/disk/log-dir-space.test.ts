@@ -3,7 +3,7 @@ import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { LogDirSpace } from '../../../../../src/broker/log/disk/log-dir-space.ts';
 import { SPARE_ROOM_FILE, SpareRoom } from '../../../../../src/broker/log/disk/spare-room.ts';
 import type { Disk } from '../../../../../src/common/runtime/runtime.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { openLog } from '../log-fixture.ts';
 
 const MIB = 1024 * 1024;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ReplacedFile } from '../../../../../src/broker/log/disk/replaced-file.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const PATH = '/data/checkpoint';
 

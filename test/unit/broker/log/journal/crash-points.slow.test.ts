@@ -1,8 +1,8 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { journalMutants } from '../../../../support/journal-mutants.ts';
-import type { CrashMode, MemoryDisk } from '../../../../support/memory-disk.ts';
-import { SEED, seeds } from '../../../../support/seed.ts';
-import { SimRandom } from '../../../../support/sim-random.ts';
+import { journalMutants } from '../../../../support/faults/journal-mutants.ts';
+import type { CrashMode, MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
+import { SEED, seeds } from '../../../../support/runner/seed.ts';
+import { SimRandom } from '../../../../support/runtime/sim-random.ts';
 import {
   type CrashPoint,
   CrashScript,

@@ -2,9 +2,9 @@ import { appendCopied, copyRestNow } from '../../../../../src/broker/log/directo
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { randomUuid, type Uuid } from '../../../../../src/common/base/uuid.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
-import { localLogOf } from '../../../../support/local-log-of.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
-import { SimRandom } from '../../../../support/sim-random.ts';
+import { localLogOf } from '../../../../support/logs/local-log-of.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
+import { SimRandom } from '../../../../support/runtime/sim-random.ts';
 import { CLEANER_CONFIG, keyedBatch, readKeyed } from '../cleaner/cleaner-fixture.ts';
 import { bytesOf, closeManager } from '../log-fixture.ts';
 import { DURABLE, SMALL_JOURNAL, startDurable } from './journal-fixture.ts';

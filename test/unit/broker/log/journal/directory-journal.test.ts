@@ -3,7 +3,7 @@ import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { journalLimitsOf } from '../../../../../src/broker/log/journal/directory-journal.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { MemoryBudget } from '../../../../../src/common/runtime/memory-budget.ts';
-import type { CrashMode, MemoryDisk } from '../../../../support/memory-disk.ts';
+import type { CrashMode, MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 import { batchOf, closeManager, DIRECTORY, LOG_CONFIG, onDurable, readAll, TP } from '../log-fixture.ts';
 import { DURABLE, partsOn, SMALL_JOURNAL, setAsideOn, startDurable } from './journal-fixture.ts';
 

@@ -2,8 +2,8 @@ import type { JournalLimits } from '../../../../../src/broker/log/journal/direct
 import type { BrokerLogManagerOptions } from '../../../../../src/broker/server/services/broker-log-manager.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 import { LOG_CONFIG, openManager } from '../log-fixture.ts';
 
 export const SMALL_JOURNAL: JournalLimits = { partBytes: 2_048, parts: 4, appendBytes: 400, keepMs: 2_000 };

@@ -4,7 +4,7 @@ import { ProducerSnapshotFile } from '../../../../../src/broker/log/producers/pr
 import { RefusedBatches } from '../../../../../src/broker/replication/partition/refused-batches.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { type BatchOptions, batchOf, closeManager, openLog } from '../log-fixture.ts';
 import { appendThroughGate } from '../../../../../src/broker/replication/partition/write-gate.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { runInTurns } from '../../../../../src/broker/log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import { NOW_MS } from '../../../../support/manual-runtime.ts';
+import { NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, closeManager, markerOf, type OpenedLog, openLog, readAll } from '../log-fixture.ts';
 
 const BULK = 200;

@@ -12,8 +12,8 @@ import { runNow } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { emptyBatch } from '../../../../../src/common/record/record-batch-builder.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
-import { NOW_MS } from '../../../../support/manual-runtime.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
+import { NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, markerOf } from '../log-fixture.ts';
 
 function managerOn(disk: MemoryDisk, snapshots: number[] = [], nowMs = NOW_MS): ProducerStateManager {

@@ -3,7 +3,7 @@ import { appendCopied, startCopyAt } from '../../../../../src/broker/log/directo
 import { ProducerSnapshotFile } from '../../../../../src/broker/log/producers/producer-snapshot-file.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { type BatchOptions, batchOf, bytesOf, closeManager, DIRECTORY, openLog } from '../log-fixture.ts';
 
 const SEQUENCES = [0, 1, 2, 3, 4];

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import type { VerificationGuard } from '../../../../../src/broker/log/producers/verification-guard.ts';
 import { Errors, type KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, LOG_CONFIG, markerOf, openLog, openManager, TP } from '../log-fixture.ts';
 
 const EXPIRATION_MS = 60_000;

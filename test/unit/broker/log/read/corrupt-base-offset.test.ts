@@ -4,7 +4,7 @@ import { INT64_MAX } from '../../../../../src/common/base/int64.ts';
 import { ListOffsetsTimestamp } from '../../../../../src/broker/log/read/log-offset-lookup.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batchesOf, RecordBatch } from '../../../../../src/common/record/record-batch.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, closeManager, DIRECTORY, openLog } from '../log-fixture.ts';
 
 const NO_TAIL = { tailCacheBytes: 0 };

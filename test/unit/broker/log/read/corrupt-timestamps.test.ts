@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, closeManager, DIRECTORY, openLog } from '../log-fixture.ts';
 
 const STEM = `${DIRECTORY}/${'0'.repeat(20)}`;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { MANIFEST } from '../../../../../src/broker/log/format/log-file-names.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, bytesOf, closeManager, DIRECTORY, markerOf, openLog, readAll } from '../log-fixture.ts';
 
 const FIRST_SEGMENT = `${DIRECTORY}/00000000000000000000.log`;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
-import type { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import type { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, closeManager, DIRECTORY, LOG_CONFIG, openLog, readAll } from '../log-fixture.ts';
 
 const BATCH_BYTES = 16 * 1024;

@@ -5,7 +5,7 @@ import type { FetchIsolation } from '../../../../../src/broker/log/state/read-li
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import type { FileRange } from '../../../../../src/common/runtime/runtime.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, bytesOf, closeManager, DIRECTORY, openLog } from '../log-fixture.ts';
 
 const KIB = 1024;

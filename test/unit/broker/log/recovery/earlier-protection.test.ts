@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MANIFEST } from '../../../../../src/broker/log/format/log-file-names.ts';
 import { parseFacts, writeFactsNow } from '../../../../../src/broker/log/state/log-manifest.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { Replica } from '../../healing/repair/repair-fixture.ts';
 import { COMPACT, keyedBatch, readCommitted } from '../cleaner/cleaner-fixture.ts';
 import { DIRECTORY } from '../log-fixture.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
-import type { MemoryDisk } from '../../../../support/memory-disk.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
+import type { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import {
   type BatchOptions,
   abortedIn,
@@ -20,7 +20,7 @@ import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { loadLog } from '../../../../../src/broker/log/recovery/log-loader.ts';
 import { LogManager } from '../../../../../src/broker/log/directories/log-manager.ts';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
-import { seeds } from '../../../../support/seed.ts';
+import { seeds } from '../../../../support/runner/seed.ts';
 
 const SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { Replica } from '../../healing/repair/repair-fixture.ts';
 import { batchOf, DIRECTORY, LOG_CONFIG, openLog, openManager, TP } from '../log-fixture.ts';
 

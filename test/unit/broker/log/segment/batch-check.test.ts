@@ -9,7 +9,7 @@ import { batchesOf, RecordBatch } from '../../../../../src/common/record/record-
 import { type BatchSearch, RUN_STOPS } from '../../../../../src/common/runtime/checked-run.ts';
 import { hasNativeBatchCheck } from '../../../../../src/common/runtime/node/disk/native-batch-check.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
-import { checkByReading } from '../../../../support/check-by-reading.ts';
+import { checkByReading } from '../../../../support/logs/check-by-reading.ts';
 import { batchOf } from '../log-fixture.ts';
 
 const { disk } = new NodeRuntime();

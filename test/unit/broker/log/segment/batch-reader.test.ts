@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type BatchRead, readBatches } from '../../../../../src/broker/log/segment/batch-reader.ts';
 import type { ReadStep } from '../../../../../src/broker/log/segment/read-steps.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf } from '../log-fixture.ts';
 
 function batchAt(offset: number, valueBytes = 1000): Buffer {

@@ -11,7 +11,7 @@ import {
   TransactionIndex,
 } from '../../../../../src/broker/log/segment/transaction-index.ts';
 import { parseLogDirectoryName } from '../../../../../src/broker/log/format/log-file-names.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 
 const PATH = '/i/00000000000000000100.index';
 const memory = new IndexMemory(100_000);

@@ -6,9 +6,9 @@ import { MANIFEST } from '../../../../../src/broker/log/format/log-file-names.ts
 import { ListOffsetsTimestamp } from '../../../../../src/broker/log/read/log-offset-lookup.ts';
 import { runInTurns } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { batchesOf, RECORD_BATCH_OVERHEAD } from '../../../../../src/common/record/record-batch.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
-import type { MemoryDisk } from '../../../../support/memory-disk.ts';
-import { TURN_READ_BYTES_MAX, turnReads } from '../../../../support/turn-reads.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
+import type { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
+import { TURN_READ_BYTES_MAX, turnReads } from '../../../../support/runtime/turn-reads.ts';
 import * as fixture from '../../healing/corruption/corruption-fixture.ts';
 import {
   batchOf,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, closeManager, DIRECTORY, type OpenedLog, openLog, readAll } from '../log-fixture.ts';
 
 const SEGMENT = `${DIRECTORY}/00000000000000000000.log`;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
-import type { MemoryDisk } from '../../../../support/memory-disk.ts';
+import type { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 import { COMPACT, keyedBatch, lastOf, readCommitted } from '../cleaner/cleaner-fixture.ts';
 import { markerOf } from '../log-fixture.ts';
 import { Replica } from '../../healing/repair/repair-fixture.ts';

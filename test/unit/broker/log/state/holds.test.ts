@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { cleanableRange } from '../../../../../src/broker/log/cleaner/cleanable-log.ts';
 import { type Deletion, WHOLE_LOG } from '../../../../../src/broker/log/state/holds.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
-import { NOW_MS } from '../../../../support/manual-runtime.ts';
+import { NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf, openLog } from '../log-fixture.ts';
 
 /** Four closed segments with one committed record each. */

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptCheckpointError } from '../../../../../src/broker/log/disk/checkpoint-file.ts';
 import { LeaderEpochFileCache } from '../../../../../src/broker/log/state/leader-epoch-file-cache.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 
 const PATH = '/d/leader-epoch-checkpoint';
 

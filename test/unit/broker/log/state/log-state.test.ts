@@ -7,7 +7,7 @@ import { LogSegments } from '../../../../../src/broker/log/segment/log-segments.
 import { ProducerStateManager } from '../../../../../src/broker/log/producers/producer-state-manager.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 import { batchOf, markerOf } from '../log-fixture.ts';
 
 /** The offsets of a log that ends at 100. */

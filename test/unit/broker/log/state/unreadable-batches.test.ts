@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
-import { FLAWS, type Flaw, unreadableBatch } from '../../../../support/unreadable-batches.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
+import { FLAWS, type Flaw, unreadableBatch } from '../../../../support/records/unreadable-batches.ts';
 import { appendKeyed, openCompacted, readKeyed } from '../cleaner/cleaner-fixture.ts';
 import { bytesOf, type OpenedLog } from '../log-fixture.ts';
 

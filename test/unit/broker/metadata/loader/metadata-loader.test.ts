@@ -18,7 +18,7 @@ import {
 import { SnapshotGenerator } from '../../../../../src/broker/metadata/loader/snapshot-generator.ts';
 import type { CommittedBatch, LeaderAndEpoch } from '../../../../../src/broker/raft/raft-client.ts';
 import { FakeQuorum } from '../../controller/support/fake-quorum.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { canonical } from '../support/canonical.ts';
 
 class Recorder implements MetadataPublisher {

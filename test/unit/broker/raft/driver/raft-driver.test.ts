@@ -19,7 +19,7 @@ import { encodeControlBatch, encodeDataBatch } from '../../../../../src/broker/r
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { encodeSnapshot } from '../../../../../src/broker/raft/storage/snapshot-file.ts';
 import { PendingChanges } from '../../../../../src/broker/quorum/pending-changes.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { MemoryLog, NO_ROOM } from '../support/memory-log.ts';
 import { directoryId } from '../support/raft-simulation.ts';
 

@@ -37,8 +37,8 @@ import {
   formatStorage,
   type InitialVoters,
 } from '../../../../../src/programs/nodes/format/storage-formatter.ts';
-import { freePort } from '../../../../support/free-ports.ts';
-import { until } from '../../../../support/until.ts';
+import { freePort } from '../../../../support/processes/free-ports.ts';
+import { until } from '../../../../support/runner/until.ts';
 
 export interface QuorumNodeOptions {
   readonly id: number;

@@ -5,7 +5,7 @@ import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { ReplicaShareLogs } from '../../../../../src/broker/share-delivery/replica-share-logs.ts';
 import { AcknowledgeType } from '../../../../../src/broker/share-delivery/record-state.ts';
-import { NOW_MS } from '../../../../support/manual-runtime.ts';
+import { NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { markerOf } from '../../log/log-fixture.ts';
 import { recordsOf, ShareWorld } from '../../share-delivery/share-harness.ts';
 import { TOPIC, TOPIC_ID } from '../replication-fixture.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
-import { NOW_MS } from '../../../../support/manual-runtime.ts';
+import { NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
 import { batchOf } from '../../log/log-fixture.ts';
 import { type TestBroker, TOPIC, TOPIC_ID } from '../replication-fixture.ts';
 import { TieredCluster } from '../tier-fixture.ts';

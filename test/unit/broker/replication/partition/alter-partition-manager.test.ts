@@ -5,7 +5,7 @@ import {
   AlterPartitionManager,
   type AlterPartitionResult,
 } from '../../../../../src/broker/replication/partition/alter-partition-manager.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAEA';
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { checkpointEntries } from '../../../../support/log-directory-files.ts';
+import { checkpointEntries } from '../../../../support/logs/log-directory-files.ts';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import type { DeleteRecordsResult } from '../../../../../src/broker/replication/partition/delayed-delete-records.ts';
 import { sleep } from '../../../../../src/common/runtime/waits.ts';
-import { SEED } from '../../../../support/seed.ts';
-import { SimRandom } from '../../../../support/sim-random.ts';
+import { SEED } from '../../../../support/runner/seed.ts';
+import { SimRandom } from '../../../../support/runtime/sim-random.ts';
 import { batch, type TestBroker, TestCluster, TOPIC } from '../replication-fixture.ts';
 
 const RACK_SELECTOR = 'replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector';

@@ -10,8 +10,8 @@ import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-cr
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { produceHandler } from '../../../../../src/broker/server/handlers/00-produce.ts';
 import { batchOf } from '../../log/log-fixture.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { untilPasses } from '../../../../support/until.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { untilPasses } from '../../../../support/runner/until.ts';
 import { framed, requestFrame, responseBody } from '../../../../support/wire/frames.ts';
 import { WireClient } from '../../../../support/wire/wire-client.ts';
 

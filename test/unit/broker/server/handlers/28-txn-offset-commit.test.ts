@@ -19,8 +19,8 @@ import {
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import { txnOffsetCommit } from '../../../../../src/broker/server/handlers/28-txn-offset-commit.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { untilPasses } from '../../../../support/until.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { untilPasses } from '../../../../support/runner/until.ts';
 import { WireClient } from '../../../../support/wire/wire-client.ts';
 import { ask } from './handler-harness.ts';
 

@@ -5,8 +5,8 @@ import { ENVELOPE } from '../../../../../src/common/protocol/messages/58-envelop
 import { brokerHandlers } from '../../../../../src/broker/server/handlers/index.ts';
 import { serializePrincipal } from '../../../../../src/broker/access/kafka-principal.ts';
 import { decodeResponse } from '../../../../../src/broker/server/network/request-codec.ts';
-import { TestCluster } from '../../../../support/test-cluster.ts';
-import { until } from '../../../../support/until.ts';
+import { TestCluster } from '../../../../support/in-process/test-cluster.ts';
+import { until } from '../../../../support/runner/until.ts';
 import { requestFrame } from '../../../../support/wire/frames.ts';
 import { sendOnce } from '../../../../support/wire/wire-client.ts';
 import { errorCodes, sampleRequest } from '../../../../support/wire/sample-request.ts';

@@ -5,9 +5,9 @@ import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-cr
 import { WRITE_TXN_MARKERS } from '../../../../../src/common/protocol/messages/27-write-txn-markers.ts';
 import { DESCRIBE_PRODUCERS } from '../../../../../src/common/protocol/messages/61-describe-producers.ts';
 import { batchOf } from '../../log/log-fixture.ts';
-import { NOW_MS } from '../../../../support/manual-runtime.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { untilPasses } from '../../../../support/until.ts';
+import { NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { untilPasses } from '../../../../support/runner/until.ts';
 import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 const WIDE = 2n ** 62n;

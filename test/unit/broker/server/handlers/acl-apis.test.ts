@@ -4,7 +4,7 @@ import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { DESCRIBE_ACLS } from '../../../../../src/common/protocol/messages/29-describe-acls.ts';
 import { CREATE_ACLS } from '../../../../../src/common/protocol/messages/30-create-acls.ts';
 import { DELETE_ACLS } from '../../../../../src/common/protocol/messages/31-delete-acls.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
 import { sendOnce } from '../../../../support/wire/wire-client.ts';
 import { errorCodes } from '../../../../support/wire/sample-request.ts';
 

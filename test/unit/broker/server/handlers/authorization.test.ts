@@ -28,7 +28,7 @@ import {
 import type { AclOperation, ResourceType } from '../../../../../src/broker/access/access.ts';
 import type { Handler } from '../../../../../src/broker/server/network/served-api.ts';
 import type { ListenerKind } from '../../../../../src/broker/server/network/request-context.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
 import { sendOnce } from '../../../../support/wire/wire-client.ts';
 import { errorCodes, sampleRequest } from '../../../../support/wire/sample-request.ts';
 import { ask } from './handler-harness.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { heartbeatRefusals } from '../../../../support/groups/heartbeat-refusals.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
 import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 let broker: TestBroker;

@@ -14,9 +14,9 @@ import {
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import type { Executor } from '../../../../../src/common/runtime/runtime.ts';
 import { WORKER_TASKS } from '../../../../../src/broker/server/wiring/worker-tasks.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { builtUrl } from '../../../../support/built-program.ts';
-import { untilPasses } from '../../../../support/until.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { builtUrl } from '../../../../support/checkout/built-program.ts';
+import { untilPasses } from '../../../../support/runner/until.ts';
 import { framed, requestFrame, responseBody } from '../../../../support/wire/frames.ts';
 import { WireClient } from '../../../../support/wire/wire-client.ts';
 

@@ -6,7 +6,7 @@ import { API_VERSIONS } from '../../../../../src/common/protocol/messages/18-api
 import type { Input, Message } from '../../../../../src/common/protocol/schema.ts';
 import type { ListenerKind } from '../../../../../src/broker/server/network/request-context.ts';
 import { brokerHandlers, controllerHandlers } from '../../../../../src/broker/server/handlers/index.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
 import { sendOnce, WireClient } from '../../../../support/wire/wire-client.ts';
 import { errorCodes, sampleRequest } from '../../../../support/wire/sample-request.ts';
 

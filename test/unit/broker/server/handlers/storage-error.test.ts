@@ -3,8 +3,8 @@ import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts
 import { PRODUCE } from '../../../../../src/common/protocol/messages/00-produce.ts';
 import { FETCH } from '../../../../../src/common/protocol/messages/01-fetch.ts';
 import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { untilPasses } from '../../../../support/until.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { untilPasses } from '../../../../support/runner/until.ts';
 import { WireClient } from '../../../../support/wire/wire-client.ts';
 import { batchOf } from '../../log/log-fixture.ts';
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { TestCluster } from '../../../../support/test-cluster.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
-import { untilPasses } from '../../../../support/until.ts';
-import { scrape } from '../../../../support/scrape.ts';
+import { TestCluster } from '../../../../support/in-process/test-cluster.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
+import { untilPasses } from '../../../../support/runner/until.ts';
+import { scrape } from '../../../../support/metrics/scrape.ts';
 
 /* The metrics that widespread dashboards for Apache Kafka ask for, in a cluster of three nodes. */
 

@@ -1,7 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { GroupLag } from '../../../../../src/broker/server/metrics/group-lag.ts';
-import { TestCluster } from '../../../../support/test-cluster.ts';
+import { TestCluster } from '../../../../support/in-process/test-cluster.ts';
 
 test("a group's coordinator knows the lag in a partition of which it has no replica", async () => {
   const cluster = await TestCluster.start({

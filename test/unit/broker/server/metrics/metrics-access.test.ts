@@ -3,7 +3,7 @@ import { metricsAccessOf, withoutNames } from '../../../../../src/broker/server/
 import { metricLabels } from '../../../../../src/common/base/metrics/metric-page.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { readMetrics } from '../../../../../src/programs/support/metrics-page.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
 import { createServingTopics } from '../../../../support/wire/serving-topics.ts';
 
 const basic = (login: string) => `Basic ${Buffer.from(login).toString('base64')}`;

@@ -1,10 +1,10 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { OFFSET_COMMIT } from '../../../../../src/common/protocol/messages/08-offset-commit.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { untilPasses } from '../../../../support/until.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { untilPasses } from '../../../../support/runner/until.ts';
 import { sendOnce, WireClient } from '../../../../support/wire/wire-client.ts';
-import { samplesOf, scrape } from '../../../../support/scrape.ts';
+import { samplesOf, scrape } from '../../../../support/metrics/scrape.ts';
 
 /* One broker that publishes its metrics, with real clients. */
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { commitOffsets } from '../../../../../src/common/client/cluster/group-offsets.ts';
-import { freePort } from '../../../../support/free-ports.ts';
-import { PATIENCE, startEastAndWest } from '../../../../support/mirrored-clusters.ts';
-import { scrape } from '../../../../support/scrape.ts';
+import { freePort } from '../../../../support/processes/free-ports.ts';
+import { PATIENCE, startEastAndWest } from '../../../../support/in-process/mirrored-clusters.ts';
+import { scrape } from '../../../../support/metrics/scrape.ts';
 
 const LIMIT = 'odradek.mirror.max.bytes.per.second';
 const GROUP_LAG = 'kafka_consumergroup_lag_sum{consumergroup="billing",topic="orders"}';

@@ -1,6 +1,6 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
-import { TestCluster } from '../../../../support/test-cluster.ts';
+import { TestCluster } from '../../../../support/in-process/test-cluster.ts';
 
 test('a partition without a leader keeps a broker from being ready, except for clients', async () => {
   const cluster = await TestCluster.start({

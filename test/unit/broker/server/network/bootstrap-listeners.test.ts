@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import type { EndPoint } from '../../../../../src/common/config/listeners.ts';
 import { BootstrapListeners } from '../../../../../src/broker/server/network/bootstrap-listeners.ts';
-import { freePort } from '../../../../support/free-ports.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
+import { freePort } from '../../../../support/processes/free-ports.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
 
 const LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 

@@ -21,7 +21,7 @@ import type { RequestContext } from '../../../../../src/broker/server/network/re
 import { HandlerTable } from '../../../../../src/broker/server/network/handler-table.ts';
 import { RequestBudget } from '../../../../../src/broker/server/network/request-budget.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { correlationIds, framed, requestFrame, responseBody } from '../../../../support/wire/frames.ts';
 import { FakeSocket } from '../fake-network.ts';
 

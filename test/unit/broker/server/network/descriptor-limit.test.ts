@@ -7,8 +7,8 @@ import {
   parseDescriptorLimit,
 } from '../../../../../src/broker/server/network/descriptor-limit.ts';
 import { listenerLimits } from '../../../../../src/broker/server/network/listener-limits.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const TEXT = `Limit                     Soft Limit           Hard Limit           Units
 Max processes             15337                15337                processes

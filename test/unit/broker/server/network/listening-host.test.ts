@@ -4,7 +4,7 @@ import { networkInterfaces } from 'node:os';
 import { expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { listeningHost } from '../../../../../src/broker/server/network/listening-host.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
 
 test('0.0.0.0 means all interfaces, unless a listener with an IPv6 address has the same port', () => {
   const any = { host: '0.0.0.0', port: 9092 };

@@ -13,11 +13,11 @@ import {
   issueCertificate,
 } from '../../../../../src/common/security/tls/certificate-authority.ts';
 import { formatStorage } from '../../../../../src/programs/nodes/format/storage-formatter.ts';
-import { temporaryFolder } from '../../../../support/broker-target.ts';
-import { ADMITTED, REFUSED, type Shape, STRICTER } from '../../../../support/certificate-shapes.ts';
-import { freePorts } from '../../../../support/free-ports.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
-import { untilPasses } from '../../../../support/until.ts';
+import { temporaryFolder } from '../../../../support/processes/broker-target.ts';
+import { ADMITTED, REFUSED, type Shape, STRICTER } from '../../../../support/security/certificate-shapes.ts';
+import { freePorts } from '../../../../support/processes/free-ports.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
+import { untilPasses } from '../../../../support/runner/until.ts';
 
 const folder = temporaryFolder('quorum-tls');
 const runtime = new NodeRuntime({ tasks: WORKER_TASKS });

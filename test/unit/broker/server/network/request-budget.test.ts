@@ -14,7 +14,7 @@ import { PRODUCE, ProduceRequest } from '../../../../../src/common/protocol/mess
 import { FETCH, FetchRequest } from '../../../../../src/common/protocol/messages/01-fetch.ts';
 import { HEARTBEAT, HeartbeatRequest } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
 import { READ_BYTES_MAX } from '../../../../../src/common/runtime/read-sizes.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { requestFrame } from '../../../../support/wire/frames.ts';
 import { FakeSocket } from '../fake-network.ts';
 

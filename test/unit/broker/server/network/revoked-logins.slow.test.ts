@@ -5,8 +5,8 @@ import { EXPIRE_DELEGATION_TOKEN } from '../../../../../src/common/protocol/mess
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { ALTER_USER_SCRAM_CREDENTIALS } from '../../../../../src/common/protocol/messages/51-alter-user-scram-credentials.ts';
 import { saltedPassword, scramMechanism } from '../../../../../src/common/security/sasl/scram-credential.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { until, untilPasses } from '../../../../support/until.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { until, untilPasses } from '../../../../support/runner/until.ts';
 import { logInByPlain, logInByScram } from '../../../../support/wire/sasl-login.ts';
 import { sendOnce, type WireClient } from '../../../../support/wire/wire-client.ts';
 

@@ -30,8 +30,8 @@ import { Connection } from '../../../../../src/broker/server/network/connection.
 import { RequestBudget } from '../../../../../src/broker/server/network/request-budget.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';
 import { SaslListener } from '../../../../../src/broker/server/network/sasl-listener.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { framed, requestFrame, responseBody } from '../../../../support/wire/frames.ts';
 import { imageOf } from '../handlers/handler-harness.ts';
 import { FakeSocket } from '../fake-network.ts';

@@ -17,8 +17,8 @@ import {
   type SocketServerOptions,
 } from '../../../../../src/broker/server/network/socket-server.ts';
 import { LimitedLogger } from '../../../../../src/common/base/logger.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { requestFrame } from '../../../../support/wire/frames.ts';
 import { FakeSocket } from '../fake-network.ts';
 

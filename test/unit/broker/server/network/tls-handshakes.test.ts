@@ -7,7 +7,7 @@ import type {
   TlsSettings,
 } from '../../../../../src/common/runtime/runtime.ts';
 import { TlsHandshakes } from '../../../../../src/broker/server/network/tls-handshakes.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 let runtime: ManualRuntime;
 let logger: MemoryLogger;

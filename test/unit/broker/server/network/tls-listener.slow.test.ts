@@ -13,9 +13,9 @@ import { ApiVersionsRequest } from '../../../../../src/common/protocol/messages/
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { runOdradek } from '../../../../../src/programs/tools/odradek/odradek-command.ts';
 import type { ToolContext } from '../../../../../src/programs/tools/frame/tool-context.ts';
-import { CertificateAuthority, type Issued } from '../../../../support/certificate-authority.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { untilPasses } from '../../../../support/until.ts';
+import { CertificateAuthority, type Issued } from '../../../../support/security/certificate-authority.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { untilPasses } from '../../../../support/runner/until.ts';
 import { requestFrame } from '../../../../support/wire/frames.ts';
 
 const authority = new CertificateAuthority();

@@ -10,9 +10,9 @@ import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime
 import type { Runtime, Timer } from '../../../../../src/common/runtime/runtime.ts';
 import { TlsStores } from '../../../../../src/broker/server/network/tls-stores.ts';
 import { WORKER_TASKS } from '../../../../../src/broker/server/wiring/worker-tasks.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
-import { readConfig } from '../../../../support/config-of-text.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { CertificateAuthority } from '../../../../support/security/certificate-authority.ts';
+import { readConfig } from '../../../../support/config/config-of-text.ts';
 
 const authority = new CertificateAuthority();
 let directory: string;

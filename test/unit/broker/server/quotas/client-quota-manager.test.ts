@@ -4,7 +4,7 @@ import {
   ClientQuotaManager,
   THROTTLE_MS_MAX,
 } from '../../../../../src/broker/server/quotas/client-quota-manager.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const MB = 1_000_000;
 const CLIENT = { principal: 'User:u', clientId: 'c' };

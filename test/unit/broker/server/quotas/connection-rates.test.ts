@@ -5,8 +5,8 @@ import {
   type ConnectionRateLimits,
 } from '../../../../../src/broker/server/quotas/connection-rates.ts';
 import { connectionRateLimits } from '../../../../../src/broker/server/network/listener-limits.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
 

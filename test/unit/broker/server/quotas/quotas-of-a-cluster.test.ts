@@ -3,7 +3,7 @@ import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
 import { DESCRIBE_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/48-describe-client-quotas.ts';
 import { ALTER_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
-import { TestCluster } from '../../../../support/test-cluster.ts';
+import { TestCluster } from '../../../../support/in-process/test-cluster.ts';
 import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 let cluster: TestCluster;

@@ -8,7 +8,7 @@ import { API_VERSIONS } from '../../../../../src/common/protocol/messages/18-api
 import { CREATE_TOPICS } from '../../../../../src/common/protocol/messages/19-create-topics.ts';
 import { ALTER_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
 import { WireClient } from '../../../../support/wire/wire-client.ts';
 
 const VALUE_BYTES = 1_000;

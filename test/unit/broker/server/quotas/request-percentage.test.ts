@@ -16,8 +16,8 @@ import type { NodeServices } from '../../../../../src/broker/server/services/nod
 import { NO_RATE_LIMITS } from '../../../../../src/broker/server/quotas/connection-rates.ts';
 import { QuotaManagers } from '../../../../../src/broker/server/quotas/quota-managers.ts';
 import { RequestRouter } from '../../../../../src/broker/server/network/request-router.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { requestFrame, responseBody } from '../../../../support/wire/frames.ts';
 
 describe('the quota of request time', () => {

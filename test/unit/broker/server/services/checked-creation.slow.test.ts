@@ -3,9 +3,9 @@ import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { ClusterClient } from '../../../../../src/common/client/cluster/cluster-client.ts';
 import { RecordProducer } from '../../../../../src/common/client/producer/record-producer.ts';
 import { SCHEMAS_TOPIC, schemaRecord } from '../../../../../src/common/schemas/topic/topic-records.ts';
-import { versionOf } from '../../../../support/schema-records.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { versionOf } from '../../../../support/schemas/schema-records.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 test('only a client that may create a topic is told about its schemas', async () => {
   const properties = {

@@ -8,10 +8,10 @@ import { ConfigResourceType } from '../../../../../src/broker/metadata/config-re
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { METADATA } from '../../../../../src/common/protocol/messages/03-metadata.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
-import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
-import { TestCluster, type TestNode } from '../../../../support/test-cluster.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
-import { until } from '../../../../support/until.ts';
+import { CertificateAuthority } from '../../../../support/security/certificate-authority.ts';
+import { TestCluster, type TestNode } from '../../../../support/in-process/test-cluster.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
+import { until } from '../../../../support/runner/until.ts';
 import { sendOnce, WireClient } from '../../../../support/wire/wire-client.ts';
 
 const MAP = 'listener.security.protocol.map';

@@ -13,7 +13,7 @@ import {
   type BrokerMetadataTargets,
   BrokerMetadataPublisher,
 } from '../../../../../src/broker/server/wiring/broker-metadata-publisher.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
 import { broker, ORDERS_ID, partition, topic } from '../handlers/cluster-image.ts';
 
 const NO_CHANGE = {

@@ -7,7 +7,7 @@ import { MemoryLogger, silentLogger } from '../../../../../src/common/base/logge
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { LockedError } from '../../../../../src/common/runtime/runtime.ts';
 import { KafkaRaftServer } from '../../../../../src/broker/server/wiring/kafka-raft-server.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
 
 let broker: TestBroker;
 

@@ -8,7 +8,7 @@ import {
   PartitionDeletion,
   type PartitionSegments,
 } from '../../../../../src/broker/tiered/catalog/segment-catalog.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 import { ORDERS, segmentOf } from '../../../../support/tier/catalog-fixture.ts';
 
 const PATH = '/data/catalog';

@@ -16,10 +16,10 @@ import {
 } from '../../../../../src/broker/tiered/catalog/catalog-records.ts';
 import { TopicCatalog } from '../../../../../src/broker/tiered/catalog/topic-catalog.ts';
 import { SegmentState, type TopicIdPartition } from '../../../../../src/broker/tiered/remote-segment.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { TestCluster } from '../../../../support/test-cluster.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
-import { until } from '../../../../support/until.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { TestCluster } from '../../../../support/in-process/test-cluster.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
+import { until } from '../../../../support/runner/until.ts';
 import { segmentOf } from '../../../../support/tier/catalog-fixture.ts';
 
 /* Catalogs on real brokers that have no tier themselves, so that no manager changes the segments of a test. */

@@ -10,7 +10,7 @@ import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts
 import type { CatalogChannel } from '../../../../../src/broker/tiered/catalog/catalog-channel.ts';
 import { sleep } from '../../../../../src/common/runtime/waits.ts';
 import { TopicCatalog } from '../../../../../src/broker/tiered/catalog/topic-catalog.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { sampleRecords } from '../../metadata/support/sample-records.ts';
 import { ORDERS } from '../../../../support/tier/catalog-fixture.ts';
 

@@ -11,7 +11,7 @@ import { LocalTieredLayout } from '../../../../../src/broker/tiered/layout/local
 import type { IndexKind, SegmentStore } from '../../../../../src/broker/tiered/layout/segment-store.ts';
 import { type RemoteSegment, SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
 import { batch } from '../../../../support/wire/raw-batch.ts';
-import { MemoryStore } from '../../../../support/memory-store.ts';
+import { MemoryStore } from '../../../../support/tier/memory-store.ts';
 import { failureOf, sourceOf } from '../../../../support/tier/store-contract.ts';
 
 const PARTITION = { topic: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAg', partition: 1 };

@@ -5,8 +5,8 @@ import { ProducerSnapshotFile } from '../../../../../src/broker/log/producers/pr
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
-import type { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
+import type { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 import {
   type BatchOptions,
   batchOf,

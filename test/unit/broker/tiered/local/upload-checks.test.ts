@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { tierOf } from '../../../../../src/broker/tiered/local/log-tier.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
-import { NOW_MS } from '../../../../support/manual-runtime.ts';
-import type { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
+import type { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 import { finished, rangesOf } from '../../healing/corruption/corruption-fixture.ts';
 import { batchOf, DIRECTORY, markerOf } from '../../log/log-fixture.ts';
 import { Replica } from '../../healing/repair/repair-fixture.ts';

@@ -13,8 +13,8 @@ import { RemoteLogManager } from '../../../../../src/broker/tiered/manager/remot
 import type { PartitionTierStatus } from '../../../../../src/broker/tiered/manager/tier-status.ts';
 import { RemoteReader } from '../../../../../src/broker/tiered/read/remote-reader.ts';
 import { type RemoteSegment, SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
-import { MemoryCatalog } from '../../../../support/memory-catalog.ts';
-import { MemoryStore } from '../../../../support/memory-store.ts';
+import { MemoryCatalog } from '../../../../support/tier/memory-catalog.ts';
+import { MemoryStore } from '../../../../support/tier/memory-store.ts';
 import { batchOf } from '../../log/log-fixture.ts';
 import { TestCluster, TOPIC, TOPIC_ID } from '../../replication/replication-fixture.ts';
 

@@ -4,8 +4,8 @@ import { InvariantError } from '../../../../../src/common/base/assert.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import type { CatalogRecord } from '../../../../../src/broker/tiered/catalog/catalog-records.ts';
 import { SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import type { StoreFault } from '../../../../support/memory-store.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import type { StoreFault } from '../../../../support/tier/memory-store.ts';
 import { batchOf, markerOf } from '../../log/log-fixture.ts';
 import { BATCH_BYTES, TieredCluster, texts } from './manager-fixture.ts';
 

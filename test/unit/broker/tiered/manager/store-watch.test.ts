@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { AivenLayout } from '../../../../../src/broker/tiered/layout/aiven-layout.ts';
 import { StoreWatch } from '../../../../../src/broker/tiered/manager/store-watch.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { MemoryStore } from '../../../../support/memory-store.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { MemoryStore } from '../../../../support/tier/memory-store.ts';
 
 test('a missing right is named once a restored cluster takes the store over, logged once, and dropped when it is given', async () => {
   const [runtime, logger, bucket, config] = [

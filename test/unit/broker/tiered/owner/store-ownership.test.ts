@@ -7,10 +7,10 @@ import { LEASE_MS, OwnerRecords } from '../../../../../src/broker/tiered/owner/o
 import { StoreOwnership } from '../../../../../src/broker/tiered/owner/store-ownership.ts';
 import { OWNER_FILE, TOKEN_INTERVAL_MAX_MS } from '../../../../../src/broker/tiered/owner/token-chain.ts';
 import { guardedStore } from '../../../../../src/broker/tiered/store/read-only-guard.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
-import { MemoryStore } from '../../../../support/memory-store.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
+import { MemoryStore } from '../../../../support/tier/memory-store.ts';
 
 const INTERVAL_MS = TOKEN_INTERVAL_MAX_MS;
 const KEEP_MS = 60 * INTERVAL_MS;

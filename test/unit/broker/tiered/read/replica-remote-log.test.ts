@@ -12,9 +12,9 @@ import { RemoteReader } from '../../../../../src/broker/tiered/read/remote-reade
 import { ReplicaRemoteLog } from '../../../../../src/broker/tiered/read/replica-remote-log.ts';
 import { type RemoteSegment, SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
 import { StoreError } from '../../../../../src/broker/tiered/store/object-store.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { MemoryCatalog } from '../../../../support/memory-catalog.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { MemoryCatalog } from '../../../../support/tier/memory-catalog.ts';
 import { finished } from '../../healing/corruption/corruption-fixture.ts';
 import { ORDERS, segmentOf } from '../../../../support/tier/catalog-fixture.ts';
 import { indexReads } from '../../../../support/tier/index-fixture.ts';

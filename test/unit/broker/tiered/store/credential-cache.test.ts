@@ -5,9 +5,9 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
-import { startProxy } from '../../../../support/mock-proxy.ts';
-import { s3Error } from '../../../../support/mock-s3.ts';
-import { TEST_BUCKET, TEST_KEY_ID, TEST_SECRET } from '../../../../support/s3-properties.ts';
+import { startProxy } from '../../../../support/tier/mock-proxy.ts';
+import { s3Error } from '../../../../support/tier/mock-s3.ts';
+import { TEST_BUCKET, TEST_KEY_ID, TEST_SECRET } from '../../../../support/tier/s3-properties.ts';
 import { s3Fixture } from './s3-fixture.ts';
 import { failureOf } from '../../../../support/tier/store-contract.ts';
 

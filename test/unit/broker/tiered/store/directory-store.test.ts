@@ -5,8 +5,8 @@ import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { DirectoryStore } from '../../../../../src/broker/tiered/store/directory-store.ts';
 import { checkStore } from '../../../../../src/broker/tiered/store/store-check.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { MemoryStore } from '../../../../support/memory-store.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { MemoryStore } from '../../../../support/tier/memory-store.ts';
 import { CHECK, failureOf, sourceOf, testStoreContract } from '../../../../support/tier/store-contract.ts';
 
 const CONTENT = Buffer.from('content');

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { sortedByKey } from '../../../../../src/broker/tiered/store/key-order.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 test('a long list is sorted over several turns', async () => {
   const runtime = new ManualRuntime();

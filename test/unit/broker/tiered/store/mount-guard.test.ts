@@ -5,8 +5,8 @@ import { openSegmentStore } from '../../../../../src/broker/tiered/layout/open-s
 import type { SegmentStore } from '../../../../../src/broker/tiered/layout/segment-store.ts';
 import { SEEN_STORE_FILE } from '../../../../../src/broker/tiered/store/mount-guard.ts';
 import { checkStore } from '../../../../../src/broker/tiered/store/store-check.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { MemoryCatalog } from '../../../../support/memory-catalog.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { MemoryCatalog } from '../../../../support/tier/memory-catalog.ts';
 import { ORDERS, segmentOf } from '../../../../support/tier/catalog-fixture.ts';
 import { CHECK, failureOf, sourceOf } from '../../../../support/tier/store-contract.ts';
 

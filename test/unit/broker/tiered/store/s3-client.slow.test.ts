@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
-import { startProxy } from '../../../../support/mock-proxy.ts';
-import { MockS3 } from '../../../../support/mock-s3.ts';
+import { CertificateAuthority } from '../../../../support/security/certificate-authority.ts';
+import { startProxy } from '../../../../support/tier/mock-proxy.ts';
+import { MockS3 } from '../../../../support/tier/mock-s3.ts';
 import { s3Fixture } from './s3-fixture.ts';
 import { failureOf } from '../../../../support/tier/store-contract.ts';
 

@@ -3,8 +3,8 @@ import type { S3Config } from '../../../../../src/common/config/tier/s3-config.t
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import type { HttpRequest, Runtime } from '../../../../../src/common/runtime/runtime.ts';
 import { S3Store } from '../../../../../src/broker/tiered/store/s3-store.ts';
-import { MockS3 } from '../../../../support/mock-s3.ts';
-import { NO_CLOUD } from '../../../../support/no-cloud.ts';
+import { MockS3 } from '../../../../support/tier/mock-s3.ts';
+import { NO_CLOUD } from '../../../../support/runner/no-cloud.ts';
 import { s3ConfigWith } from '../../../../support/tier/store-contract.ts';
 
 export const PART_BYTES = 2000;

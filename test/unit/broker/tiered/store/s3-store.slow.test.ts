@@ -6,9 +6,9 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { openSegmentStore } from '../../../../../src/broker/tiered/layout/open-segment-store.ts';
 import { guardedStore } from '../../../../../src/broker/tiered/store/read-only-guard.ts';
 import { checkStore } from '../../../../../src/broker/tiered/store/store-check.ts';
-import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
-import { MockS3, type S3Operation, s3Error } from '../../../../support/mock-s3.ts';
-import { TEST_SECRET } from '../../../../support/s3-properties.ts';
+import { CertificateAuthority } from '../../../../support/security/certificate-authority.ts';
+import { MockS3, type S3Operation, s3Error } from '../../../../support/tier/mock-s3.ts';
+import { TEST_SECRET } from '../../../../support/tier/s3-properties.ts';
 import { PART_BYTES, s3Fixture } from './s3-fixture.ts';
 import {
   CHECK,

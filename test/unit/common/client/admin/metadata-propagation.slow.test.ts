@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../src/cluster/create-cluster.ts';
-import type { CommandResult } from '../../../../support/run-command.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import type { CommandResult } from '../../../../support/processes/run-command.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 /* Commands that change metadata, on a cluster whose second broker hears of it late. */
 

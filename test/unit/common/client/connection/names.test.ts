@@ -20,7 +20,7 @@ import { API_VERSIONS } from '../../../../../src/common/protocol/messages/18-api
 import { RequestHeader } from '../../../../../src/common/protocol/records/data.ts';
 import type { ConnectOptions, Network } from '../../../../../src/common/runtime/runtime.ts';
 import { sleep } from '../../../../../src/common/runtime/waits.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { framed } from '../../../../support/wire/frames.ts';
 import { FakeSocket } from '../../../broker/server/fake-network.ts';
 

@@ -20,9 +20,9 @@ import { RequestHeader } from '../../../../../src/common/protocol/records/data.t
 import { type Input, inVersions, type Message } from '../../../../../src/common/protocol/schema.ts';
 import type { Runtime, Socket } from '../../../../../src/common/runtime/runtime.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
-import { freePort } from '../../../../support/free-ports.ts';
+import { freePort } from '../../../../support/processes/free-ports.ts';
 import { FakeSocket } from '../../../broker/server/fake-network.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 import { framed } from '../../../../support/wire/frames.ts';
 
 const ADDRESS = { host: 'peer', port: 9093 };

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { RecordProducer } from '../../../../../src/common/client/producer/record-producer.ts';
 import { problemsOf } from '../../../../support/ledger/problems.ts';
 import { readEntries } from '../../../../support/ledger/read-entries.ts';
-import { ClusterWithClients } from '../../../../support/mirrored-clusters.ts';
+import { ClusterWithClients } from '../../../../support/in-process/mirrored-clusters.ts';
 
 const GROUPS = 40;
 const recordOf = (value: string) => ({ key: null, value: Buffer.from(value), timestamp: Date.now() });

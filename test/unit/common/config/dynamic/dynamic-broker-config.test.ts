@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { DynamicBrokerConfig } from '../../../../../src/common/config/dynamic/dynamic-broker-config.ts';
 import type { KafkaConfig } from '../../../../../src/common/config/kafka-config.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { MINIMAL_LINES, machineWith, readConfig } from '../../../../support/config-of-text.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { MINIMAL_LINES, machineWith, readConfig } from '../../../../support/config/config-of-text.ts';
 
 const NONE: ReadonlyMap<string, string> = new Map();
 const set = (values: Record<string, string>): Map<string, string> => new Map(Object.entries(values));

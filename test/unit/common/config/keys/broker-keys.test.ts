@@ -11,7 +11,7 @@ import { DYNAMIC_BROKER_KEYS } from '../../../../../src/common/config/dynamic/dy
 import type { KeyDefinition } from '../../../../../src/common/config/keys/key-definition.ts';
 import { TOPIC_KEYS } from '../../../../../src/common/config/keys/topic-keys.ts';
 import { GROUP_RESOURCE_KEYS } from '../../../../../src/common/config/keys/resource-keys.ts';
-import { AUTHORIZER_KEYS, OWN_KEYS } from '../../../../support/own-keys.ts';
+import { AUTHORIZER_KEYS, OWN_KEYS } from '../../../../support/config/own-keys.ts';
 
 /** Rows of a table printed from the definitions of Apache Kafka 4.4.0. */
 function reference(name: string): Map<string, string[]> {

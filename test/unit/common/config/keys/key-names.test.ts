@@ -4,7 +4,7 @@ import { STORE_KEYS } from '../../../../../src/common/config/keys/store-keys.ts'
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { PrefixedKeys } from '../../../../../src/common/config/tier/prefixed-keys.ts';
 import { topicText } from '../../../../../src/common/config/keys/topic-keys.ts';
-import { MINIMAL_LINES, readConfig } from '../../../../support/config-of-text.ts';
+import { MINIMAL_LINES, readConfig } from '../../../../support/config/config-of-text.ts';
 
 /* `npm run lint` checks the types in this file: it fails if a line that expects an error compiles. */
 

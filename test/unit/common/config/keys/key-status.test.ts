@@ -6,7 +6,7 @@ import { shareDeliveryConfig } from '../../../../../src/broker/share-delivery/de
 import { BROKER_KEYS, brokerKeyFallbacks } from '../../../../../src/common/config/keys/broker-keys.ts';
 import { STORE_KEYS } from '../../../../../src/common/config/keys/store-keys.ts';
 import { TOPIC_KEYS } from '../../../../../src/common/config/keys/topic-keys.ts';
-import { projectRoot } from '../../../../support/project.ts';
+import { projectRoot } from '../../../../support/checkout/project.ts';
 
 const sources = join(projectRoot, 'src');
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MINIMAL_LINES, readConfig } from '../../../../support/config-of-text.ts';
+import { MINIMAL_LINES, readConfig } from '../../../../support/config/config-of-text.ts';
 
 test.each([
   ['port=9092', 'Apache Kafka 4 no longer has it: it became listeners'],

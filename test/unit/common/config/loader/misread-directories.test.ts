@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MINIMAL_LINES, machineWith, readConfig } from '../../../../support/config-of-text.ts';
+import { MINIMAL_LINES, machineWith, readConfig } from '../../../../support/config/config-of-text.ts';
 
 const TEXT = `${MINIMAL_LINES}log.dirs=/data/Bücher,/data/b\n`;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MINIMAL_LINES, readConfig } from '../../../../support/config-of-text.ts';
+import { MINIMAL_LINES, readConfig } from '../../../../support/config/config-of-text.ts';
 
 test.each([
   ['log.dirs=~/kafka', "log.dirs: '~' is the name of a directory here, not your home directory"],

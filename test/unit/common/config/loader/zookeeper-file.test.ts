@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../../support/config-of-text.ts';
+import { readConfig } from '../../../../support/config/config-of-text.ts';
 
 /** The lines that the errors of a file tell to add. */
 function told(text: string): string {

@@ -5,7 +5,7 @@ import {
   saslCredentialsOf,
   saslListenerConfigOf,
 } from '../../../../../src/common/config/login/sasl-config.ts';
-import { machineWith, readConfig } from '../../../../support/config-of-text.ts';
+import { machineWith, readConfig } from '../../../../support/config/config-of-text.ts';
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule';
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule';

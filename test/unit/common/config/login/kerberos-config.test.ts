@@ -3,7 +3,7 @@ import { inspectKafkaConfig } from '../../../../../src/common/config/loader/conf
 import { KerberosRules } from '../../../../../src/common/config/login/kerberos-rules.ts';
 import { kerberosUsesOf, parseSaslCredentials } from '../../../../../src/common/config/login/sasl-config.ts';
 import { parsePropertiesFile } from '../../../../../src/common/config/properties/properties-file.ts';
-import { propertiesOf, snippetWith } from '../../../../support/document-snippets.ts';
+import { propertiesOf, snippetWith } from '../../../../support/manual/document-snippets.ts';
 
 const RULES_KEY = 'sasl.kerberos.principal.to.local.rules';
 const MANUAL_RULES = propertiesOf(snippetWith('@CORP.EXAMPLE.COM'))[RULES_KEY]!.split(',');

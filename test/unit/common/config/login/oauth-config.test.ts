@@ -6,7 +6,7 @@ import {
   saslCredentialsOf,
   saslListenerConfigOf,
 } from '../../../../../src/common/config/login/sasl-config.ts';
-import { snippetWith } from '../../../../support/document-snippets.ts';
+import { snippetWith } from '../../../../support/manual/document-snippets.ts';
 
 const NODE = `process.roles=broker,controller
 node.id=1

@@ -8,9 +8,9 @@ import {
 } from '../../../../../src/common/config/login/sasl-config.ts';
 import { parsePropertiesFile } from '../../../../../src/common/config/properties/properties-file.ts';
 import { createTokenValidator } from '../../../../../src/common/security/oauth/token-validator.ts';
-import { snippetWith } from '../../../../support/document-snippets.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
-import { ISSUER, type TokenClaims, TokenIssuer } from '../../../../support/token-issuer.ts';
+import { snippetWith } from '../../../../support/manual/document-snippets.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
+import { ISSUER, type TokenClaims, TokenIssuer } from '../../../../support/security/token-issuer.ts';
 
 const NODE = `process.roles=broker,controller
 node.id=1

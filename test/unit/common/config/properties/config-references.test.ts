@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { MINIMAL_LINES, machineWith, readConfig } from '../../../../support/config-of-text.ts';
+import { MINIMAL_LINES, machineWith, readConfig } from '../../../../support/config/config-of-text.ts';
 
 const machine = machineWith(
   { '/etc/secrets/broker.properties': 'parts=7\nrack=a:b\n', '/srv/mounted/rack': 'r1\n' },

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { tierConfigOf, whyNoTier } from '../../../../../src/common/config/tier/tier-config.ts';
 import { logConfigOf, validateTopicConfigs } from '../../../../../src/common/config/topic/topic-config.ts';
 import { describeBrokerConfigs } from '../../../../../src/broker/controller/configs/config-describer.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { MINIMAL_LINES, machineWith, readConfig } from '../../../../support/config-of-text.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { MINIMAL_LINES, machineWith, readConfig } from '../../../../support/config/config-of-text.ts';
 
 const ON = 'remote.log.storage.system.enable=true\n';
 const DIRECTORY = `${ON}remote.log.storage.url=/mnt/tier\n`;

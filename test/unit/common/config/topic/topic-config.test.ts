@@ -8,7 +8,7 @@ import {
   validateTopicConfigs,
 } from '../../../../../src/common/config/topic/topic-config.ts';
 import { TOPIC_KEYS } from '../../../../../src/common/config/keys/topic-keys.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
 
 function defaultLogConfig(changes: Partial<LogConfig> = {}): LogConfig {
   return { ...logConfigOf(brokerConfig(), new Map()), ...changes };

@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { returnFreedMemory } from '../../../../../src/common/runtime/node/freed-memory.ts';
-import { untilPasses } from '../../../../support/until.ts';
+import { untilPasses } from '../../../../support/runner/until.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { runCommand } from '../../../../support/run-command.ts';
-import { builtUrl } from '../../../../support/built-program.ts';
+import { runCommand } from '../../../../support/processes/run-command.ts';
+import { builtUrl } from '../../../../support/checkout/built-program.ts';
 
 const RUNTIME = builtUrl('common/runtime/node/node-runtime.js');
 const MIB = 1024 * 1024;

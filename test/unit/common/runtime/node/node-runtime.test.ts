@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { NodeExecutor } from '../../../../../src/common/runtime/node/workers/node-executor.ts';
 import { IDLE_MS } from '../../../../../src/common/runtime/node/workers/worker-pool.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
-import { builtUrl } from '../../../../support/built-program.ts';
+import { builtUrl } from '../../../../support/checkout/built-program.ts';
 
 const runtime = new NodeRuntime();
 

@@ -6,8 +6,8 @@ import { afterEach, expect, test } from 'vitest';
 import { NodeHttpClient } from '../../../../../src/common/runtime/node/http/node-http-client.ts';
 import type { HttpRequest } from '../../../../../src/common/runtime/runtime.ts';
 import { askServer } from '../../../../../src/common/security/oauth/endpoint.ts';
-import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { CertificateAuthority } from '../../../../support/security/certificate-authority.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const authority = new CertificateAuthority();
 const servers: Server[] = [];

@@ -2,8 +2,8 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import type { HttpAnswer, HttpRequest } from '../../../../../src/common/runtime/runtime.ts';
 import { KeySet } from '../../../../../src/common/security/oauth/key-set.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { TokenIssuer } from '../../../../support/token-issuer.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { TokenIssuer } from '../../../../support/security/token-issuer.ts';
 
 const KEYS = new TokenIssuer().keySet();
 const OPTIONS = {

@@ -6,7 +6,7 @@ import {
 } from '../../../../../src/common/security/oauth/oauth-bearer.ts';
 import type { TokenValidator } from '../../../../../src/common/security/oauth/token-claims.ts';
 import { SaslError } from '../../../../../src/common/security/sasl/sasl-mechanism.ts';
-import { SEED } from '../../../../support/seed.ts';
+import { SEED } from '../../../../support/runner/seed.ts';
 
 const VALIDATOR: TokenValidator = {
   async validate(token) {

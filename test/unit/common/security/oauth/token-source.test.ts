@@ -8,8 +8,8 @@ import type {
 } from '../../../../../src/common/config/login/oauth-config.ts';
 import type { HttpAnswer, HttpRequest } from '../../../../../src/common/runtime/runtime.ts';
 import { TokenSource, tokenSourceOf } from '../../../../../src/common/security/oauth/token-source.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
-import { TokenIssuer } from '../../../../support/token-issuer.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
+import { TokenIssuer } from '../../../../support/security/token-issuer.ts';
 
 const SERVER: Extract<TokenOrigin, { kind: 'server' }> = {
   kind: 'server',

@@ -7,9 +7,14 @@ import type {
 } from '../../../../../src/common/config/login/oauth-config.ts';
 import type { TokenValidator } from '../../../../../src/common/security/oauth/token-claims.ts';
 import { createTokenValidator } from '../../../../../src/common/security/oauth/token-validator.ts';
-import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
-import { QUIRKS, quirkyKeySet, quirkyToken } from '../../../../support/provider-quirks.ts';
-import { AUDIENCE, ISSUER, type TokenClaims, TokenIssuer } from '../../../../support/token-issuer.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/runtime/manual-runtime.ts';
+import { QUIRKS, quirkyKeySet, quirkyToken } from '../../../../support/security/provider-quirks.ts';
+import {
+  AUDIENCE,
+  ISSUER,
+  type TokenClaims,
+  TokenIssuer,
+} from '../../../../support/security/token-issuer.ts';
 
 const SECONDS = NOW_MS / 1000;
 const CHECKS: SignedTokenChecks = {

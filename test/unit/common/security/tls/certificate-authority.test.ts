@@ -8,7 +8,7 @@ import {
   issueCertificate,
   type IssueOptions,
 } from '../../../../../src/common/security/tls/certificate-authority.ts';
-import { runCommand } from '../../../../support/run-command.ts';
+import { runCommand } from '../../../../support/processes/run-command.ts';
 
 const NOW_MS = Date.UTC(2027, 1, 28, 23, 59, 58);
 

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { subjectName } from '../../../../../src/common/security/tls/distinguished-name.ts';
-import { CertificateAuthority, type CertificateOptions } from '../../../../support/certificate-authority.ts';
+import {
+  CertificateAuthority,
+  type CertificateOptions,
+} from '../../../../support/security/certificate-authority.ts';
 
 const authority = new CertificateAuthority();
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { originOf } from '../../../../../src/programs/console/records/dead-letters.ts';
-import { bigEndian, connectHeaders, springHeaders } from '../../../../support/dead-letter-headers.ts';
+import { bigEndian, connectHeaders, springHeaders } from '../../../../support/groups/dead-letter-headers.ts';
 
 const originIn = (...sets: Record<string, Buffer>[]) =>
   originOf({ headers: sets.flatMap(Object.entries<Buffer>).map(([key, value]) => ({ key, value })) });

@@ -4,8 +4,8 @@ import type { HttpRequest } from '../../../../../src/common/runtime/runtime.ts';
 import { IdentityProvider } from '../../../../../src/programs/console/sign-on/identity-provider.ts';
 import { parseSignOnConfig } from '../../../../../src/programs/console/sign-on/sign-on-config.ts';
 import { UserToken } from '../../../../../src/programs/console/sign-on/user-token.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { ISSUER } from '../../../../support/token-issuer.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { ISSUER } from '../../../../support/security/token-issuer.ts';
 
 const CLIENT = '1-a.apps.example';
 

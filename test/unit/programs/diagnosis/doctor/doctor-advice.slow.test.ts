@@ -6,12 +6,12 @@ import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime
 import type { ConnectOptions, Network, Runtime } from '../../../../../src/common/runtime/runtime.ts';
 import { WORKER_TASKS } from '../../../../../src/broker/server/wiring/worker-tasks.ts';
 import type { Finding } from '../../../../../src/programs/diagnosis/doctor/finding.ts';
-import { temporaryFolder } from '../../../../support/broker-target.ts';
-import { CertificateAuthority, type Issued } from '../../../../support/certificate-authority.ts';
-import { freePort } from '../../../../support/free-ports.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { TestCluster } from '../../../../support/test-cluster.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { temporaryFolder } from '../../../../support/processes/broker-target.ts';
+import { CertificateAuthority, type Issued } from '../../../../support/security/certificate-authority.ts';
+import { freePort } from '../../../../support/processes/free-ports.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { TestCluster } from '../../../../support/in-process/test-cluster.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 /*
  * Each test makes a fault, reads the advice of `odradek doctor`, follows it, and then writes and reads a record. The

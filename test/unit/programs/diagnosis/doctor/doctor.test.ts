@@ -8,10 +8,10 @@ import { addon } from '../../../../../src/common/base/addon.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import type { Runtime } from '../../../../../src/common/runtime/runtime.ts';
 import type { Finding } from '../../../../../src/programs/diagnosis/doctor/finding.ts';
-import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
-import { freePort } from '../../../../support/free-ports.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { CertificateAuthority } from '../../../../support/security/certificate-authority.ts';
+import { freePort } from '../../../../support/processes/free-ports.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 /* `odradek doctor` at a broker of this process that has a listener of each kind. */
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { PROBLEM_KINDS } from '../../../../../src/programs/diagnosis/health/problem.ts';
-import { shippedAlerts } from '../../../../support/shipped-alerts.ts';
+import { shippedAlerts } from '../../../../support/metrics/shipped-alerts.ts';
 
 const KINDS = Object.values(PROBLEM_KINDS);
 

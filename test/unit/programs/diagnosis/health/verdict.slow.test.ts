@@ -6,15 +6,15 @@ import { NodeClock } from '../../../../../src/common/runtime/node/node-clock.ts'
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import type { ConnectOptions, Network, Runtime } from '../../../../../src/common/runtime/runtime.ts';
 import type { Problem } from '../../../../../src/programs/diagnosis/health/problem.ts';
-import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
-import { freePort } from '../../../../support/free-ports.ts';
-import { temporaryFolder } from '../../../../support/broker-target.ts';
-import { wordsOfAdvice } from '../../../../support/suggested-commands.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { TestCluster, type TestClusterOptions } from '../../../../support/test-cluster.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
-import { until, untilPasses } from '../../../../support/until.ts';
-import { scrape } from '../../../../support/scrape.ts';
+import { CertificateAuthority } from '../../../../support/security/certificate-authority.ts';
+import { freePort } from '../../../../support/processes/free-ports.ts';
+import { temporaryFolder } from '../../../../support/processes/broker-target.ts';
+import { wordsOfAdvice } from '../../../../support/commands/suggested-commands.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { TestCluster, type TestClusterOptions } from '../../../../support/in-process/test-cluster.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
+import { until, untilPasses } from '../../../../support/runner/until.ts';
+import { scrape } from '../../../../support/metrics/scrape.ts';
 
 /* The verdict on real nodes, through `cluster status` and `doctor`. Only the free space of the disks is not real. */
 

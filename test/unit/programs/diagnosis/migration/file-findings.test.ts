@@ -4,7 +4,7 @@ import {
   type CheckedFile,
   fileFindings,
 } from '../../../../../src/programs/diagnosis/migration/file-findings.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 
 test.each(['zürich-東 ', 'città', 'prod '])('the advice for the cluster id %j removes the blocker', id => {
   const disk = new MemoryDisk();

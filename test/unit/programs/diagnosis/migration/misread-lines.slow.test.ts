@@ -4,10 +4,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../../../../src/cluster/create-cluster.ts';
 import { parsePropertiesFile } from '../../../../../src/common/config/properties/properties-file.ts';
 import { misreadLines } from '../../../../../src/programs/diagnosis/migration/misread-lines.ts';
-import { projectRoot } from '../../../../support/project.ts';
-import { runCommand } from '../../../../support/run-command.ts';
-import { temporaryFolder } from '../../../../support/broker-target.ts';
-import { buildProgram } from '../../../../support/built-program.ts';
+import { projectRoot } from '../../../../support/checkout/project.ts';
+import { runCommand } from '../../../../support/processes/run-command.ts';
+import { temporaryFolder } from '../../../../support/processes/broker-target.ts';
+import { buildProgram } from '../../../../support/checkout/built-program.ts';
 
 buildProgram();
 

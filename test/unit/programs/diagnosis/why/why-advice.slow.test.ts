@@ -22,8 +22,8 @@ import { GroupMember } from '../../../../../src/common/client/consumer/group-mem
 import { runOdradek } from '../../../../../src/programs/tools/odradek/odradek-command.ts';
 import { ProducerTransaction } from '../../../../../src/common/client/producer/producer-transaction.ts';
 import { RecordProducer } from '../../../../../src/common/client/producer/record-producer.ts';
-import { wordsOfAdvice } from '../../../../support/suggested-commands.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { wordsOfAdvice } from '../../../../support/commands/suggested-commands.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 /* Each test does what `odradek why` advises, and looks at the outcome. */
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../src/cluster/create-cluster.ts';
-import { wordsOfAdvice } from '../../../../support/suggested-commands.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { wordsOfAdvice } from '../../../../support/commands/suggested-commands.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 /* `odradek why` tells a user only what the user's rights allow, and does not take hidden things for missing ones. */
 

@@ -2,8 +2,8 @@ import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../src/cluster/create-cluster.ts';
 import { ALTER_CLIENT_QUOTAS } from '../../../../../src/common/protocol/messages/49-alter-client-quotas.ts';
-import type { CommandResult } from '../../../../support/run-command.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import type { CommandResult } from '../../../../support/processes/run-command.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 import { sendOnce } from '../../../../support/wire/wire-client.ts';
 
 /* `odradek why` on a cluster of two brokers. */

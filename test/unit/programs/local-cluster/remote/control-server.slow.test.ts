@@ -8,7 +8,7 @@ import { type Cluster, createCluster } from '../../../../../src/cluster/create-c
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { ControlServer } from '../../../../../src/programs/local-cluster/remote/control-server.ts';
 import { CLUSTER_METHODS, NODE_METHODS } from '../../../../../src/programs/local-cluster/remote/methods.ts';
-import { projectRoot } from '../../../../support/project.ts';
+import { projectRoot } from '../../../../support/checkout/project.ts';
 
 let cluster: Cluster;
 let server: ControlServer;

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { isAnswering } from '../../../../../src/programs/nodes/container/closed-port.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
 
 test('a port is open if a controller answers there, and not if a proxy only takes the connection', async () => {
   const runtime = new NodeRuntime();

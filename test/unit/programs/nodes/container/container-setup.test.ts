@@ -18,8 +18,8 @@ import {
 import { prepareVolume } from '../../../../../src/programs/nodes/container/container-volume.ts';
 import { keyOfVariable } from '../../../../../src/programs/nodes/container/variables.ts';
 import type { NodeContext } from '../../../../../src/programs/nodes/node-context.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { projectRoot } from '../../../../support/project.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { projectRoot } from '../../../../support/checkout/project.ts';
 
 type Texts = Readonly<Record<string, string>>;
 

@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { freePorts } from '../../../../support/free-ports.ts';
-import { HostFolder } from '../../../../support/host-folder.ts';
-import { projectRoot } from '../../../../support/project.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { freePorts } from '../../../../support/processes/free-ports.ts';
+import { HostFolder } from '../../../../support/commands/host-folder.ts';
+import { projectRoot } from '../../../../support/checkout/project.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 /* The commands that format storage by themselves, on directories that are missing. */
 

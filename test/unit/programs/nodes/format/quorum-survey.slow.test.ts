@@ -3,8 +3,8 @@ import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { announceEmptyVoter } from '../../../../../src/programs/nodes/format/empty-voter.ts';
 import { surveyQuorum, type Verdict } from '../../../../../src/programs/nodes/format/quorum-survey.ts';
-import { TestCluster, type TestNode } from '../../../../support/test-cluster.ts';
-import { until } from '../../../../support/until.ts';
+import { TestCluster, type TestNode } from '../../../../support/in-process/test-cluster.ts';
+import { until } from '../../../../support/runner/until.ts';
 
 async function threeControllers(): Promise<TestCluster> {
   const cluster = await TestCluster.create({ roles: ['controller', 'controller', 'controller'] });

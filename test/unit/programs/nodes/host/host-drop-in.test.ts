@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { HOST_START_OPTIONS, whyNoHostStarts } from '../../../../../src/programs/nodes/host/host-drop-in.ts';
 import { commandNamed } from '../../../../../src/programs/tools/frame/command.ts';
 import { HOST_COMMANDS } from '../../../../../src/programs/tools/odradek/host/host-commands.ts';
-import { projectRoot } from '../../../../support/project.ts';
+import { projectRoot } from '../../../../support/checkout/project.ts';
 
 const SAMPLE = readFileSync(join(projectRoot, 'config/systemd/host.conf'), 'utf8');
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { requireAbleToStart } from '../../../../../src/programs/nodes/maintenance/start-check.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
 import { company, workstation } from '../install/workstation.ts';
 
 const STORES = { valid: company().keyStore('h'), expired: company('Old', 1e12).keyStore('h') };

@@ -23,9 +23,9 @@ import { readSavedNodes, saveNode } from '../../../../../src/programs/nodes/reco
 import { encodeDataBatch } from '../../../../../src/broker/raft/storage/raft-batch.ts';
 import { encodeSnapshot } from '../../../../../src/broker/raft/storage/snapshot-file.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
-import { TestCluster } from '../../../../support/test-cluster.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
+import { TestCluster } from '../../../../support/in-process/test-cluster.ts';
 
 /*
  * Static voters 1 to 3, and brokers 4 and 5, on one disk. test/faults/disks-and-networks/runbooks.check.ts recovers

@@ -22,9 +22,9 @@ import {
   ResourcePatternTypes,
 } from 'kafkajs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { freePorts } from '../../../../support/free-ports.ts';
-import { type CommandResult, runCommand } from '../../../../support/run-command.ts';
-import { builtFile } from '../../../../support/built-program.ts';
+import { freePorts } from '../../../../support/processes/free-ports.ts';
+import { type CommandResult, runCommand } from '../../../../support/processes/run-command.ts';
+import { builtFile } from '../../../../support/checkout/built-program.ts';
 
 const PROGRAM = builtFile('programs/tools/odradek.js');
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { NodeStatus } from '../../../../../src/broker/server/wiring/node-status.ts';
 import { notification, ServiceReporter } from '../../../../../src/programs/nodes/service/service-reporter.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
 
 const EXTENSION = 'EXTEND_TIMEOUT_USEC=90000000';
 

@@ -7,8 +7,8 @@ import type {
   ParsedSchema,
   SchemaParser,
 } from '../../../../../src/programs/registry/formats/schema-format.ts';
-import { SimRandom } from '../../../../support/sim-random.ts';
-import { randomAvroPair } from '../../../../support/random-avro.ts';
+import { SimRandom } from '../../../../support/runtime/sim-random.ts';
+import { randomAvroPair } from '../../../../support/schemas/random-avro.ts';
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const CASES = 2000;

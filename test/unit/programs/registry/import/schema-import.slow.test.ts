@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../src/cluster/create-cluster.ts';
-import { recordSchema, TestRegistry } from '../../../../support/test-registry.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { recordSchema, TestRegistry } from '../../../../support/schemas/test-registry.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 let cluster: Cluster;
 let topics = 0;

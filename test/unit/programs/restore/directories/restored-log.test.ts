@@ -8,7 +8,7 @@ import { cutSoundly } from '../../../../../src/programs/restore/cut/sound-cut.ts
 import { ReplicaFiles } from '../../../../../src/programs/restore/directories/replica-files.ts';
 import { writeRestoredLog } from '../../../../../src/programs/restore/directories/restored-log.ts';
 import { PieceReader } from '../../../../../src/programs/restore/source/piece-reader.ts';
-import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { MemoryDisk } from '../../../../support/runtime/memory-disk.ts';
 import { entry, NOW_MS, piece } from '../../../broker/backup/backup-samples.ts';
 import { SampleTier } from '../tiered-samples.ts';
 

@@ -5,9 +5,9 @@ import { BackupKey } from '../../../../../src/broker/backup/format/backup-key.ts
 import type { MetadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
 import { readSource } from '../../../../../src/programs/restore/source/restore-source.ts';
 import { AivenLayout } from '../../../../../src/broker/tiered/layout/aiven-layout.ts';
-import { brokerConfig } from '../../../../support/broker-config.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { MemoryStore } from '../../../../support/memory-store.ts';
+import { brokerConfig } from '../../../../support/config/broker-config.ts';
+import { ManualRuntime } from '../../../../support/runtime/manual-runtime.ts';
+import { MemoryStore } from '../../../../support/tier/memory-store.ts';
 import {
   entry,
   imageOf,

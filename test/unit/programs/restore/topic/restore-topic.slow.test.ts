@@ -18,7 +18,7 @@ import { CLOCK_SKEW_MS } from '../../../../../src/programs/restore/cut/transacti
 import { backupNameOf } from '../../../../../src/programs/restore/rehearsal/live-backup.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import { DirectoryStore } from '../../../../../src/broker/tiered/store/directory-store.ts';
-import { atBroker, snippetWith } from '../../../../support/document-snippets.ts';
+import { atBroker, snippetWith } from '../../../../support/manual/document-snippets.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
@@ -26,13 +26,13 @@ import {
   manifestsIn,
   RestoreSite,
   readCommitted,
-} from '../../../../support/restore-site.ts';
+} from '../../../../support/tier/restore-site.ts';
 import { ShareConsumer, AcknowledgeType } from '../../../../../src/common/client/consumer/share-consumer.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { RestoreTarget } from '../../../../../src/programs/restore/topic/restore-target.ts';
 import { fetchBatch } from '../../../../../src/programs/restore/rehearsal/fetch-batch.ts';
-import { batchOf } from '../../../../support/schema-records.ts';
+import { batchOf } from '../../../../support/schemas/schema-records.ts';
 import { whyLag } from '../../../../../src/programs/diagnosis/why/why-lag.ts';
 
 const site = new RestoreSite();

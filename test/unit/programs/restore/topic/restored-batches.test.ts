@@ -7,7 +7,7 @@ import {
   closingMarkers,
   restoredBatches,
 } from '../../../../../src/programs/restore/topic/restored-batches.ts';
-import { batchOf } from '../../../../support/schema-records.ts';
+import { batchOf } from '../../../../support/schemas/schema-records.ts';
 
 const MASKED = 2 ** 32;
 const cut = { aborts: new Set([13]), commits: new Map([[2, 0]]) };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { AivenLayout } from '../../../../../src/broker/tiered/layout/aiven-layout.ts';
 import { withKeptLists, firstPlaces } from '../../../../../src/programs/restore/topic/topic-history.ts';
-import { MemoryStore } from '../../../../support/memory-store.ts';
+import { MemoryStore } from '../../../../support/tier/memory-store.ts';
 
 /** `runs` has a topic id, or none, and the number of backups with it. Resolves with the places and the looks. */
 async function search(runs: readonly [string | undefined, number][], isBusy = false) {

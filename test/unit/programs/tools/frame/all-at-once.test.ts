@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { allAtOnce, changeAll } from '../../../../../src/programs/tools/frame/all-at-once.ts';
-import { toolContext } from '../../../../support/tool-runner.ts';
+import { toolContext } from '../../../../support/commands/tool-runner.ts';
 
 /** Later items end first. */
 function run(failing: readonly number[]) {

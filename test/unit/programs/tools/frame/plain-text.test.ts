@@ -1,7 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../src/cluster/create-cluster.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 /* Names that clients choose are printed as text: they start no line, and give no order to a terminal. */
 

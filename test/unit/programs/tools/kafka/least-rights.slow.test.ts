@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../src/cluster/create-cluster.ts';
-import { temporaryFolder } from '../../../../support/broker-target.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { temporaryFolder } from '../../../../support/processes/broker-target.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 /** Commands of Kafka's scripts, each with the ACLs that Apache Kafka's script needs for it. */
 const CASES: readonly (readonly [command: string, ...acls: string[]])[] = [

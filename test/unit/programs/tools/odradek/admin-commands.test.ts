@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { CommandResult } from '../../../../support/run-command.ts';
-import { wordsOfAdvice } from '../../../../support/suggested-commands.ts';
-import { TestBroker } from '../../../../support/test-broker.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import type { CommandResult } from '../../../../support/processes/run-command.ts';
+import { wordsOfAdvice } from '../../../../support/commands/suggested-commands.ts';
+import { TestBroker } from '../../../../support/in-process/test-broker.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 /* The commands of `odradek` for what operators look after, on one broker. */
 

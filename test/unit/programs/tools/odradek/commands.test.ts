@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../src/cluster/create-cluster.ts';
-import type { CommandResult } from '../../../../support/run-command.ts';
-import { runTool } from '../../../../support/tool-runner.ts';
+import type { CommandResult } from '../../../../support/processes/run-command.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 /* The commands of `odradek` that ask a cluster, on one broker. */
 

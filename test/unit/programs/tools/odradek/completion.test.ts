@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runTool } from '../../../../support/tool-runner.ts';
+import { runTool } from '../../../../support/commands/tool-runner.ts';
 
 async function completed(...words: string[]): Promise<string[]> {
   const { stdout } = await runTool(['completion', 'words', '--', ...words]);

@@ -14,9 +14,9 @@ import {
 } from '../../../../../../src/common/client/consumer/share-consumer.ts';
 import { createCluster } from '../../../../../../src/cluster/create-cluster.ts';
 import { NodeRuntime } from '../../../../../../src/common/runtime/node/node-runtime.ts';
-import { MemoryStore } from '../../../../../support/memory-store.ts';
-import { TestBroker } from '../../../../../support/test-broker.ts';
-import { numbers, TieredCluster } from '../../../../../support/tiered-cluster.ts';
+import { MemoryStore } from '../../../../../support/tier/memory-store.ts';
+import { TestBroker } from '../../../../../support/in-process/test-broker.ts';
+import { numbers, TieredCluster } from '../../../../../support/tier/tiered-cluster.ts';
 
 describe('a cluster with a tier', () => {
   let cluster: TieredCluster;

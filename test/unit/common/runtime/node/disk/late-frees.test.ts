@@ -13,8 +13,8 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { LateFrees } from '../../../../../../src/common/runtime/node/disk/late-frees.ts';
 import { LOCAL_FILE_SYSTEMS } from '../../../../../../src/common/runtime/node/disk/local-file-systems.ts';
-import { temporaryFolder } from '../../../../../support/broker-target.ts';
-import { until } from '../../../../../support/until.ts';
+import { temporaryFolder } from '../../../../../support/processes/broker-target.ts';
+import { until } from '../../../../../support/runner/until.ts';
 
 function setUp(filesMax: number) {
   const folder = temporaryFolder('late-frees');

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { builtUrl } from '../../../../../support/built-program.ts';
+import { builtUrl } from '../../../../../support/checkout/built-program.ts';
 
 const DIST = `${builtUrl('').href}/`;
 

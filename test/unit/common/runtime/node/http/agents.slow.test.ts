@@ -8,7 +8,7 @@ import {
   type OnConnection,
   SecureAgent,
 } from '../../../../../../src/common/runtime/node/http/agents.ts';
-import { CertificateAuthority } from '../../../../../support/certificate-authority.ts';
+import { CertificateAuthority } from '../../../../../support/security/certificate-authority.ts';
 
 const SERVER = `
   const { parentPort, workerData } = require('node:worker_threads');

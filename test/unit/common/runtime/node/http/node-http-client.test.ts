@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { NodeHttpClient } from '../../../../../../src/common/runtime/node/http/node-http-client.ts';
 import type { HttpRequest, TlsSettings } from '../../../../../../src/common/runtime/runtime.ts';
-import { CertificateAuthority } from '../../../../../support/certificate-authority.ts';
+import { CertificateAuthority } from '../../../../../support/security/certificate-authority.ts';
 
 const client = new NodeHttpClient();
 let server: Server | undefined;

@@ -9,7 +9,7 @@ import type {
   HttpResponse,
   IncomingRequest,
 } from '../../../../../../src/common/runtime/runtime.ts';
-import { ConsoleClient } from '../../../../../support/console-client.ts';
+import { ConsoleClient } from '../../../../../support/console/console-client.ts';
 
 const LIMITS: HttpLimits = {
   connectionsMax: 100,

@@ -6,7 +6,7 @@ import {
   NameLookups,
   SLOW_MS,
 } from '../../../../../../src/common/runtime/node/network/name-lookups.ts';
-import { ManualRuntime } from '../../../../../support/manual-runtime.ts';
+import { ManualRuntime } from '../../../../../support/runtime/manual-runtime.ts';
 
 /** Look-ups whose resolver is in the hands of the test. */
 function setUp() {

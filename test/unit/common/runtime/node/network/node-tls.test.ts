@@ -17,7 +17,7 @@ import type {
   TlsPeer,
   TlsSettings,
 } from '../../../../../../src/common/runtime/runtime.ts';
-import { CertificateAuthority } from '../../../../../support/certificate-authority.ts';
+import { CertificateAuthority } from '../../../../../support/security/certificate-authority.ts';
 
 const authority = new CertificateAuthority();
 const broker = authority.issue({ subject: [['CN', 'broker']], hosts: ['localhost', '127.0.0.1'] });

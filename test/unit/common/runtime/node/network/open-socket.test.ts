@@ -5,8 +5,8 @@ import { NodeNetwork } from '../../../../../../src/common/runtime/node/network/n
 import { CURRENT_MS, NameLookups } from '../../../../../../src/common/runtime/node/network/name-lookups.ts';
 import { openSocket } from '../../../../../../src/common/runtime/node/network/open-socket.ts';
 import type { TlsSettings } from '../../../../../../src/common/runtime/runtime.ts';
-import { freePort } from '../../../../../support/free-ports.ts';
-import { ManualRuntime } from '../../../../../support/manual-runtime.ts';
+import { freePort } from '../../../../../support/processes/free-ports.ts';
+import { ManualRuntime } from '../../../../../support/runtime/manual-runtime.ts';
 
 const network = new NodeNetwork();
 const client = new NodeHttpClient();

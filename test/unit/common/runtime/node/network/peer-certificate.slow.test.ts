@@ -8,8 +8,8 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeHttpClient } from '../../../../../../src/common/runtime/node/http/node-http-client.ts';
 import { NodeNetwork } from '../../../../../../src/common/runtime/node/network/node-network.ts';
 import type { TlsSettings, TlsVersion } from '../../../../../../src/common/runtime/runtime.ts';
-import { CertificateAuthority, Extension } from '../../../../../support/certificate-authority.ts';
-import { KNOWS_MALLOC, usedMemory } from '../../../../../support/used-memory.ts';
+import { CertificateAuthority, Extension } from '../../../../../support/security/certificate-authority.ts';
+import { KNOWS_MALLOC, usedMemory } from '../../../../../support/memory/used-memory.ts';
 
 /** A few connections show the leak of so large a certificate. Node resumes no session of more than 10 KB. */
 const CERTIFICATE_BYTES = 8_000;

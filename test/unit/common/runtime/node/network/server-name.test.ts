@@ -3,7 +3,7 @@ import * as tls from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { NodeNetwork } from '../../../../../../src/common/runtime/node/network/node-network.ts';
 import type { TlsSettings } from '../../../../../../src/common/runtime/runtime.ts';
-import { CertificateAuthority } from '../../../../../support/certificate-authority.ts';
+import { CertificateAuthority } from '../../../../../support/security/certificate-authority.ts';
 
 const authority = new CertificateAuthority();
 const hosts = ['k1.example', 'kafka', 'my_kafka.example', 'k1-.example', '127.0.0.1'];

@@ -6,8 +6,13 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { NodeHttpClient } from '../../../../../../src/common/runtime/node/http/node-http-client.ts';
 import { NodeNetwork } from '../../../../../../src/common/runtime/node/network/node-network.ts';
 import type { TlsSettings, TlsVersion } from '../../../../../../src/common/runtime/runtime.ts';
-import { CertificateAuthority } from '../../../../../support/certificate-authority.ts';
-import { ADMITTED, REFUSED, type Shape, STRICTER } from '../../../../../support/certificate-shapes.ts';
+import { CertificateAuthority } from '../../../../../support/security/certificate-authority.ts';
+import {
+  ADMITTED,
+  REFUSED,
+  type Shape,
+  STRICTER,
+} from '../../../../../support/security/certificate-shapes.ts';
 
 const network = new NodeNetwork();
 const own = new CertificateAuthority().issue({ subject: [['CN', 'node']], keyType: 'rsa' });

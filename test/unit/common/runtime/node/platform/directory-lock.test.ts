@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { checkLock, takeLock } from '../../../../../../src/common/runtime/node/platform/directory-lock.ts';
 import { LockedError } from '../../../../../../src/common/runtime/runtime.ts';
-import { builtUrl } from '../../../../../support/built-program.ts';
+import { builtUrl } from '../../../../../support/checkout/built-program.ts';
 
 const BUILT = builtUrl('common/runtime/node/platform/directory-lock.js');
 

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { builtFile } from '../../../../../support/built-program.ts';
+import { builtFile } from '../../../../../support/checkout/built-program.ts';
 
 /** Whether the `odradek` command has an inspector after SIGUSR1. `when` is the script that schedules the signal. */
 function hasInspector(when: string, ...flags: string[]): boolean {

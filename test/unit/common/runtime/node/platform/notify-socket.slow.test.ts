@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { notifySystemd } from '../../../../../../src/common/runtime/node/platform/notify-socket.ts';
-import { listenForNotifications } from '../../../../../support/notify-listener.ts';
+import { listenForNotifications } from '../../../../../support/commands/notify-listener.ts';
 
 describe.runIf(process.platform === 'linux')('a notification', () => {
   test.for([`${tmpdir()}/`, '@'])('is one datagram to an address in %s', async place => {

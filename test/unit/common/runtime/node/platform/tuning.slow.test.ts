@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryFolder } from '../../../../../support/broker-target.ts';
-import { builtUrl } from '../../../../../support/built-program.ts';
+import { temporaryFolder } from '../../../../../support/processes/broker-target.ts';
+import { builtUrl } from '../../../../../support/checkout/built-program.ts';
 
 const TUNING = builtUrl('common/runtime/node/platform/tuning.js');
 

@@ -11,7 +11,7 @@ import {
   TOTAL_BYTES_MAX,
 } from '../../../../../../src/programs/registry/formats/protobuf/protobuf-format.ts';
 import type { ParsedSchema } from '../../../../../../src/programs/registry/formats/schema-format.ts';
-import { PROTOBUF_SAMPLES } from '../../../../../support/protobuf-samples.ts';
+import { PROTOBUF_SAMPLES } from '../../../../../support/schemas/protobuf-samples.ts';
 
 const RUNS = 300;
 /** The faults that make a schema useless for reading records, though the registry stores it. */

@@ -12,7 +12,7 @@ import {
 import { parseProtobuf } from '../../../../../../src/programs/registry/formats/protobuf/protobuf-format.ts';
 import { decodeWith } from '../../../../../../src/programs/decoding/schema.ts';
 import { checkerOf } from '../../../../common/schemas/check/bytes-checks.ts';
-import { PROTOBUF_SAMPLES } from '../../../../../support/protobuf-samples.ts';
+import { PROTOBUF_SAMPLES } from '../../../../../support/schemas/protobuf-samples.ts';
 
 const PROTO3 = 'syntax = "proto3";';
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../../src/cluster/create-cluster.ts';
 import { StreamsBeats } from '../../../../../support/groups/streams-beats.ts';
-import { runTool } from '../../../../../support/tool-runner.ts';
-import { TestBroker, type TestBrokerOptions } from '../../../../../support/test-broker.ts';
+import { runTool } from '../../../../../support/commands/tool-runner.ts';
+import { TestBroker, type TestBrokerOptions } from '../../../../../support/in-process/test-broker.ts';
 import { WireClient } from '../../../../../support/wire/wire-client.ts';
 import { subtopology } from '../../../../../support/groups/subtopology.ts';
 

@@ -8,8 +8,8 @@ import {
   PatternType,
 } from '../../../../../../src/common/security/acl/acl.ts';
 import { runOdradek } from '../../../../../../src/programs/tools/odradek/odradek-command.ts';
-import { snippetWith } from '../../../../../support/document-snippets.ts';
-import { TestBroker } from '../../../../../support/test-broker.ts';
+import { snippetWith } from '../../../../../support/manual/document-snippets.ts';
+import { TestBroker } from '../../../../../support/in-process/test-broker.ts';
 import { sendOnce } from '../../../../../support/wire/wire-client.ts';
 
 let broker: TestBroker;

@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { freePorts } from '../../../../../support/free-ports.ts';
-import { runCommand } from '../../../../../support/run-command.ts';
-import { builtFile } from '../../../../../support/built-program.ts';
+import { freePorts } from '../../../../../support/processes/free-ports.ts';
+import { runCommand } from '../../../../../support/processes/run-command.ts';
+import { builtFile } from '../../../../../support/checkout/built-program.ts';
 
 const PROGRAM = builtFile('programs/tools/odradek.js');
 

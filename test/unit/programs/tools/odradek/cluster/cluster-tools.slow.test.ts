@@ -29,12 +29,12 @@ import { decommission } from '../../../../../../src/programs/tools/odradek/clust
 import { rebalance } from '../../../../../../src/programs/tools/odradek/cluster/rebalance.ts';
 import { printStatus } from '../../../../../../src/programs/tools/odradek/cluster/status.ts';
 import type { ToolContext } from '../../../../../../src/programs/tools/frame/tool-context.ts';
-import { temporaryFolder } from '../../../../../support/broker-target.ts';
-import { builtFile } from '../../../../../support/built-program.ts';
-import { createTopicsWithLeaders } from '../../../../../support/kafkajs-topics.ts';
-import { TestBroker } from '../../../../../support/test-broker.ts';
-import { until } from '../../../../../support/until.ts';
-import { runTool } from '../../../../../support/tool-runner.ts';
+import { temporaryFolder } from '../../../../../support/processes/broker-target.ts';
+import { builtFile } from '../../../../../support/checkout/built-program.ts';
+import { createTopicsWithLeaders } from '../../../../../support/clients/kafkajs-topics.ts';
+import { TestBroker } from '../../../../../support/in-process/test-broker.ts';
+import { until } from '../../../../../support/runner/until.ts';
+import { runTool } from '../../../../../support/commands/tool-runner.ts';
 import {
   type RateNote,
   restoreThrottles,

@@ -10,10 +10,10 @@ import {
   committedOffsets,
 } from '../../../../../../src/common/client/cluster/group-offsets.ts';
 import { RecordProducer } from '../../../../../../src/common/client/producer/record-producer.ts';
-import { atBroker, snippetWith } from '../../../../../support/document-snippets.ts';
-import { MockS3, s3Error } from '../../../../../support/mock-s3.ts';
-import { BACKUP_KEY, RestoreSite, readCommitted } from '../../../../../support/restore-site.ts';
-import { useStaticQuorum } from '../../../../../support/static-quorum.ts';
+import { atBroker, snippetWith } from '../../../../../support/manual/document-snippets.ts';
+import { MockS3, s3Error } from '../../../../../support/tier/mock-s3.ts';
+import { BACKUP_KEY, RestoreSite, readCommitted } from '../../../../../support/tier/restore-site.ts';
+import { useStaticQuorum } from '../../../../../support/config/static-quorum.ts';
 import { decodeManifest, encodeManifest } from '../../../../../../src/broker/backup/format/backup-format.ts';
 import { noPause } from '../../../../broker/backup/backup-samples.ts';
 

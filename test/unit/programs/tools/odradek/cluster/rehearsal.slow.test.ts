@@ -12,8 +12,8 @@ import {
   filesIn,
   manifestsIn,
   RestoreSite,
-} from '../../../../../support/restore-site.ts';
-import { until } from '../../../../../support/until.ts';
+} from '../../../../../support/tier/restore-site.ts';
+import { until } from '../../../../../support/runner/until.ts';
 
 /* Each rehearsal reads a fresh copy of the store, which the test corruptions and the running node does not change. */
 

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { BACKUP_KEY, RestoreSite } from '../../../../../support/restore-site.ts';
+import { BACKUP_KEY, RestoreSite } from '../../../../../support/tier/restore-site.ts';
 
 test('a broker that does not answer stops a take-over, and --force goes on with a warning', async () => {
   const site = new RestoreSite();

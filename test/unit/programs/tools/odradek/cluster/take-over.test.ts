@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { ClusterClient } from '../../../../../../src/common/client/cluster/cluster-client.ts';
 import { awaitOwnership } from '../../../../../../src/programs/tools/odradek/cluster/take-over.ts';
-import { ManualRuntime } from '../../../../../support/manual-runtime.ts';
-import { toolContext } from '../../../../../support/tool-runner.ts';
+import { ManualRuntime } from '../../../../../support/runtime/manual-runtime.ts';
+import { toolContext } from '../../../../../support/commands/tool-runner.ts';
 
 test('a take-over is not confirmed while no broker is serving', async () => {
   const runtime = new ManualRuntime();

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, test } from 'vitest';
-import { CertificateAuthority } from '../../../../../support/certificate-authority.ts';
-import type { CommandResult } from '../../../../../support/run-command.ts';
-import { runTool } from '../../../../../support/tool-runner.ts';
-import { readConfig } from '../../../../../support/config-of-text.ts';
+import { CertificateAuthority } from '../../../../../support/security/certificate-authority.ts';
+import type { CommandResult } from '../../../../../support/processes/run-command.ts';
+import { runTool } from '../../../../../support/commands/tool-runner.ts';
+import { readConfig } from '../../../../../support/config/config-of-text.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'odradek-check-'));
 const { privateKey, certificate } = new CertificateAuthority().issue({

@@ -7,8 +7,8 @@ import { type Cluster, createCluster } from '../../../../../../src/cluster/creat
 import { NodeRuntime } from '../../../../../../src/common/runtime/node/node-runtime.ts';
 import { ClusterClient } from '../../../../../../src/common/client/cluster/cluster-client.ts';
 import { applySettings, ConfigType } from '../../../../../../src/common/client/admin/configs.ts';
-import { runCommand } from '../../../../../support/run-command.ts';
-import { builtFile } from '../../../../../support/built-program.ts';
+import { runCommand } from '../../../../../support/processes/run-command.ts';
+import { builtFile } from '../../../../../support/checkout/built-program.ts';
 
 const PROGRAM = builtFile('programs/tools/odradek.js');
 

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { ODRADEK, PARENT, startWithDev } from '../../../../../support/dev-process.ts';
+import { ODRADEK, PARENT, startWithDev } from '../../../../../support/commands/dev-process.ts';
 
 const DEV = [process.execPath, ODRADEK, 'dev', '--brokers', '1', '--port', '0'];
 /** A command with a process of its own. Both would hold the output open for longer than a test may take. */

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { HostFolder } from '../../../../../support/host-folder.ts';
-import { projectRoot } from '../../../../../support/project.ts';
-import { runTool } from '../../../../../support/tool-runner.ts';
+import { HostFolder } from '../../../../../support/commands/host-folder.ts';
+import { projectRoot } from '../../../../../support/checkout/project.ts';
+import { runTool } from '../../../../../support/commands/tool-runner.ts';
 
 /* What happens to the brokers of `odradek host start` while an operator works with them. */
 

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { HostFolder } from '../../../../../support/host-folder.ts';
+import { HostFolder } from '../../../../../support/commands/host-folder.ts';
 
 const FILE = '-c secure/node-1.properties';
 

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePorts } from '../../../../../support/free-ports.ts';
-import { runCommand } from '../../../../../support/run-command.ts';
-import { builtFile } from '../../../../../support/built-program.ts';
-import { until } from '../../../../../support/until.ts';
+import { freePorts } from '../../../../../support/processes/free-ports.ts';
+import { runCommand } from '../../../../../support/processes/run-command.ts';
+import { builtFile } from '../../../../../support/checkout/built-program.ts';
+import { until } from '../../../../../support/runner/until.ts';
 
 const PROGRAM = builtFile('programs/tools/odradek.js');
 

@@ -2,8 +2,8 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../../src/cluster/create-cluster.ts';
-import { temporaryFolder } from '../../../../../support/broker-target.ts';
-import { runTool } from '../../../../../support/tool-runner.ts';
+import { temporaryFolder } from '../../../../../support/processes/broker-target.ts';
+import { runTool } from '../../../../../support/commands/tool-runner.ts';
 
 /* `odradek migrate` on our own nodes. test/interop/migration/ runs it on Apache Kafka. */
 

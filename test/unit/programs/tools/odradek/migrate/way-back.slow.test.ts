@@ -7,9 +7,9 @@ import { silentLogger } from '../../../../../../src/common/base/logger.ts';
 import { loadKafkaConfig } from '../../../../../../src/common/config/loader/config-loader.ts';
 import { NodeRuntime } from '../../../../../../src/common/runtime/node/node-runtime.ts';
 import { formatStorage } from '../../../../../../src/programs/nodes/format/storage-formatter.ts';
-import { temporaryFolder } from '../../../../../support/broker-target.ts';
-import { freePorts } from '../../../../../support/free-ports.ts';
-import { runTool } from '../../../../../support/tool-runner.ts';
+import { temporaryFolder } from '../../../../../support/processes/broker-target.ts';
+import { freePorts } from '../../../../../support/processes/free-ports.ts';
+import { runTool } from '../../../../../support/commands/tool-runner.ts';
 
 const ID = '0123456789abcdef0123456789abcdef';
 const STRAYS = [`__cluster_metadata-0.${ID}-stray`, `orders-1.${ID}held-stray`];

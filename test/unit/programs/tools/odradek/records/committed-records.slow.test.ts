@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { deleteRecords } from '../../../../../../src/common/client/admin/delete-records.ts';
 import { ProducerTransaction } from '../../../../../../src/common/client/producer/producer-transaction.ts';
 import { RecordProducer } from '../../../../../../src/common/client/producer/record-producer.ts';
-import { ClusterWithClients } from '../../../../../support/mirrored-clusters.ts';
-import { runTool } from '../../../../../support/tool-runner.ts';
-import { until } from '../../../../../support/until.ts';
+import { ClusterWithClients } from '../../../../../support/in-process/mirrored-clusters.ts';
+import { runTool } from '../../../../../support/commands/tool-runner.ts';
+import { until } from '../../../../../support/runner/until.ts';
 
 /** The topic `bank` has an aborted record, a committed one, an open one at offset 4, and a plain one. */
 async function bank() {

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../../src/cluster/create-cluster.ts';
 import type { ToolStreams } from '../../../../../../src/programs/tools/frame/tool-context.ts';
-import { runTool } from '../../../../../support/tool-runner.ts';
+import { runTool } from '../../../../../support/commands/tool-runner.ts';
 
 /* The tools that write and read records neither lose nor change one. */
 

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Snippet, snippetsOf, snippetWith } from '../../../../../support/document-snippets.ts';
-import { TestBroker } from '../../../../../support/test-broker.ts';
-import { runTool } from '../../../../../support/tool-runner.ts';
+import { type Snippet, snippetsOf, snippetWith } from '../../../../../support/manual/document-snippets.ts';
+import { TestBroker } from '../../../../../support/in-process/test-broker.ts';
+import { runTool } from '../../../../../support/commands/tool-runner.ts';
 
 const ORDER =
   '{"id":9223372036854775807,"amount":101,"coupon":null,"note":"Gift Wrap","at":"2026-01-31T08:00:00Z",' +

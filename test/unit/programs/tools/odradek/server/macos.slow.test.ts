@@ -3,9 +3,9 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../../../../support/free-ports.ts';
-import { projectRoot } from '../../../../../support/project.ts';
-import { buildProgram } from '../../../../../support/built-program.ts';
+import { freePorts } from '../../../../../support/processes/free-ports.ts';
+import { projectRoot } from '../../../../../support/checkout/project.ts';
+import { buildProgram } from '../../../../../support/checkout/built-program.ts';
 
 buildProgram();
 

@@ -16,9 +16,9 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeRuntime } from '../../../../../../src/common/runtime/node/node-runtime.ts';
 import { runOdradek } from '../../../../../../src/programs/tools/odradek/odradek-command.ts';
 import type { ToolContext } from '../../../../../../src/programs/tools/frame/tool-context.ts';
-import { projectRoot } from '../../../../../support/project.ts';
-import { runCommand } from '../../../../../support/run-command.ts';
-import { builtUrl } from '../../../../../support/built-program.ts';
+import { projectRoot } from '../../../../../support/checkout/project.ts';
+import { runCommand } from '../../../../../support/processes/run-command.ts';
+import { builtUrl } from '../../../../../support/checkout/built-program.ts';
 
 /*
  * Other nodes may run on the machine of this test. The command runs in this process, on a disk whose /proc lists only

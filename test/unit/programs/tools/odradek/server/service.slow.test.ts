@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { CertificateAuthority } from '../../../../../support/certificate-authority.ts';
-import { HostFolder } from '../../../../../support/host-folder.ts';
-import { listenForNotifications } from '../../../../../support/notify-listener.ts';
+import { CertificateAuthority } from '../../../../../support/security/certificate-authority.ts';
+import { HostFolder } from '../../../../../support/commands/host-folder.ts';
+import { listenForNotifications } from '../../../../../support/commands/notify-listener.ts';
 
 /* What systemd gets from the commands of the unit: datagrams, lines and exit codes. */
 

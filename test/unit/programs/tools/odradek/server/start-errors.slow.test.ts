@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { freePorts } from '../../../../../support/free-ports.ts';
-import { runCommand } from '../../../../../support/run-command.ts';
-import { builtFile } from '../../../../../support/built-program.ts';
+import { freePorts } from '../../../../../support/processes/free-ports.ts';
+import { runCommand } from '../../../../../support/processes/run-command.ts';
+import { builtFile } from '../../../../../support/checkout/built-program.ts';
 
 /* What a user sees of nodes that cannot start as they are: real processes, and their output. */
 

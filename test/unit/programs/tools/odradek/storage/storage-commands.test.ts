@@ -2,8 +2,8 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { runOdradek } from '../../../../../../src/programs/tools/odradek/odradek-command.ts';
-import { temporaryFolder } from '../../../../../support/broker-target.ts';
-import { toolContext } from '../../../../../support/tool-runner.ts';
+import { temporaryFolder } from '../../../../../support/processes/broker-target.ts';
+import { toolContext } from '../../../../../support/commands/tool-runner.ts';
 
 /** A node whose logins and key password come from the environment of its service. */
 const NODE = `process.roles=broker

@@ -5,7 +5,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createTopics } from '../../../../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../../../src/common/client/cluster/cluster-client.ts';
 import { RecordProducer } from '../../../../../../src/common/client/producer/record-producer.ts';
-import { awaitBackup, BACKUP_KEY, RestoreSite, readCommitted } from '../../../../../support/restore-site.ts';
+import {
+  awaitBackup,
+  BACKUP_KEY,
+  RestoreSite,
+  readCommitted,
+} from '../../../../../support/tier/restore-site.ts';
 
 const site = new RestoreSite();
 const store = join(site.root, 'store');

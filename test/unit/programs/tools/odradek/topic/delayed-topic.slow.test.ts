@@ -1,8 +1,8 @@
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../../../src/cluster/create-cluster.ts';
-import { keepConsuming } from '../../../../../support/kafkajs-consumer.ts';
-import { runTool } from '../../../../../support/tool-runner.ts';
+import { keepConsuming } from '../../../../../support/clients/kafkajs-consumer.ts';
+import { runTool } from '../../../../../support/commands/tool-runner.ts';
 
 const DELAY_MS = 6_000;
 const HOUR_MS = 3_600_000;

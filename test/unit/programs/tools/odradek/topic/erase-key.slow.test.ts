@@ -8,7 +8,7 @@ import {
   filesIn,
   RestoreSite,
   readCommitted,
-} from '../../../../../support/restore-site.ts';
+} from '../../../../../support/tier/restore-site.ts';
 
 const SECRET = 'mail-of-7@example.test';
 const SOON = { timeout: 90_000, interval: 500 };

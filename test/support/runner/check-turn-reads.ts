@@ -1,0 +1,4 @@
+import { afterEach } from 'vitest';
+import { turnReads } from '../runtime/turn-reads.ts';
+
+afterEach(() => turnReads.check());
