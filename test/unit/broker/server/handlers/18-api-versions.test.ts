@@ -61,7 +61,7 @@ describe('ApiVersions', () => {
       (await request(5, { clientSoftwareName }, ownHandlers)).apiKeys.map(({ apiKey }) => apiKey);
     expect(await keys('apache-kafka-java')).toEqual([]);
     expect(await keys('odradek')).toEqual([
-      30_000, 30_001, 30_002, 30_003, 30_004, 30_005, 30_006, 30_007, 30_008, 30_009, 30_011, 30_012,
+      30_000, 30_001, 30_002, 30_003, 30_004, 30_005, 30_006, 30_007, 30_008, 30_009, 30_011, 30_012, 30_014,
     ]);
   });
 

@@ -30,6 +30,7 @@ test('then come subcommands, options and choices, of every kind of command', {
     'delete',
     'describe',
     'empty',
+    'erase',
     'list',
     'restore',
   ]);

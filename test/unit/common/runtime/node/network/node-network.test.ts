@@ -26,7 +26,7 @@ class Heard {
     opened.push(socket);
     socket.setHandlers({
       onData: chunk => {
-        this.chunks.push(chunk);
+        this.chunks.push(Buffer.from(chunk));
         this.received += chunk.length;
         this.wake();
       },
