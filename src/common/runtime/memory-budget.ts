@@ -14,6 +14,7 @@ const LASTING_PERCENT = 66;
 const SPARE_PERCENT = 4;
 /** Clients and operators must still connect while other state is refused. */
 const CONNECTIONS_SPARE_PERCENT = 12;
+const CONNECTIONS_LEAST_PERCENT = 10;
 const LASTING_FLOOR_PERCENT = 0.5;
 
 /** The environment variable with the number of nodes that share the memory of one machine or container. */
@@ -89,6 +90,8 @@ export class MemoryBudget {
     this.metadata = this.lasting('metadata');
     this.schemas = this.lasting('schemas');
     this.connections = this.lasting('connections', CONNECTIONS_SPARE_PERCENT);
+    // After a power cut, the first broker that is back takes the shards of all coordinators for some minutes.
+    this.connections.leastBytes = this.share(CONNECTIONS_LEAST_PERCENT);
     this.fetchSessions = this.cache('fetch_sessions', 7);
     this.telemetry = this.cache('telemetry', 3, 32 * MIB);
     this.indexes = this.cache('indexes', 5, 32 * MIB);

@@ -58,6 +58,8 @@ const SMALL_PART_SPARES = 3;
 export class LastingPart extends ElasticPart {
   /** The number of refusals since the start. */
   refusals = 0;
+  /** The part gets this much even while others exceed their limits. Unlike the floor, it is not kept free. */
+  leastBytes = 0;
   private readonly spareBytes: number;
 
   constructor(name: string, pool: Pool, floorBytes: number, capBytes: number, spareBytes: number) {
@@ -69,13 +71,13 @@ export class LastingPart extends ElasticPart {
   override get limitBytes(): number {
     const freeBytes = this.leftByOthers();
     const asSmallBytes = Math.min(SMALL_PART_SPARES * this.spareBytes, freeBytes + this.spareBytes);
-    const bytes = Math.max(this.floorBytes, freeBytes, asSmallBytes);
+    const bytes = Math.max(this.floorBytes, this.leastBytes, freeBytes, asSmallBytes);
     return Math.min(this.capBytes, Math.floor(bytes / this.takeoverFactor));
   }
 
   /** Existing state may grow up to here. */
   get ceilingBytes(): number {
-    const bytes = Math.max(2 * this.floorBytes, this.leftByOthers() + 2 * this.spareBytes);
+    const bytes = Math.max(2 * this.floorBytes, this.leastBytes, this.leftByOthers() + 2 * this.spareBytes);
     return Math.min(2 * this.capBytes, Math.floor(bytes / this.takeoverFactor));
   }
 }

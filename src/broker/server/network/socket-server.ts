@@ -1,3 +1,4 @@
+import { SOFTWARE_NAME } from '../../../common/client/connection/client-connection.ts';
 import { memoryPool } from '../../../common/base/bytes/counted-memory.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
@@ -62,6 +63,7 @@ interface Listener {
 const SWEEP_MS = 1_000;
 /** A client that has been idle for this long gives way when the node lacks memory or descriptors, ms. */
 const GIVE_WAY_MS = 30_000;
+const COMMANDS_MAX = 32;
 const LOG_PERIOD_MS = 10_000;
 
 /**
@@ -88,6 +90,8 @@ export class SocketServer {
   private readonly connections = new Map<Connection, Socket>();
   /** The connections above a limit, oldest first, with their listener. The limits do not count them. */
   private readonly surplus = new Map<Socket, string>();
+  /** See {@link admitCommand}. */
+  private readonly commands = new Set<Connection>();
   /** By listener name. */
   private readonly countsByListener = new Map<string, ListenerCounts>();
   /** By listener name. */
@@ -405,6 +409,7 @@ export class SocketServer {
 
   private release(connection: Connection, socket: Socket): void {
     this.connections.delete(connection);
+    this.commands.delete(connection);
     this.limits.memory.onClosed(connection);
     this.uncount(socket, connection.listenerName);
     if (this.connections.size === 0) this.grace.wakeAll();
@@ -433,13 +438,22 @@ export class SocketServer {
       this.limits.add(clientAddress, listenerName);
     } else {
       const verdict = this.admit(clientAddress, listenerName);
-      if (verdict !== 'admitted') {
+      if (verdict !== 'admitted' && !this.admitCommand(connection, verdict)) {
         this.reportRefusal(verdict, clientAddress, listenerName);
         return false;
       }
     }
     this.surplus.delete(socket);
     if (isNode && this.limits.isExceeded) this.closeLeastImportant();
+    return true;
+  }
+
+  /** Lets a few of our own commands exceed a limit that no key has set, so that an operator can see what is wrong. */
+  private admitCommand(connection: Connection, limit: ConnectionLimitName): boolean {
+    const hasRoom = (limit === 'memory' || limit === 'open files') && this.commands.size < COMMANDS_MAX;
+    if (!hasRoom || connection.software?.name !== SOFTWARE_NAME) return false;
+    this.commands.add(connection);
+    this.limits.add(connection.clientAddress, connection.listenerName);
     return true;
   }
 

@@ -50,7 +50,8 @@ export function parsePropertiesFile(name: string, bytes: Uint8Array): Properties
     const { key, value, range } = node as Required<Pair>;
     const line = lineOf(range[0]);
     const source = text.slice(range[0], range[range.length - 1]);
-    if (isMisread(source)) problems.push({ line, message: NOT_UTF8 });
+    const misread = isMisread(source) ? source.split(/\r\n?|\n/).findIndex(isMisread) : -1;
+    if (misread >= 0) problems.push({ line: line + misread, message: NOT_UTF8 });
     // In UTF-16 without a byte-order mark, every further line would repeat the problem.
     if (key.includes('\0')) break;
     if (/^-----(BEGIN|END)$/.test(key) || (isInPem && !key.includes('.'))) {

@@ -2,7 +2,8 @@ import { isUtf8 } from 'node:buffer';
 import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 
 export const NOT_UTF8 =
-  'this line is not in UTF-8. Save the file as UTF-8, or convert it from its encoding, as in: iconv -f LATIN1 -t UTF-8 FILE';
+  'this line is not in UTF-8. Type it again, and save the file as UTF-8. If the whole file is in another encoding, ' +
+  'such as LATIN1 or UTF-16LE, convert it: iconv -f ENCODING -t UTF-8 FILE';
 
 /**
  * Decodes UTF-8, or the encoding that a byte-order mark names. Invalid bytes become U+FFFD, so use it only for a format

@@ -49,3 +49,10 @@ test('the memory for the shards of a failed broker is kept free', () => {
   groups.usedBytes = () => 100 * MIB;
   expect(producers.limitBytes).toBe(alone + groups.floorBytes - 150 * MIB);
 });
+
+test('clients can connect to a broker that has taken the groups of all others', () => {
+  const { groups, connections } = new MemoryBudget(1000 * MIB);
+  groups.takeoverFactor = 1.5;
+  groups.usedBytes = () => 1000 * MIB;
+  expect(connections.limitBytes).toBe(100 * MIB);
+});

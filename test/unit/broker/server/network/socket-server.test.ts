@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { FETCH, FetchRequest } from '../../../../../src/common/protocol/messages/01-fetch.ts';
 import { HEARTBEAT, HeartbeatRequest } from '../../../../../src/common/protocol/messages/12-heartbeat.ts';
+import { API_VERSIONS } from '../../../../../src/common/protocol/messages/18-api-versions.ts';
 import { VOTE, VoteRequest } from '../../../../../src/common/protocol/messages/52-vote.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/services/broker-services.ts';
 import type { ControllerServices } from '../../../../../src/broker/server/services/controller-services.ts';
@@ -32,6 +33,14 @@ const heartbeat = defineHandler({
   authorize: [],
   handle: () => new Promise<object>(resolve => answers.push(resolve)),
 });
+const apiVersions = defineHandler({
+  ...API_VERSIONS,
+  authorize: [],
+  handle(context, { clientSoftwareName: name }) {
+    context.identify?.({ name, version: '1.0.0' });
+    return {};
+  },
+});
 const fetch = defineHandler({
   ...FETCH,
   authorize: [],
@@ -48,7 +57,7 @@ async function open(kind: 'broker' | 'controller', port: number): Promise<void> 
   const limited = new LimitedLogger(logger, () => runtime.nowMs, 1000);
   const router: RequestRouter =
     kind === 'broker'
-      ? new RequestRouter(new HandlerTable([heartbeat, fetch]), {} as BrokerServices, limited)
+      ? new RequestRouter(new HandlerTable([heartbeat, fetch, apiVersions]), {} as BrokerServices, limited)
       : new RequestRouter(new HandlerTable([vote]), {} as ControllerServices, limited);
   await server.listen({ listenerName: kind, kind, host: '', port }, router);
   server.serve();
@@ -222,6 +231,30 @@ describe('SocketServer', () => {
       expect(server.connectionCount).toBe(3);
       expect(logger.messages('warn')).toEqual(['a connection is refused']);
     });
+
+    test.each([
+      ['open files', true, 32],
+      ['max.connections', false, 0],
+    ])(
+      'lets a few of our own commands exceed the limit of %s only if no key has set it',
+      async (_, isLimitedByFiles, count) => {
+        server = serverOf({
+          maxConnections: 1,
+          isLimitedByFiles,
+          maxConnectionsPerIp: 100,
+          nodeListeners: new Set(['broker']),
+        });
+        await open('broker', 2);
+        const getsIn = (clientSoftwareName: string): boolean => {
+          const socket = runtime.network.accept(2, new FakeSocket());
+          socket.receive(requestFrame(API_VERSIONS.request, 3, { clientSoftwareName }));
+          socket.receive(clientFrame);
+          return !socket.ended;
+        };
+        expect([getsIn('java'), getsIn('java')]).toEqual([true, false]);
+        expect(Array.from({ length: 40 }, () => getsIn('odradek')).filter(Boolean)).toHaveLength(count);
+      },
+    );
 
     test('a client that came above the limit stays where others have gone meanwhile', () => {
       const [gone] = [connect(), connect(), connect()];

@@ -60,11 +60,12 @@ test('a byte of Latin-1 is harmless in a comment, also beside a value in UTF-8',
 
 test.each([
   ['a value in Latin-1', Buffer.from('a=1\r\nname=Müller\n', 'latin1'), 2],
+  ['a continued value in Latin-1', Buffer.from('a=1\nb=x \\\n  Müller\n', 'latin1'), 3],
   ['UTF-16 without a byte-order mark', Buffer.from('a=1\nb=2\n', 'utf16le'), 1],
   ['big-endian UTF-16 without a byte-order mark', Buffer.from('a=1\nb=2\n', 'utf16le').swap16(), 1],
 ])('%s is a problem with its line and the remedy', (_, bytes, line) => {
   const file = parsePropertiesFile('f', bytes);
-  expect(file.problems).toEqual([{ line, message: expect.stringContaining('Save the file as UTF-8') }]);
+  expect(file.problems).toEqual([{ line, message: expect.stringContaining('save the file as UTF-8') }]);
   expect(() => readableEntries(file)).toThrow(`f:${line}: this line is not in UTF-8`);
 });
 

@@ -12,7 +12,7 @@ test('text is UTF-8, or what its byte-order mark says', () => {
 });
 
 test('any other encoding is refused with the line and the remedy', () => {
-  expect(() => strictText(Buffer.from(TEXT, 'latin1'))).toThrow(/^line 2: .*Save the file as UTF-8/);
+  expect(() => strictText(Buffer.from(TEXT, 'latin1'))).toThrow(/^line 2: .*save the file as UTF-8/);
   expect(() => strictText(Buffer.from('one', 'utf16le'))).toThrow(/^line 1: /);
 });
 
