@@ -62,7 +62,9 @@ async function startSingle(load: LastingLoad) {
   const cluster = await start(workDirectory => {
     live = new LiveMemory(workDirectory);
     const launch = cgroup.limited(live.watched(odradek()));
-    return singleNode(launch, { workDirectory, properties: load.properties ?? {} });
+    // The pieces of one connection are added in turn, and a sync for each would take a quarter of an hour.
+    const properties = { 'log.durability': 'page-cache', ...load.properties };
+    return singleNode(launch, { workDirectory, properties });
   });
   const broker = cluster.node(1).process;
   const client = await connect(broker);

@@ -176,6 +176,8 @@ describe('a broker on a file system that fills up', () => {
           .onWritten(resolve);
       });
       expect(outcome).toMatchObject({ code: Errors.KAFKA_STORAGE_ERROR });
+      // A disk that counts as slow cuts the partial write off later.
+      await log.compaction.changesDone();
       expect(statSync(join(log.directory, '00000000000000000000.log')).size).toBe(log.sizeInBytes);
       expect(logManager.hasOfflineLogDirs).toBe(false);
       expect(await readAll(orders)).toEqual(acknowledged);
