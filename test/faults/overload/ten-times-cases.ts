@@ -256,7 +256,14 @@ export const CASES: Readonly<Record<string, ApiCase>> = {
     values: ({ topics }) => ({ topic: topics[0]!.name, partition: 0 }),
   },
   RemoveKeptFiles: {},
-  FindKey: { values: ({ topics }) => ({ topic: topics[0]!.name, keys: [{ bytes: Buffer.from('key') }] }) },
+  FindKey: {
+    values: ({ topics }) => ({
+      topic: topics[0]!.name,
+      keys: [{ bytes: Buffer.from('key') }],
+      read: topics.map(({ name }) => ({ id: name, position: 1 })),
+      closedPartitions: topics.map((_, index) => index),
+    }),
+  },
   ReadReplica: { values: ({ topics }) => ({ topicId: topics[0]!.topicId, partition: 0, offset: 0 }) },
   OffsetDelete: { values: () => ({ groupId: 'offsets' }) },
   DeleteRecords: { values: () => ({ offset: 1, timeoutMs: 60_000 }) },
