@@ -11,6 +11,8 @@ import {
 import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { LastingPart } from '../../../src/common/runtime/memory-part.ts';
+import { WireClient } from '../../support/wire/wire-client.ts';
 import { alterConfigs, ConfigType } from '../../../src/common/client/admin/configs.ts';
 import { describeMirror } from '../../../src/common/client/admin/mirrors.ts';
 import { createTopics } from '../../../src/common/client/admin/topics.ts';
@@ -551,6 +553,41 @@ describe('a node with clients', () => {
   trouble('a month passes without a new certificate', ['KafkaCertificateExpired'], {
     cause: () => (skippedMs += 31 * DAY_MS),
     mend: issueCertificate,
+  });
+});
+
+describe('a node near its limits', () => {
+  let groups: LastingPart;
+  let usualBytes: number;
+  let sockets: WireClient[] = [];
+
+  beforeAll(async () => {
+    const { servers } = await start('limits', [ports[0]!], ['max.connections=100']);
+    groups = servers[0]!.services!.runtime.memory.groups;
+    usualBytes = groups.capBytes;
+    await create('orders');
+    await commitOffsets(client, 'billing', [{ topic: 'orders', partition: 0, offset: 0 }]);
+  });
+  afterAll(() => site.stop());
+
+  for (const [alert, ratio] of [
+    ['KafkaMemoryNearlyFull', 0.9],
+    ['KafkaMemoryFull', 1],
+  ] as const) {
+    trouble(`groups take ${100 * ratio} % of their budget`, [alert], {
+      cause: () => (groups.capBytes = Math.floor(groups.usedBytes() / ratio)),
+      mend: () => (groups.capBytes = usualBytes),
+    });
+  }
+
+  trouble('an application does not close its clients', ['KafkaConnectionsNearlyFull'], {
+    async cause() {
+      const port = Number(target.address.split(':')[1]);
+      sockets = await Promise.all(Array.from({ length: 82 }, () => WireClient.open(port)));
+    },
+    mend() {
+      for (const each of sockets) each.close();
+    },
   });
 });
 
