@@ -169,7 +169,8 @@ describe(`a broker with ${MIB} MiB`, { timeout: 900_000 }, () => {
     const [problem] = await problemsOf(broker);
     expect(await runTool(await wordsOfAdvice(problem!.next))).toMatchObject({ exitCode: 0 });
     await untilAdded(load, client, count);
-    expect(await problemsOf(broker)).toEqual([]);
+    // There is room as soon as the sweep has begun.
+    await until('the end of the sweep', async () => (await problemsOf(broker)).length === 0, PATIENCE);
   });
 
   test('takes over the groups of another full broker', async () => {

@@ -58,6 +58,8 @@ export function tuneProcess(): void {
 
 /** A new process keeps only the standard streams: no channel to its parent, and no file of a shell's `<(...)`. */
 function canStartAnew(): boolean {
+  // An executable that is the command itself would take the flags for its arguments.
+  if (process.execPath === process.argv[1]) return false;
   const namesDescriptor = process.argv.some(each => /\/(dev|proc\/self)\/fd\//.test(each));
   return process.platform !== 'win32' && process.channel === undefined && !namesDescriptor;
 }
