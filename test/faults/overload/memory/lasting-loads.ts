@@ -28,6 +28,8 @@ export interface LastingLoad {
   /** The pieces that are asked for at once. */
   readonly depth: number;
   readonly properties?: NodeProperties;
+  /** The least real memory for each counted byte. Default: 0.5. */
+  readonly realShareMin?: number;
   /** Adds piece `n`, or uses it again. Resolves to the first error code of the answer. */
   add(client: WireClient, n: number): Promise<number>;
 }
@@ -182,6 +184,8 @@ export const LASTING_LOADS = {
   },
   'thousands of configured groups': {
     ...OF_METADATA,
+    // All rows of the metadata count as if they had the indexes of an ACL.
+    realShareMin: 0.3,
     async add(client, n) {
       const configs = [{ name: 'consumer.session.timeout.ms', configOperation: 0, value: '50000' }];
       const resources = range(1_000).map(i => ({

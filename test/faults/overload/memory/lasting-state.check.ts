@@ -122,7 +122,7 @@ describe(`a broker with ${MIB} MiB`, { timeout: 900_000 }, () => {
       `${count} ${name}: ${anonymousMib} MiB, and ${realShare.toFixed(2)} of the counted bytes are real`,
     );
     expect.soft(realShare, 'the real memory for each counted byte').toBeLessThan(1.15);
-    expect.soft(realShare, 'the real memory for each counted byte').toBeGreaterThan(0.5);
+    expect.soft(realShare, 'the real memory for each counted byte').toBeGreaterThan(load.realShareMin ?? 0.5);
 
     expect(await load.add(client, count)).toBe(load.refusal);
     expect(await load.add(client, 0)).toBe(Errors.NONE);
@@ -209,6 +209,7 @@ describe(`a broker with ${MIB} MiB`, { timeout: 900_000 }, () => {
     const survivors = clients.slice(0, 2);
     for (const n of taken.filter(each => each % 10 === 0))
       await until(`a commit of group ${n}`, () => isTaken(survivors, n), PATIENCE);
-    for (const client of survivors) expect((await budgetsOf(client)).ratioOf('groups')).toBeLessThan(1.1);
+    // The shards of different brokers are not equally full, so a survivor may exceed its budget.
+    for (const { anonymousMib } of cgroups.slice(0, 2)) expect(anonymousMib).toBeLessThan(0.75 * MIB);
   });
 });
