@@ -7,7 +7,7 @@ import { inFormatV2, storedBatchAt } from './stored-batch.ts';
 /** A larger batch, or one that decompresses to more, counts as unreadable. */
 export const SEARCHED_BATCH_MAX_BYTES = 128 * 1024 * 1024;
 
-/** What some stored bytes have of a key. Aborted and uncommitted records count too. */
+/** The records of a key in some stored bytes. Aborted and uncommitted records count too. */
 export interface KeyHits {
   /** The records with a value or with headers. */
   records: number;

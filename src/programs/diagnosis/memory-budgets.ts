@@ -55,7 +55,7 @@ export function budgetText({ budget, node, usedBytes, limitBytes }: NodeBudget):
 }
 
 interface Remedy {
-  /** What clients notice when the budget is full. */
+  /** The effect of the full budget on clients. */
   readonly effect: string;
   readonly advice: (suggest: Suggest) => string;
 }

@@ -16,7 +16,7 @@ export interface Remainder {
   readonly partitions: readonly number[];
   /** About when the records leave it without further action, on this machine's clock; `null` if that is not known. */
   readonly untilMs: number | null;
-  /** What keeps them, and what ends that. */
+  /** The reason why the records stay, and the event or command that removes them. */
   readonly detail: string;
 }
 
@@ -58,7 +58,7 @@ export interface ErasureReport extends Findings {
   readonly deletions: readonly SoonerDeletion[];
   /** Whether nothing remains, and nothing is unchecked. It says nothing of `unseen`. */
   readonly isGone: boolean;
-  /** What no run can search. */
+  /** The places that the command can never search. */
   readonly unseen: readonly string[];
 }
 

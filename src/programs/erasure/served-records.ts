@@ -13,7 +13,7 @@ export interface KeyQuery extends ShownKey {
   readonly headers?: readonly HeaderCondition[];
 }
 
-/** What the leaders serve of a key. */
+/** The records of a key that the leaders serve. */
 export interface Served {
   readonly partitions: readonly ServedRecords[];
   /** The stored forms of the key, by their hexadecimal digits. A key with a schema has one for each version. */

@@ -40,7 +40,7 @@ export class StoreSearch {
   private readonly query: StoreQuery;
   private readonly remains: Remainder[] = [];
   private readonly unchecked: Unchecked[] = [];
-  /** Of the deleted remote segments that have the key. */
+  /** The deletion notes of the remote segments that have the key. */
   private readonly notes: DeletionNote[] = [];
   private hasTombstones = false;
   private readBytes = 0;

@@ -31,7 +31,7 @@ export type PlannedLog = Pick<
   'logStartOffset' | 'localLogStartOffset' | 'logEndOffset' | 'epochEntries' | 'sizeInBytes'
 > & { readonly config: Pick<LogConfig, 'cleanupPolicy'> };
 
-/** What the cleaner had finished when a round began. All that the round reads is at least as clean. */
+/** The cleaner's progress at the start of a round. The records that the round reads are at least as clean. */
 export type CleanerProgress = Pick<PartitionEntry, 'cleanOffset' | 'removedOffset'>;
 
 /** How far a log is compacted. Each offset is exclusive, and bounds the records that have replaced older ones. */

@@ -63,7 +63,7 @@ export class BatchFilter {
   recordsKept = 0;
   /** The offset after the last tombstone or marker that was removed for its age; 0 if there was none. */
   removedEnd: Offset = 0;
-  /** Of the tombstones that were kept. */
+  /** The delete horizons of the tombstones that were kept. */
   horizons: Horizons | undefined;
   /** The unreadable batches that were kept, except those below the log start offset. */
   readonly unreadable: UnreadableBatch[] = [];

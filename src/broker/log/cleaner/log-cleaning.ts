@@ -82,7 +82,7 @@ export interface CleaningSummary {
   readonly bytesAfter: number;
   readonly recordsRead: number;
   readonly recordsKept: number;
-  /** Of the tombstones that were kept. */
+  /** The delete horizons of the tombstones that were kept. */
   readonly horizons: Horizons | undefined;
 }
 

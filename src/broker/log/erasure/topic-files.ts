@@ -78,7 +78,7 @@ export async function listTopicFiles(logs: LogManager, topic: string): Promise<T
   return { files: files.toSorted((a, b) => Number(a.partition < 0) - Number(b.partition < 0)), hasChanged };
 }
 
-/** What a log knows of its segments, by their paths. */
+/** Returns the end offset, expiry and hold of each segment of a log, by the segment's path. */
 function segmentFactsOf(log: UnifiedLog): Map<string, Partial<TopicFile>> {
   const { config, segments, life, logEndOffset } = log;
   const nowMs = log.environment.runtime.clock.wallMs();

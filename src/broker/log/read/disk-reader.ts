@@ -37,7 +37,7 @@ export interface ReadLimits {
   readonly isolation: FetchIsolation;
 }
 
-/** What the reader of batches can take. */
+/** The abilities of the caller that receives the batches. */
 export interface Receiver {
   /** Whether the batches may stay in their file. */
   readonly sendsFiles: boolean;
