@@ -1,5 +1,4 @@
 import { copyRecordOf } from '../../../../broker/metadata/mirrors.ts';
-import { InternalTopic } from '../../../../broker/metadata/topic-name.ts';
 import { parseInt64 } from '../../../../common/base/int64.ts';
 import { MIRROR_STATE_KEY } from '../../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
@@ -9,9 +8,7 @@ import {
   createTopics,
   deleteTopics,
   describeTopics,
-  listTopics,
   type TopicPartitionState,
-  type TopicState,
 } from '../../../../common/client/admin/topics.ts';
 import { describeTopicTier } from '../../../../common/client/admin/tier.ts';
 import { copyText } from '../../../diagnosis/copies.ts';
@@ -26,7 +23,7 @@ import { keyValues, OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { checkLimits, CROWDING_OPTION, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 import { DECODER_OPTIONS, FORMAT_OPTIONS } from '../records/decoder-options.ts';
 import { printTier } from './print-tier.ts';
-import { incompleteTopics } from '../../../diagnosis/incomplete-topics.ts';
+import { listCommand } from './list-topics.ts';
 
 const TOPICS = { topics: { type: 'string', array: true, demandOption: true, describe: 'Names' } } as const;
 
@@ -37,63 +34,6 @@ const CONFIG_OPTION = {
   default: [] as string[],
   describe: 'key=value of its configuration; any number of times',
 } as const;
-
-const list = command({
-  usage: 'list',
-  summary: 'show the topics, their partitions and replicas, and what is wrong with them',
-  options: {
-    ...READ_OPTIONS,
-    internal: { type: 'boolean', default: false, describe: "Show the cluster's own topics too" },
-  },
-  async run(context, args) {
-    const { all, incomplete } = await withCluster(context, args, async client => {
-      const all = await listTopics(client);
-      return {
-        all,
-        incomplete: await incompleteTopics(
-          client,
-          all.map(({ name }) => name),
-        ),
-      };
-    });
-    // Brokers do not flag the catalog of the tier as internal.
-    const isOwn = ({ name, isInternal }: TopicState) =>
-      isInternal || name === InternalTopic.REMOTE_LOG_METADATA;
-    const topics = all.filter(topic => args.internal || !isOwn(topic));
-    const lines = topics.map(({ name, id, isInternal, partitions }) => ({
-      name,
-      id,
-      isInternal,
-      isBeingRestored: incomplete.has(name),
-      partitions: partitions.length,
-      replicationFactor: partitions[0]?.replicas.length ?? 0,
-      withoutLeader: partitions.filter(({ leader }) => leader < 0).length,
-      underReplicated: partitions.filter(({ isr, replicas }) => isr.length < replicas.length).length,
-    }));
-    if (args.json) {
-      printJson(context, lines);
-    } else if (lines.length === 0) {
-      context.print("There are no topics. 'odradek topic create NAME' makes one.");
-    } else {
-      printTable(
-        context,
-        ['topic', 'partitions', 'replicas', 'state'],
-        lines.map(each => [each.name, each.partitions, each.replicationFactor, stateOf(each)]),
-      );
-    }
-    return 0;
-  },
-});
-
-function stateOf(topic: {
-  readonly isBeingRestored: boolean;
-  readonly withoutLeader: number;
-  readonly underReplicated: number;
-}): string {
-  if (topic.withoutLeader > 0) return `${topic.withoutLeader} without a leader`;
-  if (topic.isBeingRestored) return 'restore not complete';
-  return topic.underReplicated > 0 ? `${topic.underReplicated} not in sync` : 'ok';
-}
 
 const describe = command({
   usage: 'describe <topics..>',
@@ -377,7 +317,7 @@ const restore = command({
 });
 
 export const TOPIC_COMMANDS: readonly Command[] = [
-  list,
+  listCommand,
   describe,
   create,
   alter,
