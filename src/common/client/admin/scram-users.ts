@@ -50,11 +50,12 @@ export function scramUpsertion(
   return { name, mechanism: mechanism.type, iterations, salt, saltedPassword: salted };
 }
 
-/** Creates, replaces or deletes SCRAM credentials. */
+/** Creates, replaces or deletes SCRAM credentials. With `ignoresMissing`, deleting an absent one is no error. */
 export async function alterScramCredentials(
   client: ClusterClient,
   upsertions: AlterUserScramCredentialsRequest['upsertions'],
   deletions: AlterUserScramCredentialsRequest['deletions'] = [],
+  { ignoresMissing = false } = {},
 ): Promise<void> {
   const { results } = await client.ask(
     'change the SCRAM credentials of users',
@@ -62,5 +63,8 @@ export async function alterScramCredentials(
     { deletions, upsertions },
     () => undefined,
   );
-  for (const { user, ...result } of results) failOn(`change the SCRAM credentials of ${user}`, result);
+  for (const { user, ...result } of results) {
+    if (ignoresMissing && result.errorCode === Errors.RESOURCE_NOT_FOUND) continue;
+    failOn(`change the SCRAM credentials of ${user}`, result);
+  }
 }

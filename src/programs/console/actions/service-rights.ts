@@ -5,6 +5,7 @@ import {
   describeScramUsers,
   scramUpsertion,
 } from '../../../common/client/admin/scram-users.ts';
+import { randomPassword } from '../../../common/client/admin/users.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { ClientQuotaKey, QuotaEntityType } from '../../../common/config/keys/quota-keys.ts';
 import { isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
@@ -16,8 +17,6 @@ import type { UserSession } from '../user-session.ts';
 import { checkUnchanged, type Plan } from './plan.ts';
 import { planAcls } from './service-acls.ts';
 import { brokersForClients, serviceSettings } from './service-settings.ts';
-
-const PASSWORD_BYTES = 20;
 
 interface Step {
   /** Completes "Done:". */
@@ -86,7 +85,7 @@ export async function planServiceRights(session: UserSession, rights: ServiceRig
         JSON.stringify((await planAcls(session, rights)).missing),
       );
       const { random } = session.settings.runtime;
-      const password = setsPassword ? random.bytes(PASSWORD_BYTES).toString('hex') : undefined;
+      const password = setsPassword ? randomPassword(size => random.bytes(size)) : undefined;
       const steps: Step[] = [];
       if (acls.missing.length > 0) {
         steps.push({
