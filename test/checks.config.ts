@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { NO_CLOUD } from './support/runner/no-cloud.ts';
+import { NO_CONTEXT } from './support/runner/no-context.ts';
 import { QUICK_LOADING } from './support/runner/quick-loading.ts';
 import { STABLE_NODE } from './support/runner/stable-node.ts';
 
@@ -20,7 +21,7 @@ const patience = {
   testTimeout: 300_000,
   hookTimeout: 420_000,
   expect: { poll: { timeout: 60_000 } },
-  env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
+  env: { ...NO_CLOUD, ...NO_CONTEXT, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
   setupFiles: ['test/support/runner/name-test-logs.ts'],
 };
 

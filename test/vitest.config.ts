@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { NO_CLOUD } from './support/runner/no-cloud.ts';
+import { NO_CONTEXT } from './support/runner/no-context.ts';
 import { QUICK_LOADING } from './support/runner/quick-loading.ts';
 import { START_TIMEOUT_MS } from './support/processes/server-process.ts';
 import { STABLE_NODE } from './support/runner/stable-node.ts';
@@ -62,7 +63,7 @@ export default defineConfig({
     ...QUICK_LOADING,
     ...STABLE_NODE,
     // For the brokers that tests start as processes. The set-up file does the same in the test's own process.
-    env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
+    env: { ...NO_CLOUD, ...NO_CONTEXT, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
     setupFiles: [
       'test/support/runner/overwrite-freed-memory.ts',
       'test/support/runner/seed-properties.ts',

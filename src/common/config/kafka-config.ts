@@ -300,6 +300,11 @@ export class KafkaConfig {
     return resolve(this.surroundings.workingDirectory, path);
   }
 
+  /** Resolves references to files and variables; `undefined` if they stay unresolved. */
+  get machine(): ConfigMachine | undefined {
+    return this.surroundings.machine;
+  }
+
   /** A variable of the environment; `undefined` if it is not set or empty. */
   variable(name: string): string | undefined {
     return this.surroundings.machine?.environment[name]?.trim() || undefined;

@@ -1,4 +1,3 @@
-import { DEFAULT_BOOTSTRAP_SERVER } from '../../common/client/connection/bootstrap-servers.ts';
 import { shellWord } from '../../common/runtime/shell-word.ts';
 
 /**
@@ -11,19 +10,32 @@ export type Suggest = (
   options?: Readonly<Record<string, string | readonly string[] | true | undefined>>,
 ) => string;
 
-/** Suggests commands for the cluster that the user has asked, with the user's file of client settings. */
+/** The way in which a user has named a cluster. */
+export interface NamedCluster {
+  readonly bootstrapServer: string;
+  readonly commandConfig: string | undefined;
+  /** The context that stands for both values above. */
+  readonly contextName?: string | undefined;
+  /** Nothing names a cluster, so a command without an address reaches this one. */
+  readonly isDefault?: boolean;
+}
+
+/** Suggests commands for the cluster that the user has asked, with the user's context or file of client settings. */
 export function suggestFor({
   bootstrapServer,
   commandConfig,
-}: {
-  readonly bootstrapServer: string;
-  readonly commandConfig: string | undefined;
-}): Suggest {
+  contextName,
+  isDefault = false,
+}: NamedCluster): Suggest {
   return (command, operands, options = {}) => {
     const isOwn = command.startsWith('odradek ');
-    const isDefault = isOwn && bootstrapServer === DEFAULT_BOOTSTRAP_SERVER;
-    const address = isDefault ? [] : [isOwn ? '-b' : '--bootstrap-server', bootstrapServer];
-    const given: typeof options = { ...options, 'command-config': commandConfig };
+    const context = isOwn ? contextName : undefined;
+    const needsAddress = !isOwn || (context === undefined && !isDefault);
+    const address = needsAddress ? [isOwn ? '-b' : '--bootstrap-server', bootstrapServer] : [];
+    const given: typeof options = {
+      ...options,
+      ...(context === undefined ? { 'command-config': commandConfig } : { context }),
+    };
     const flags = Object.entries(given).flatMap(([name, value]) => {
       if (value === undefined) return [];
       if (value === true) return [`--${name}`];
@@ -41,11 +53,7 @@ export function suggestFor({
 }
 
 /** `odradek doctor` takes its addresses as an operand. */
-export function doctorCommandFor({
-  bootstrapServer,
-  commandConfig,
-}: Parameters<typeof suggestFor>[0]): string {
-  return suggestFor({ bootstrapServer: DEFAULT_BOOTSTRAP_SERVER, commandConfig })('odradek doctor', [
-    bootstrapServer,
-  ]);
+export function doctorCommandFor(cluster: NamedCluster): string {
+  const operands = cluster.contextName === undefined ? [cluster.bootstrapServer] : [];
+  return suggestFor({ ...cluster, isDefault: true })('odradek doctor', operands);
 }

@@ -2,12 +2,11 @@ import { availableParallelism, release, totalmem } from 'node:os';
 import { resolve } from 'node:path';
 import { ToolError } from '../../common/base/tool-error.ts';
 import { VERSION } from '../../common/base/version.ts';
-import { DEFAULT_BOOTSTRAP_SERVER } from '../../common/client/connection/bootstrap-servers.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import { formatHostAndPort, isLoopback, isWildcardHost } from '../../common/config/listeners.ts';
 import type { Administration } from '../../common/runtime/administration.ts';
 import { counted } from '../diagnosis/counted.ts';
-import { suggestFor } from '../diagnosis/suggest.ts';
+import { type NamedCluster, suggestFor } from '../diagnosis/suggest.ts';
 import { CONFIGURATION_PATH } from '../nodes/layout.ts';
 import { interBrokerListenerOf, interBrokerSecurity } from '../nodes/node-client.ts';
 import type { NodeContext } from '../nodes/node-context.ts';
@@ -31,8 +30,10 @@ export interface BundleSources {
   /** Default: the journal for the service, and else the output of `kafka-server-start.sh -daemon`. */
   readonly log: string | undefined;
   readonly admin: Pick<Administration, 'run'>;
+  /** The cluster that other commands would ask. It is used if this machine has no broker. */
+  chosen(): NamedCluster;
   /** Parses the addresses, and reads `commandConfig`. */
-  clientOf(bootstrapServer: string): Promise<Pick<ClusterAccess, 'bootstrap' | 'security'>>;
+  clientOf(cluster: NamedCluster): Promise<Pick<ClusterAccess, 'bootstrap' | 'security'>>;
 }
 
 /** Collects the parts of this machine and of the cluster, for `limitMs` at most. A part that fails is listed as missing. */
@@ -93,24 +94,27 @@ function hasService({ runtime: { disk } }: NodeContext): boolean {
 async function accessOf(
   context: NodeContext,
   { redactor }: SupportBundle,
-  { bootstrapServer: named, commandConfig, clientOf }: BundleSources,
+  { bootstrapServer: named, commandConfig, chosen, clientOf }: BundleSources,
   config: KafkaConfig | undefined,
   isAboutNode: boolean,
 ): Promise<ClusterAccess> {
   if (named?.includes('@')) redactor.learn(named);
-  if (commandConfig !== undefined) learnClientSecrets(context, redactor, commandConfig);
   const broker = config?.processRoles.has('broker') ? config : undefined;
   const usesOwnLogin = broker !== undefined && named === undefined && commandConfig === undefined;
   const own = usesOwnLogin ? interBrokerListenerOf(broker) : broker?.advertisedListeners[0];
   // Another cluster may run at the default address, and its answers would pass for those of the node's cluster.
   if (isAboutNode && named === undefined && own === undefined)
     throw new ToolError("the node's file gives no address of a broker. Name one with --bootstrap-server");
-  const bootstrapServer = named ?? (own === undefined ? DEFAULT_BOOTSTRAP_SERVER : formatHostAndPort(own));
-  const { bootstrap, security } = await clientOf(bootstrapServer);
+  const cluster =
+    named !== undefined || own === undefined
+      ? chosen()
+      : { bootstrapServer: formatHostAndPort(own), commandConfig };
+  if (cluster.commandConfig !== undefined) learnClientSecrets(context, redactor, cluster.commandConfig);
+  const { bootstrap, security } = await clientOf(cluster);
   return {
     bootstrap,
     security: usesOwnLogin ? interBrokerSecurity(context, broker) : security,
-    suggest: suggestFor({ bootstrapServer, commandConfig }),
+    suggest: suggestFor(cluster),
     localNodeId: config?.nodeId,
     isLocalHost: host =>
       isLoopback(host) || broker?.advertisedListeners.some(each => each.host === host) === true,

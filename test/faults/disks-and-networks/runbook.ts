@@ -6,6 +6,8 @@ import { runCommand } from '../../support/processes/run-command.ts';
 export interface RunbookSetting {
   readonly node: ClusterNode;
   readonly clusterId: string;
+  /** The address that the reader has in a context. */
+  readonly bootstrap: string;
   /** Replaces words of the manual: addresses, paths, and the flags that its text tells the reader to add. */
   readonly words: Readonly<Record<string, string>>;
 }
@@ -16,7 +18,7 @@ export interface RunbookSetting {
  */
 export async function runRunbook(
   snippet: string,
-  { node, clusterId, words }: RunbookSetting,
+  { node, clusterId, bootstrap, words }: RunbookSetting,
 ): Promise<string> {
   const { process: server } = node;
   const metricsPort = /^metrics\.listener=(\d+)$/m.exec(readFileSync(server.configFile, 'utf8'))![1];
@@ -26,6 +28,7 @@ export async function runRunbook(
     'sudo odradek ': 'odradek ',
     'sudo mv ': 'mv ',
     'localhost:9404': `127.0.0.1:${metricsPort}`,
+    'kafka-1:9092': bootstrap,
     ...words,
   };
   let text = snippet;
@@ -43,7 +46,7 @@ export async function runRunbook(
     else if (/systemctl|sudo/.test(line)) throw new Error(`the test cannot run: ${line}`);
     else {
       const command = runCommand('sh', ['-c', `${odradek}\n${line}`], {
-        env: { ...process.env, CLUSTER_ID: clusterId },
+        env: { ...process.env, CLUSTER_ID: clusterId, ODRADEK_BOOTSTRAP_SERVER: bootstrap },
       });
       const [{ stdout }] = await Promise.all([command, started]);
       output += stdout;

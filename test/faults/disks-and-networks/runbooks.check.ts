@@ -63,7 +63,8 @@ function run(snippet: string, id: number, words: Record<string, string> = {}): P
   return runRunbook(snippet, {
     node: cluster.node(id),
     clusterId: clusterIdOf(first),
-    words: { 'kafka-1:9092': first.process.bootstrap, ...words },
+    bootstrap: first.process.bootstrap,
+    words,
   });
 }
 

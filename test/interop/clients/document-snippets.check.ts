@@ -51,7 +51,6 @@ function sh(text: string): Promise<CommandResult> {
 }
 
 test.each([
-  ['gives a user a password', snippetWith('SCRAM-SHA-512=[iterations=8192')],
   ['sets quotas', snippetWith('connection_creation_rate=20')],
   ['names another key store', snippetWith('broker1-2027.pem')],
 ])('the command of Apache Kafka %s', async (_what, text) => {

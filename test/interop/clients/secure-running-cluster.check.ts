@@ -171,26 +171,25 @@ test.each(QUORUMS)(
       }
     };
     /** The commands as they are printed; those of Apache Kafka by its own program. */
-    const follow = async ({ commands }: Step): Promise<void> => {
+    const follow = async ({ commands }: Step): Promise<string> => {
+      let output = '';
       for (const command of commands) {
         const [program, ...args] = command.split(/\s+/).map(word => word.replaceAll("'", ''));
-        if (program === 'odradek') await run('odradek.mjs', ...args);
-        else {
-          const main = program === 'kafka-acls.sh' ? 'AclCommand' : 'ConfigCommand';
-          await runKafkaTool(`org.apache.kafka.tools.${main}`, args, { cwd: root });
-        }
+        if (program === 'odradek') output += (await run('odradek.mjs', ...args)).stdout;
+        else await runKafkaTool('org.apache.kafka.tools.AclCommand', args, { cwd: root });
       }
+      return output;
     };
     const [users, add, user, connect, allow, remove] = next;
     await follow(users!);
     await restart(add!);
 
-    await follow(user!);
+    const password = /once: (\w+)/.exec(await follow(user!))![1]!;
     await producer.stop();
     const { brokers, ssl } = clients.kafkajs;
     const alice = (): KafkaConfig => ({
       ...{ brokers, ssl: ssl! },
-      sasl: { mechanism: 'scram-sha-512', username: 'alice', password: 'CHOOSE-ONE' },
+      sasl: { mechanism: 'scram-sha-512', username: 'alice', password },
     });
     producer = produce(alice(), sent);
     await restart(connect!);

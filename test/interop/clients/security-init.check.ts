@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { fetchApacheKafka, quietLogging, runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
-import { fetchPythonClients, JAVA_FLAGS } from '../../support/clients/client-tools.ts';
+import { runKafkaTool } from '../../support/apache-kafka/apache-kafka.ts';
+import { fetchPythonClients } from '../../support/clients/client-tools.ts';
 import { copyDemoCluster } from '../../support/commands/demo-cluster.ts';
 import { snippetWith } from '../../support/manual/document-snippets.ts';
 import { projectRoot } from '../../support/checkout/project.ts';
@@ -29,12 +29,8 @@ beforeAll(async () => {
   });
   clients = JSON.parse(stdout).clients;
 
-  const java = `java ${[...JAVA_FLAGS, ...quietLogging()].join(' ')} -cp '${await fetchApacheKafka('4.4.0')}/*'`;
   mkdirSync(join(root, 'bin'));
-  const program = (name: string, mainClass: string): void =>
-    writeFileSync(join(root, 'bin', name), `#!/bin/sh\nexec ${java} ${mainClass} "$@"\n`, { mode: 0o755 });
-  program('kafka-configs.sh', 'org.apache.kafka.tools.ConfigCommand');
-  program('kafka-acls.sh', 'org.apache.kafka.tools.AclCommand');
+  symlinkSync(PROGRAM, join(root, 'bin', 'odradek'));
 
   const child = spawn(PROGRAM, ['cluster', 'start', 'secure'], {
     cwd: root,
@@ -93,10 +89,11 @@ test("Java's tools use the cluster with the settings that were written", async (
 
 test('a new user logs in by librdkafka, and has its rights, after the commands of docs/operators/SECURITY.md', async () => {
   expect(await seenBy(clients.librdkafka)).toContain('events');
-  await sh(snippetWith('localhost:9092 --command-config secure/admin.conf --alter'));
-  const login = { 'sasl.username': 'alice', 'sasl.password': 'secret' };
+  const [, variables, create, ...allow] = snippetWith('# Add a user with its permissions').split('\n');
+  const { stdout } = await sh(`${variables}\n${create}`);
+  const login = { 'sasl.username': 'alice', 'sasl.password': /once: (\w+)/.exec(stdout)![1]! };
   const settings = { ...clients.librdkafka, ...login };
   expect(await seenBy(settings)).toBe('3 brokers, topics:');
-  await sh(snippetWith('--command-config secure/admin.conf --add'));
+  await sh([variables, ...allow].join('\n'));
   expect(await seenBy(settings)).toBe('3 brokers, topics: events');
 });

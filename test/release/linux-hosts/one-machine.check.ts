@@ -74,6 +74,7 @@ test('the backup brings the cluster back on a new disk', async () => {
 });
 
 test('the cluster grows to three machines, and then survives the loss of the first', async () => {
+  await expect(first.run('odradek cluster grow')).rejects.toThrow('there is nothing to grow to');
   await Promise.all(['kafka-2', 'kafka-3'].map(name => administrator.machines.boot(name)));
   await administrator.follow('Grow to three machines');
   await administrator.expectServing(producer);

@@ -27,7 +27,7 @@ async function provide(machine: Machine): Promise<void> {
   await machine.powerOn();
   await machine.run(`apt-get install -y ${machine.upload(packageFile)}`);
   await onWorkstation(`scp -r secure secure/admin.conf ${machine.name}:`);
-  await operate(machine, 'rm secure/authority.key');
+  await operate(machine, `rm secure/authority.key; odradek context add prod -b kafka-1:9092 ${LOGIN}`);
 }
 
 const install = (machine: Machine, flags = '') =>

@@ -4,6 +4,7 @@ import { ClusterClient, REFUSAL_DELAY_MS } from '../../../common/client/cluster/
 import { parseBootstrapServers } from '../../../common/client/connection/bootstrap-servers.ts';
 import { parseConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
 import { NetworkClient } from '../../../common/client/connection/network-client.ts';
+import { resolveClientReferences } from '../../../common/config/properties/client-references.ts';
 import { parsePropertiesFile } from '../../../common/config/properties/properties-file.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { MirrorBroker } from '../shared/mirror-broker.ts';
@@ -36,7 +37,14 @@ export function openSource({ runtime, nodeId, config }: MirrorBroker, name: stri
   }
   const { entries, problems } = parsePropertiesFile(path, bytes);
   if (problems.length > 0) throw invalid(`${path}, line ${problems[0]!.line}: ${problems[0]!.message}`);
-  const properties = new Map(entries.map(({ key, value }) => [key, value.trim()]));
+  const written = new Map(entries.map(({ key, value }) => [key, value.trim()]));
+  const machine = {
+    environment: config().machine?.environment ?? {},
+    readFile: (file: string) => runtime.disk.readFileSync(file),
+  };
+  const resolved = resolveClientReferences(written, machine, directory);
+  if (!resolved.ok) throw invalid(`${path}: ${resolved.problem}`);
+  const properties = resolved.value;
   const servers = properties.get('bootstrap.servers');
   if (!servers) throw invalid(`${path} has no bootstrap.servers`);
   const bootstrap = parseBootstrapServers(servers);

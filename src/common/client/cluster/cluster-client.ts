@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/logger.ts';
 import { sleep } from '../../runtime/waits.ts';
 import { type HostAndPort, NetworkClient, type SendOptions } from '../connection/network-client.ts';
-import { ConnectionError } from '../connection/connection-error.ts';
+import { ConnectionError, LoginRefusedError } from '../connection/connection-error.ts';
 import type { ConnectionSecurity } from '../connection/connection-security.ts';
 import { isMisdirected } from './misdirected.ts';
 import { RetryTimer } from './retry-timer.ts';
@@ -78,6 +78,9 @@ const CHANGING_METADATA: ReadonlySet<number | undefined> = new Set([
   DrainNodesRequest.apiKey,
 ]);
 
+/** The names of the requests that change nothing. Any other request may change metadata, records or offsets. */
+const READING = /Describe|^(List|Find|Get|Metadata|ApiVersions|Fetch|OffsetFetch|OffsetForLeader|Explain)/;
+
 /**
  * The connections to one cluster. All other functions of the client send their requests through it.
  *
@@ -90,6 +93,8 @@ export class ClusterClient {
   readonly asksControllers: boolean;
   /** The longest time for which a request is retried. */
   readonly retryTimeoutMs: number;
+  /** The user of the login, if that has a password. */
+  readonly user: string | undefined;
   /** True from the response to a metadata change until `awaitPropagation` is called. */
   hasChangedMetadata = false;
   private readonly client: NetworkClient;
@@ -98,13 +103,15 @@ export class ClusterClient {
   /** The known addresses. The address that answered last comes first. */
   private addresses: HostAndPort[];
   private readonly keepsWaiting: (error: KafkaError) => boolean;
+  private readonly isRefusalFinal: boolean;
+  private beforeFirstChange: (() => void) | undefined;
   private hasAnswered = false;
   private closed = false;
 
   /**
    * Each of `separateApis` gets connections of its own, so that its slow answers delay no other API. A broker passes
    * `connect`, which makes clients with its own identity and security. `keepsWaiting` can extend the short wait for the
-   * first answer of any broker.
+   * first answer of any broker. `beforeFirstChange` is called before the first request that does more than read.
    */
   constructor(
     runtime: Runtime,
@@ -116,6 +123,7 @@ export class ClusterClient {
       retryTimeoutMs = RETRY_TIMEOUT_MS,
       separateApis = [] as readonly number[],
       keepsWaiting = (_error: KafkaError): boolean => false,
+      beforeFirstChange = undefined as (() => void) | undefined,
       connect = undefined as (() => NetworkClient) | undefined,
     } = {},
   ) {
@@ -123,6 +131,9 @@ export class ClusterClient {
     this.asksControllers = asksControllers;
     this.retryTimeoutMs = retryTimeoutMs;
     this.keepsWaiting = keepsWaiting;
+    this.beforeFirstChange = beforeFirstChange;
+    this.user = sasl?.user;
+    this.isRefusalFinal = sasl?.isRefusalFinal === true;
     this.addresses = [...bootstrap];
     const options = {
       clientId: CLIENT_ID,
@@ -208,6 +219,10 @@ export class ClusterClient {
     body: Input<Req> | ((version: number) => Input<Req>),
     options: Partial<SendOptions> = {},
   ): Promise<Infer<Res>> {
+    if (this.beforeFirstChange !== undefined && !READING.test(api.request.name)) {
+      this.beforeFirstChange();
+      this.beforeFirstChange = undefined;
+    }
     try {
       const client = this.separateClients.get(api.request.apiKey) ?? this.client;
       const answer = await client.send(address, api, body, {
@@ -220,9 +235,11 @@ export class ClusterClient {
       return answer;
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      throw error instanceof ConnectionError
-        ? ConnectionError.of(error.failure, error.address, error.reason, what)
-        : new KafkaError(error.code, `cannot ${what}: ${error.message}`);
+      if (!(error instanceof ConnectionError))
+        throw new KafkaError(error.code, `cannot ${what}: ${error.message}`);
+      throw this.isRefusalFinal && error.failure === 'login-refused'
+        ? new LoginRefusedError(error, what)
+        : ConnectionError.of(error.failure, error.address, error.reason, what);
     }
   }
 

@@ -52,11 +52,14 @@ export class ConnectionError extends KafkaError {
   /** The failure in words that follow the address, such as `closed the connection`. */
   readonly reason: string;
 
-  protected constructor(failure: ConnectionFailure, address: string, reason: string, what?: string) {
-    super(
-      failure === 'silent' ? Errors.REQUEST_TIMED_OUT : Errors.NETWORK_EXCEPTION,
-      `${what === undefined ? '' : `cannot ${what}: `}${address} ${reason}`,
-    );
+  protected constructor(
+    failure: ConnectionFailure,
+    address: string,
+    reason: string,
+    what?: string,
+    code: number = failure === 'silent' ? Errors.REQUEST_TIMED_OUT : Errors.NETWORK_EXCEPTION,
+  ) {
+    super(code, `${what === undefined ? '' : `cannot ${what}: `}${address} ${reason}`);
     this.failure = failure;
     this.address = address;
     this.reason = reason;
@@ -72,6 +75,13 @@ export class ConnectionError extends KafkaError {
 
 /** The {@link ConnectionError} with the failure `refused`. */
 export class ConnectionRefusedError extends ConnectionError {}
+
+/** A refused login that is not tried again. Its code is SASL_AUTHENTICATION_FAILED, which no caller retries. */
+export class LoginRefusedError extends ConnectionError {
+  constructor({ failure, address, reason }: ConnectionError, what: string) {
+    super(failure, address, reason, what, Errors.SASL_AUTHENTICATION_FAILED);
+  }
+}
 
 /** Classifies a {@link ConnectionError}, or an error of the runtime's network. */
 export function failureOf(error: unknown): ConnectionFailure {

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
-import { silentLogger } from '../../base/logger.ts';
 import { providerProxiesOf } from '../../config/http-proxies.ts';
 import { kerberosFileOf, readJaasFile } from '../../config/login/jaas-file.ts';
 import type { Parsed } from '../../config/listeners.ts';
 import { parseSaslCredentials } from '../../config/login/sasl-config.ts';
 import type { Runtime, TlsSettings } from '../../runtime/runtime.ts';
 import { readListenerTls, TLS_FILE_KEYS, TlsProblem } from '../../security/tls/listener-tls.ts';
-import { SaslLogin } from './sasl-login.ts';
+import { CautiousLogin } from './cautious-login.ts';
+import type { SaslLogin } from './sasl-login.ts';
 
 /** The TLS settings and the login for connections to brokers. Both are left out for PLAINTEXT. */
 export interface ConnectionSecurity {
@@ -22,6 +22,8 @@ export interface PropertiesOrigin {
   readonly directory: string;
   /** The environment variables of a tool. Without `sasl.jaas.config`, `KAFKA_OPTS` may name a JAAS file. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
+  /** Whether a refused login ends the program. Otherwise the login is tried again after a pause. */
+  readonly isCommand?: boolean;
 }
 
 const SECURITY_PROTOCOLS: readonly string[] = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'];
@@ -30,7 +32,7 @@ const SECURITY_PROTOCOLS: readonly string[] = ['PLAINTEXT', 'SSL', 'SASL_PLAINTE
 export function parseConnectionSecurity(
   runtime: Runtime,
   properties: ReadonlyMap<string, string>,
-  { name, directory, environment = {} }: PropertiesOrigin,
+  { name, directory, environment = {}, isCommand = false }: PropertiesOrigin,
 ): Parsed<ConnectionSecurity> {
   const values = new Map([['ssl.endpoint.identification.algorithm', 'https']]);
   for (const [key, text] of properties) {
@@ -56,7 +58,7 @@ export function parseConnectionSecurity(
       providerProxiesOf(variable => environment[variable]),
     );
     if (!credentials.ok) return { ok: false, problem: `${name}: ${credentials.problem}` };
-    sasl = new SaslLogin(runtime, silentLogger, credentials.value);
+    sasl = new CautiousLogin(runtime, credentials.value, !isCommand);
   }
   if (!protocol.endsWith('SSL')) return { ok: true, value: { sasl } };
   try {

@@ -36,7 +36,9 @@ const LOG_PERIOD_MS = 10_000;
 
 /** The client side of a SASL login, for nodes and for other clients. */
 export class SaslLogin {
-  private readonly runtime: Runtime;
+  /** Whether a refusal ends the client's work. A node tries again: its peer may not know its user yet. */
+  readonly isRefusalFinal: boolean = false;
+  protected readonly runtime: Runtime;
   private readonly logger: LimitedLogger;
   private readonly credentials: SaslCredentials;
   /** `undefined` unless the mechanism is SCRAM. */
@@ -65,6 +67,12 @@ export class SaslLogin {
   ): SaslLogin | undefined {
     const credentials = listenerName === undefined ? undefined : saslCredentialsOf(config, listenerName);
     return credentials === undefined ? undefined : new SaslLogin(runtime, logger, credentials);
+  }
+
+  /** The user of a login with a password; `undefined` for tickets and tokens. */
+  get user(): string | undefined {
+    const { user, isDelegationToken, tokenLogin, kerberosLogin } = this.credentials;
+    return isDelegationToken || tokenLogin || kerberosLogin ? undefined : user;
   }
 
   get mechanism(): string {

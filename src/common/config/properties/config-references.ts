@@ -50,14 +50,14 @@ export function hasReference(text: string): boolean {
  * the right to alter configurations is no right to read every file of the machine.
  */
 export class ConfigReferences {
-  private readonly machine: ConfigMachine;
+  private readonly machine: Omit<ConfigMachine, 'has'>;
   private readonly workingDirectory: string;
   private readonly providers = new Map<string, Provider | { readonly unknownClass: string }>();
   private readonly forbidden: readonly string[];
 
   /** `textOf` gives the text of a key of the node's file. `origin` is the origin of the values to resolve. */
   constructor(
-    machine: ConfigMachine,
+    machine: Omit<ConfigMachine, 'has'>,
     workingDirectory: string,
     textOf: (key: string) => string | undefined,
     origin: 'file' | 'dynamic' = 'file',

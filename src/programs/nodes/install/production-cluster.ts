@@ -42,6 +42,8 @@ export interface ClusterOptions extends MachineList {
   readonly backup: string | undefined;
   /** A properties file with the keys of the bucket. */
   readonly s3Credentials: string | undefined;
+  /** The addresses to which Prometheus sends alerts. */
+  readonly alertmanager?: string | undefined;
 }
 
 /** Writes the secured directory of a new cluster with the defaults of production. Throws {@link ToolError}. */
@@ -95,7 +97,7 @@ export async function initCluster(context: NodeContext, options: ClusterOptions)
   const files = [...backup.files, ...planSecuredNodes(context, sources, { directory }).files];
   refuseOverwriting(context, directory, files);
   const secured = new SecuredDirectory(new FolderFiles(context, directory, files));
-  const derived = [...(await checkedBundles(secured)), ...prometheusFiles(secured)];
+  const derived = [...(await checkedBundles(secured)), ...prometheusFiles(secured, options.alertmanager)];
   writeNewFiles(context, directory, files);
   replaceFiles(context, derived);
 }
@@ -138,9 +140,9 @@ function backupOf(context: NodeContext, { backup, s3Credentials, overrides, dire
 }
 
 /** Checks a secured directory, and writes its pending files, the bundles and the files of Prometheus. */
-export async function writeMachineFiles(secured: SecuredDirectory): Promise<void> {
+export async function writeMachineFiles(secured: SecuredDirectory, alertmanager?: string): Promise<void> {
   await writeFolder(secured, true);
-  replaceFiles(secured.files.context, prometheusFiles(secured));
+  replaceFiles(secured.files.context, prometheusFiles(secured, alertmanager));
 }
 
 /** Returns the hosts in lower case. `known` are the hosts that the cluster has already. */

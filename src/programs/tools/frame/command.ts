@@ -6,6 +6,7 @@ import type {
   ParserConfigurationOptions,
   PositionalOptions,
 } from 'yargs';
+import { ADMIN_OPTIONS, type ChosenCluster, type ClusterOptions, chooseCluster } from './cluster-choice.ts';
 import type { ToolContext } from './tool-context.ts';
 
 type OptionTable = Readonly<Record<string, Options>>;
@@ -14,7 +15,8 @@ type PositionalTable = Readonly<Record<string, PositionalOptions>>;
 /** The arguments of a command, with the names of options in camel case. */
 export type CommandArguments<O extends OptionTable, P extends PositionalTable> = ArgumentsCamelCase<
   InferredOptionTypes<O> & InferredOptionTypes<P>
->;
+> &
+  (O extends typeof ADMIN_OPTIONS ? ChosenCluster : unknown);
 
 /** Ends the process with an exit code, once all output is written. */
 export type Exit = (exitCode: number) => void;
@@ -34,7 +36,10 @@ export interface Command {
   run(context: ToolContext, args: never, exit: Exit): Promise<Outcome>;
 }
 
-/** Declares a command, so that `run` gets arguments of the types that its options have. */
+/**
+ * Declares a command, so that `run` gets arguments of the types that its options have. With {@link ADMIN_OPTIONS} these
+ * include the chosen cluster.
+ */
 export function command<const O extends OptionTable, const P extends PositionalTable>(definition: {
   readonly usage: string;
   readonly summary: string;
@@ -43,7 +48,13 @@ export function command<const O extends OptionTable, const P extends PositionalT
   readonly parser?: Partial<ParserConfigurationOptions>;
   run(context: ToolContext, args: CommandArguments<O, P>, exit: Exit): Promise<Outcome>;
 }): Command {
-  return { positionals: {}, ...definition };
+  const declared: Command = { positionals: {}, ...definition };
+  if (definition.options['bootstrap-server'] !== ADMIN_OPTIONS['bootstrap-server']) return declared;
+  return {
+    ...declared,
+    run: async (context, args: CommandArguments<O, P> & ClusterOptions, exit) =>
+      definition.run(context, { ...args, ...chooseCluster(context, args) }, exit),
+  };
 }
 
 /** Finds the command with the given name. */

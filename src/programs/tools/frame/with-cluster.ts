@@ -3,30 +3,16 @@ import {
   ConnectionRefusedError,
   type HostAndPort,
 } from '../../../common/client/connection/network-client.ts';
-import {
-  DEFAULT_BOOTSTRAP_SERVER,
-  parseBootstrapServers,
-} from '../../../common/client/connection/bootstrap-servers.ts';
+import { parseBootstrapServers } from '../../../common/client/connection/bootstrap-servers.ts';
 import type { ConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { ADMIN_OPTIONS, type ChosenCluster } from './cluster-choice.ts';
 import { scriptPatience } from './script-patience.ts';
 import { plainLine } from './plain-text.ts';
 import { type ToolContext, ToolError } from './tool-context.ts';
 import { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 
-/** The options of commands that ask a cluster. */
-export const ADMIN_OPTIONS = {
-  'bootstrap-server': {
-    alias: 'b',
-    type: 'string',
-    default: DEFAULT_BOOTSTRAP_SERVER,
-    describe: 'Bootstrap servers, as a comma-separated list of host:port',
-  },
-  'command-config': {
-    type: 'string',
-    describe: "Properties file of Kafka's clients: security.protocol, ssl.*, sasl.*",
-  },
-} as const;
+export { ADMIN_OPTIONS };
 
 /** Options of commands that look at a cluster. */
 export const READ_OPTIONS = {
@@ -35,9 +21,7 @@ export const READ_OPTIONS = {
 } as const;
 
 /** The values of {@link ADMIN_OPTIONS}. */
-export interface AdminArguments {
-  readonly bootstrapServer: string;
-  readonly commandConfig: string | undefined;
+export interface AdminArguments extends ChosenCluster {
   /** Whether `bootstrapServer` names controllers instead of brokers. */
   readonly asksControllers?: boolean;
   /** The APIs that get connections of their own. */
@@ -63,12 +47,13 @@ export async function clusterAddress(
   if (!parsed.ok) throw new ToolError(`--bootstrap-server: ${parsed.problem}`);
   const bootstrap = parsed.value;
   if (commandConfig === undefined && properties.size === 0) return { bootstrap, security: {} };
-  const { connectionSecurity, readClientProperties, unusedByConnections } = await import(
+  const { connectionSecurity, readProperties, resolvedProperties, unusedByConnections } = await import(
     './command-config.ts'
   );
-  const fromFile = commandConfig === undefined ? [] : readClientProperties(context, commandConfig);
-  const all = new Map([...fromFile, ...properties]);
-  const security = connectionSecurity(context, commandConfig ?? 'the properties', all);
+  const fromFile = commandConfig === undefined ? [] : readProperties(context, commandConfig);
+  const origin = commandConfig ?? 'the properties';
+  const all = resolvedProperties(context, origin, new Map([...fromFile, ...properties]));
+  const security = connectionSecurity(context, origin, all, { isCommand: true });
   const unused = context.kafkaScript === undefined ? unusedByConnections(all, security) : [];
   if (unused.length > 0)
     context.complain(
@@ -88,15 +73,25 @@ export async function withClient<T>(
 ): Promise<T> {
   const { bootstrap, security, properties } = await clusterAddress(context, args);
   const { asksControllers = false, separateApis = [] } = args;
+  let notice = args.clusterNotice;
+  const nameCluster = (): void => {
+    if (notice !== undefined) context.complain(notice);
+    notice = undefined;
+  };
   using client = new ClusterClient(context.runtime, silentLogger, bootstrap, security, {
     asksControllers,
     separateApis,
+    beforeFirstChange: nameCluster,
     ...(context.kafkaScript && scriptPatience(context, properties)),
   });
   // Most requests need the active controller, so find it first.
   if (asksControllers)
     await (await import('../../../common/client/cluster/cluster-nodes.ts')).describeCluster(client);
-  const result = await run(client);
+  const result = await run(client).catch((error: unknown) => {
+    // The user may have meant another cluster.
+    nameCluster();
+    throw error;
+  });
   // Import lazily: commands that only read do not need this module.
   if (client.hasChangedMetadata)
     await (await import('../../../common/client/admin/metadata-propagation.ts')).awaitPropagation(client);
@@ -130,6 +125,10 @@ const ADVICE: ReadonlyMap<number, string> = new Map([
   [
     Errors.CLUSTER_AUTHORIZATION_FAILED,
     "'odradek acl why' says which rule denies it, and what would allow it.",
+  ],
+  [
+    Errors.SASL_AUTHENTICATION_FAILED,
+    'The login was not tried again. Check the user, the password and sasl.mechanism.',
   ],
   [Errors.TOPIC_ALREADY_EXISTS, 'Choose another name, or leave it as it is with --if-not-exists.'],
 ]);

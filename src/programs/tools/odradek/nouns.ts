@@ -106,6 +106,20 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
     },
   ],
   [
+    'user',
+    {
+      summary: 'list, create and delete SCRAM users, and change their passwords',
+      load: async () => (await import('./user/user-commands.ts')).USER_COMMANDS,
+    },
+  ],
+  [
+    'context',
+    {
+      summary: 'give names to clusters and logins, in place of -b and --command-config',
+      load: async () => (await import('./context/context-commands.ts')).CONTEXT_COMMANDS,
+    },
+  ],
+  [
     'quota',
     {
       summary: 'show and change client quotas',

@@ -144,9 +144,9 @@ const addController = kafkaCommand({
 
 /** Reads a controller's configuration, and the id of its metadata directory. */
 async function voterIn(context: ToolContext, path: string) {
-  const { readClientProperties } = await import('../../frame/command-config.ts');
+  const { readProperties } = await import('../../frame/command-config.ts');
   const { readMetaProperties } = await import('../../../../broker/log/directories/meta-properties.ts');
-  const values = readClientProperties(context, path);
+  const values = readProperties(context, path);
   const advice = 'Is this a valid controller configuration file?';
   const nodeId = values.get('node.id');
   if (nodeId === undefined) throw new ToolError(`node.id not found in configuration file. ${advice}`);

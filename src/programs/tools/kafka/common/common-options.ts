@@ -56,5 +56,17 @@ export async function propertiesIn(
   path: string | undefined,
 ): Promise<Map<string, string>> {
   if (path === undefined) return new Map();
-  return (await import('../../frame/command-config.ts')).readClientProperties(context, path);
+  return (await import('../../frame/command-config.ts')).readProperties(context, path);
+}
+
+/** The properties of a client: those in a file, if there is one, and `words`, which override them. */
+export async function clientPropertiesIn(
+  context: ToolContext,
+  path: string | undefined,
+  words: ReadonlyMap<string, string>,
+): Promise<Map<string, string>> {
+  const written = new Map([...(await propertiesIn(context, path)), ...words]);
+  if (written.size === 0) return written;
+  const { resolvedProperties } = await import('../../frame/command-config.ts');
+  return resolvedProperties(context, path ?? 'the properties', written);
 }

@@ -94,8 +94,8 @@ async function changesOf(context: ToolContext, options: Options): Promise<Map<st
   const changes = new Map<string, string | null>();
   const file = options.value('add-config-file');
   if (file !== undefined) {
-    const { readClientProperties } = await import('../../frame/command-config.ts');
-    for (const [key, value] of readClientProperties(context, file)) changes.set(key, value);
+    const { readProperties } = await import('../../frame/command-config.ts');
+    for (const [key, value] of readProperties(context, file)) changes.set(key, value);
   }
   for (const [key, value] of addedConfigs(options.value('add-config'))) changes.set(key, value);
   for (const key of changes.keys()) {

@@ -17,7 +17,7 @@ import { PartitionWatch } from '../../../../common/client/consumer/partition-wat
 import { outputFailure, streamsOf } from '../../frame/process-streams.ts';
 import { TopicLeaders } from '../../../../common/client/cluster/topic-leaders.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { propertiesIn, refuseBoth } from '../common/common-options.ts';
+import { clientPropertiesIn, refuseBoth } from '../common/common-options.ts';
 import { CONSUMER_OUTPUT_OPTIONS, formatterOf, OUTPUT_FAILED } from './console-options.ts';
 import { exceptionName, kafkaTool, reasonOf } from '../common/kafka-tool.ts';
 import type { MessageFormatter } from './message-formatter.ts';
@@ -206,7 +206,7 @@ function checkOptions(context: ToolContext, options: Options): void {
 async function clientProperties(context: ToolContext, options: Options): Promise<Map<string, string>> {
   const file = options.value('command-config') ?? options.value('consumer.config');
   const words = options.properties('consumer-property', 'command-property');
-  return new Map([...(await propertiesIn(context, file)), ...words]);
+  return await clientPropertiesIn(context, file, words);
 }
 
 /** The group id, from the option or from the properties. */

@@ -7,7 +7,7 @@ import { streamsOf } from '../../frame/process-streams.ts';
 import { RecordProducer } from '../../../../common/client/producer/record-producer.ts';
 import { parseBootstrapServers } from '../../../../common/client/connection/bootstrap-servers.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
-import { propertiesIn, refuseBoth } from '../common/common-options.ts';
+import { clientPropertiesIn, propertiesIn, refuseBoth } from '../common/common-options.ts';
 import { exceptionText, kafkaTool } from '../common/kafka-tool.ts';
 import { LineError, LineMessageReader } from './line-message-reader.ts';
 import { type ParsedOptions, UsageError, withoutEffect } from '../common/option-parser.ts';
@@ -61,7 +61,7 @@ export const consoleProducerTool = kafkaTool({
     const compression = compressionOf(options);
     const file = options.value('command-config') ?? options.value('producer.config');
     const words = options.properties('producer-property', 'command-property');
-    const properties = new Map([...(await propertiesIn(context, file)), ...words]);
+    const properties = await clientPropertiesIn(context, file, words);
     const acks = options.value('request-required-acks') ?? properties.get('acks') ?? '-1';
     try {
       const reader = new LineMessageReader(await readerProperties(context, options));

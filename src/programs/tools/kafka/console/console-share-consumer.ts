@@ -7,7 +7,7 @@ import {
   type SharedRecord,
 } from '../../../../common/client/consumer/share-consumer.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { propertiesIn, refuseBoth } from '../common/common-options.ts';
+import { clientPropertiesIn, refuseBoth } from '../common/common-options.ts';
 import { CONSUMER_OUTPUT_OPTIONS, formatterOf, OUTPUT_FAILED } from './console-options.ts';
 import { exceptionName, kafkaTool, reasonOf } from '../common/kafka-tool.ts';
 import { type ParsedOptions, UsageError } from '../common/option-parser.ts';
@@ -57,7 +57,7 @@ export const consoleShareConsumerTool = kafkaTool({
     checkOptions(context, options);
     const file = options.value('command-config') ?? options.value('consumer-config');
     const words = options.properties('consumer-property', 'command-property');
-    const properties = new Map([...(await propertiesIn(context, file)), ...words]);
+    const properties = await clientPropertiesIn(context, file, words);
     const group = groupOf(options, properties);
     const format = await formatterOf(context, options);
     const maximum = options.integer('max-messages') ?? -1;

@@ -1,3 +1,4 @@
+import { clientPropertiesIn } from '../common/common-options.ts';
 import { randomUuid } from '../../../../common/base/uuid.ts';
 import { compressionTypeOf } from '../../../../common/compression/compression-type.ts';
 import { withClient } from '../../frame/with-cluster.ts';
@@ -151,10 +152,7 @@ async function propertiesOf(context: ToolContext, options: Options): Promise<Map
   const words = [...options.values('producer-props'), ...options.values('command-property')];
   const wrong = words.find(word => !/^[^=]+=[^=]+$/.test(word));
   if (wrong !== undefined) throw new ToolError(`Invalid property: ${wrong}`);
-  if (file === undefined) return options.properties('producer-props', 'command-property');
-  const { readClientProperties } = await import('../../frame/command-config.ts');
-  const read = readClientProperties(context, file);
-  return new Map([...read, ...options.properties('producer-props', 'command-property')]);
+  return await clientPropertiesIn(context, file, options.properties('producer-props', 'command-property'));
 }
 
 /** The transaction settings; `undefined` if no option or property asks for transactions. */

@@ -13,6 +13,12 @@ const RACKS_OPTION = {
   describe: 'The rack or zone of each machine, with commas between them',
 } as const;
 
+const ALERTMANAGER_OPTION = {
+  type: 'string',
+  describe:
+    'host:port of the Alertmanager to which Prometheus sends alerts; several with commas between them',
+} as const;
+
 const HOSTS = {
   hosts: {
     type: 'string',
@@ -41,10 +47,11 @@ const init = command({
         'A file with aws.access.key.id and aws.secret.access.key; without it, the role of each machine',
     },
     racks: RACKS_OPTION,
+    alertmanager: ALERTMANAGER_OPTION,
     override: { ...OVERRIDE_OPTION, describe: 'key=value for all nodes' },
     ...FOLDER_OPTIONS,
   },
-  async run(context, { hosts, directory, backup, s3Credentials, racks, override, json }) {
+  async run(context, { hosts, directory, backup, s3Credentials, racks, alertmanager, override, json }) {
     const overrides = keyValues('--override', override);
     await (await loadWork()).initCluster(context, {
       hosts,
@@ -52,6 +59,7 @@ const init = command({
       directory,
       backup,
       s3Credentials,
+      alertmanager,
       overrides,
     });
     (await loadReport()).reportMachines(context, { directory, json, step: 'init' });
@@ -95,10 +103,10 @@ const add = command({
 const bundle = command({
   usage: 'bundle',
   summary: "check the folder after a change, and make the bundles and Prometheus' files anew",
-  options: FOLDER_OPTIONS,
-  async run(context, { directory, json }) {
+  options: { alertmanager: ALERTMANAGER_OPTION, ...FOLDER_OPTIONS },
+  async run(context, { alertmanager, directory, json }) {
     const { SecuredDirectory } = await import('../../../nodes/security/secured-directory.ts');
-    await (await loadWork()).writeMachineFiles(SecuredDirectory.read(context, directory));
+    await (await loadWork()).writeMachineFiles(SecuredDirectory.read(context, directory), alertmanager);
     (await loadReport()).reportMachines(context, { directory, json, step: 'bundle' });
     return 0;
   },

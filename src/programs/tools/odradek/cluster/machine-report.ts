@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { hasBackupKey } from '../../../../broker/backup/format/backup-key.ts';
 import { formatHostAndPort } from '../../../../common/config/listeners.ts';
 import { shellWord } from '../../../../common/runtime/shell-word.ts';
-import { PROMETHEUS_FILE, RULES_FILE } from '../../../nodes/install/prometheus-files.ts';
+import { alertingIn, PROMETHEUS_FILE, RULES_FILE } from '../../../nodes/install/prometheus-files.ts';
 import { twoRackNotes } from '../../../nodes/install/racks.ts';
 import { SecuredDirectory } from '../../../nodes/security/secured-directory.ts';
 import { ADMIN_FILE } from '../../../nodes/security/secured-files.ts';
@@ -58,13 +58,21 @@ export function reportMachines(context: ToolContext, { directory, json, step, id
       ...[ports.clients, ports.nodes, ports.prometheus].map(each => each.join()),
     ]),
   );
-  const broker = secured.brokers.map(({ config }) => formatHostAndPort(interBrokerListenerOf(config)))[0];
-  const access = `-b ${broker} --command-config ${shellWord(admin!)}`;
+  const brokers = secured.brokers
+    .slice(0, 3)
+    .map(({ config }) => formatHostAndPort(interBrokerListenerOf(config)));
+  const access = `-b ${brokers.join()} --command-config ${shellWord(admin!)}`;
+  const name = nodes[0]!.host;
   const last = {
-    init: ['Then look at the cluster:', `  odradek cluster status ${access}`],
+    init: [
+      'Then give the cluster a name on this machine, and look at it:',
+      `  odradek context add ${name} ${access}`,
+      `  odradek cluster status --context ${name}`,
+    ],
     add: ['Then move partitions to the new brokers:', `  odradek cluster rebalance --execute ${access}`],
     'add-controllers': [
-      'Existing topics keep their replicas and their min.insync.replicas. "One machine" in PRODUCTION.md raises both.',
+      'If the cluster had one machine, then run this there. It replicates all topics, and restarts that node:',
+      '  sudo odradek cluster grow',
     ],
     bundle: ['It says what changes, and whether the node needs a restart. With --dry-run it only says so.'],
   }[step];
@@ -76,6 +84,9 @@ export function reportMachines(context: ToolContext, { directory, json, step, id
       : []),
     ...(hasBackup ? [] : ['The cluster has no backup. BACKUP.md says how to turn it on.']),
     `Give ${prometheus} and ${rules} to Prometheus.`,
+    ...(alertingIn(secured) === ''
+      ? ["Its alerts reach nobody until you run 'odradek cluster bundle --alertmanager HOST:PORT'."]
+      : []),
     'Copy each bundle to its machine, install the package there, and run:',
     `  sudo odradek node install ${machines.length === 1 ? machines[0]!.host : 'MACHINE'}.bundle`,
     ...last,

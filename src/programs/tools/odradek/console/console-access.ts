@@ -9,7 +9,7 @@ import type { IdentityProvider } from '../../../console/sign-on/identity-provide
 import { parseSignOnConfig } from '../../../console/sign-on/sign-on-config.ts';
 import type { TlsSettings } from '../../../../common/runtime/runtime.ts';
 import { readListenerTls, TlsProblem } from '../../../../common/security/tls/listener-tls.ts';
-import { connectionSecurity, readClientProperties } from '../../frame/command-config.ts';
+import { connectionSecurity, readProperties, resolvedProperties } from '../../frame/command-config.ts';
 import { readTextFile, type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 /** How the console reaches the brokers. Where users log in, a login among the properties only reads the schemas. */
@@ -48,7 +48,8 @@ export function brokerAccess(
 /** The provider that the file of `--oidc-config` names. A console without one does not load `openid-client`. */
 export async function identityProvider(context: ToolContext, path: string): Promise<IdentityProvider> {
   const directory = dirname(resolve(context.workingDirectory, path));
-  const config = parseSignOnConfig(path, directory, readClientProperties(context, path));
+  const properties = resolvedProperties(context, path, readProperties(context, path), () => true);
+  const config = parseSignOnConfig(path, directory, properties);
   const { IdentityProvider } = await import('../../../console/sign-on/identity-provider.ts');
   return new IdentityProvider(
     context.runtime,

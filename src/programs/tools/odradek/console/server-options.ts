@@ -1,6 +1,6 @@
 import { parseBootstrapServers } from '../../../../common/client/connection/bootstrap-servers.ts';
 import { parsePublicUrl, TrustedProxies } from '../../../console/reverse-proxy.ts';
-import { readClientProperties } from '../../frame/command-config.ts';
+import { readProperties, resolvedProperties } from '../../frame/command-config.ts';
 import { streamsOf } from '../../frame/process-streams.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { ADMIN_OPTIONS, type AdminArguments } from '../../frame/with-cluster.ts';
@@ -50,12 +50,13 @@ export function readServerOptions(context: ToolContext, args: ServerArguments) {
   }
   const bootstrap = parseBootstrapServers(args.bootstrapServer);
   if (!bootstrap.ok) throw new ToolError(`--bootstrap-server: ${bootstrap.problem}`);
+  if (args.clusterNotice !== undefined) context.complain(args.clusterNotice);
   return {
     origin: commandConfig ?? "the broker's listener",
     properties:
       commandConfig === undefined
         ? new Map<string, string>(JSON.parse(context.environment[BESIDE_VARIABLE] ?? '[]'))
-        : readClientProperties(context, commandConfig),
+        : resolvedProperties(context, commandConfig, readProperties(context, commandConfig)),
     tls: consoleTls(context, args),
     runtime: context.runtime,
     publicUrl: args.publicUrl === undefined ? undefined : parsePublicUrl(args.publicUrl),

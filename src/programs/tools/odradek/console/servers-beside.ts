@@ -55,7 +55,12 @@ async function startChild(
     ];
     const child = spawn(process.execPath, args, {
       cwd: context.workingDirectory,
-      env: { ...context.environment, [BESIDE_VARIABLE]: JSON.stringify([...properties]) },
+      // The child must not get the login of the user's shell.
+      env: {
+        ...context.environment,
+        ODRADEK_COMMAND_CONFIG: '',
+        [BESIDE_VARIABLE]: JSON.stringify([...properties]),
+      },
       stdio: 'pipe',
       // A Ctrl-C reaches only this process, so the child cannot be interrupted in its start.
       detached: true,

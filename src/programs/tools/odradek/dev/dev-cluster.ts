@@ -59,6 +59,9 @@ export async function runDevCluster(context: ToolContext, settings: DevSettings)
     const variables = {
       KAFKA_BOOTSTRAP_SERVERS: cluster.bootstrapServers,
       ...(cluster.registryUrl !== undefined && { SCHEMA_REGISTRY_URL: cluster.registryUrl }),
+      // The commands of a test must not reach the cluster of the user's current context.
+      ODRADEK_BOOTSTRAP_SERVER: cluster.bootstrapServers,
+      ODRADEK_COMMAND_CONFIG: '',
       ODRADEK_CONTROL_URL: server.url,
       ODRADEK_CLUSTER: line,
     };

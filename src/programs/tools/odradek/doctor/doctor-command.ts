@@ -1,4 +1,5 @@
 import { ADMIN_OPTIONS, clusterAddress } from '../../frame/with-cluster.ts';
+import { chooseCluster } from '../../frame/cluster-choice.ts';
 import { command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { printProblems } from '../../frame/print-problems.ts';
@@ -12,16 +13,19 @@ export const doctorCommand = command({
   positionals: {
     server: {
       type: 'string',
-      describe: 'host:port of a broker, or several with commas between; default: localhost:9092',
+      describe:
+        'host:port of a broker, or several with commas between; default: those of the context, or localhost:9092',
     },
   },
   options: {
     'command-config': ADMIN_OPTIONS['command-config'],
+    context: ADMIN_OPTIONS.context,
     json: { type: 'boolean', default: false, describe: 'Print JSON' },
   },
-  async run(context, { server = ADMIN_OPTIONS['bootstrap-server'].default, commandConfig, json }) {
-    const { bootstrap, security } = await clusterAddress(context, { bootstrapServer: server, commandConfig });
-    const suggest = suggestFor({ bootstrapServer: server, commandConfig });
+  async run(context, { server, json, ...options }) {
+    const chosen = chooseCluster(context, { ...options, bootstrapServer: server });
+    const { bootstrap, security } = await clusterAddress(context, chosen);
+    const suggest = suggestFor(chosen);
     const { findings, problems } = await examineCluster(context.runtime, bootstrap, security, suggest);
     // The exit code and `ok` tell whether this client can connect. `cluster status --check` has a code for the verdict.
     const isWell = findings.every(({ result }) => result !== 'failed');

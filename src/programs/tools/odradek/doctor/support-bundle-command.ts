@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { formatTime } from '../../../../common/base/text/time-text.ts';
 import { NodeAdministration } from '../../../../common/runtime/node/platform/node-administration.ts';
 import type { Disk, DiskFile } from '../../../../common/runtime/runtime.ts';
+import { type ChosenCluster, chooseCluster } from '../../frame/cluster-choice.ts';
 import { command } from '../../frame/command.ts';
 import { heading, printJson, printLines } from '../../frame/output.ts';
 import { ToolError } from '../../frame/tool-context.ts';
@@ -18,9 +19,10 @@ export const supportBundleCommand = command({
       type: 'string',
       requiresArg: true,
       describe: READ_OPTIONS['bootstrap-server'].describe,
-      defaultDescription: "this machine's broker, or localhost:9092",
+      defaultDescription: "this machine's broker, or the current context",
     },
     'command-config': READ_OPTIONS['command-config'],
+    context: READ_OPTIONS.context,
     config: {
       alias: 'c',
       type: 'string',
@@ -44,7 +46,7 @@ export const supportBundleCommand = command({
     timeout: { type: 'number', default: 45, describe: 'Seconds after which missing answers are left out' },
     json: READ_OPTIONS.json,
   },
-  async run(context, { bootstrapServer, commandConfig, config, log, output, timeout, json }) {
+  async run(context, { config, log, output, timeout, json, ...options }) {
     if (!(timeout > 0 && timeout <= TIMEOUT_MAX_S))
       throw new ToolError(`--timeout: it must be a number of seconds above 0, and ${TIMEOUT_MAX_S} at most`);
     const { disk, clock } = context.runtime;
@@ -57,10 +59,13 @@ export const supportBundleCommand = command({
     const { collectBundle } = await import('../../../support/collect-bundle.ts');
     // A warning about the client's settings would quote a stray line, which may be a part of a secret.
     const quiet = { ...context, complain: () => {} };
-    const clientOf = (address: string) => clusterAddress(quiet, { bootstrapServer: address, commandConfig });
+    const clientOf = (cluster: ChosenCluster) => clusterAddress(quiet, cluster);
+    const chosen = () => chooseCluster(context, options);
+    const { bootstrapServer, commandConfig } = options.context === undefined ? options : chosen();
     const sources = {
       bootstrapServer,
       commandConfig,
+      chosen,
       config,
       log,
       clientOf,

@@ -31,6 +31,7 @@ import {
   serviceRestart,
 } from '../../../nodes/maintenance/service-restart.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
+import { chooseCluster } from '../../frame/cluster-choice.ts';
 import { withLastWords } from '../../frame/last-words.ts';
 import { printJson } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
@@ -38,10 +39,11 @@ import { withCluster } from '../../frame/with-cluster.ts';
 import { hostLogin, withHost } from '../host/host-client.ts';
 import { requireAbleToStart } from '../../../nodes/maintenance/start-check.ts';
 
-interface MaintenanceArguments extends HostFile {
+export interface MaintenanceArguments extends HostFile {
   readonly nodes?: readonly string[] | undefined;
   readonly bootstrapServer: string | undefined;
   readonly commandConfig: string | undefined;
+  readonly context: string | undefined;
   /** In seconds. */
   readonly timeout: number;
   readonly json: boolean;
@@ -101,6 +103,20 @@ function undrainedLines(
 
 /** `odradek node restart`. */
 export async function restartNode(caller: ToolContext, args: MaintenanceArguments): Promise<number> {
+  await withOwnService(caller, args, (_client, _nodes, restart) => restart());
+  return 0;
+}
+
+/** Runs `run` with a client of this machine's cluster, the nodes of its service, and their safe restart. */
+export async function withOwnService(
+  caller: ToolContext,
+  args: MaintenanceArguments,
+  run: (
+    client: ClusterClient,
+    nodes: readonly SupervisedNode[],
+    restart: () => Promise<void>,
+  ) => Promise<void>,
+): Promise<void> {
   const admin = new NodeAdministration();
   const { context, nodes } = await ownNodes(caller, args, admin);
   const restart = serviceRestart(context, admin, nodes);
@@ -110,25 +126,22 @@ export async function restartNode(caller: ToolContext, args: MaintenanceArgument
   await withOwnCluster(context, args, nodes, isRunning, async (client, nodeIds) => {
     const maintenance = new Maintenance(context, client, nodeIds, args.timeout);
     const override = `To restart it although clients may be interrupted: sudo systemctl restart ${SERVICE}`;
-    await withLastWords(
-      caller,
-      () => maintenance.linesOfInterruption(undrainCommand(args, nodeIds)),
-      async () => {
-        const { pauses = [] } = isRunning ? await maintenance.drain().catch(withAdvice(override)) : {};
-        await maintenance.restart(restart);
-        if (args.json) printJson(caller, { nodeIds, pauses });
-        else caller.print(`${nodesText('Node', nodeIds)}: restarted, and in sync.`);
-      },
-    );
+    const restartSafely = async (): Promise<void> => {
+      const { pauses = [] } = isRunning ? await maintenance.drain().catch(withAdvice(override)) : {};
+      await maintenance.restart(restart);
+      if (args.json) printJson(caller, { nodeIds, pauses });
+      else caller.print(`${nodesText('Node', nodeIds)}: restarted, and in sync.`);
+    };
+    const lastWords = () => maintenance.linesOfInterruption(undrainCommand(args, nodeIds));
+    await run(client, nodes, () => withLastWords(caller, lastWords, restartSafely));
   });
-  return 0;
 }
 
 /** The command that undrains the nodes, with the address, the login and the file that this command was given. */
 function undrainCommand(args: MaintenanceArguments, nodeIds: readonly number[]): string {
-  const { nodes = [], bootstrapServer, commandConfig, config, override } = args;
-  const suggest = suggestFor({ bootstrapServer: DEFAULT_BOOTSTRAP_SERVER, commandConfig });
-  const address = { 'bootstrap-server': bootstrapServer };
+  const { nodes = [], bootstrapServer, commandConfig, context, config, override } = args;
+  const suggest = suggestFor({ bootstrapServer: DEFAULT_BOOTSTRAP_SERVER, commandConfig, isDefault: true });
+  const address = { 'bootstrap-server': bootstrapServer, context };
   if (nodes.length > 0) return suggest('odradek node undrain', nodeIds, address);
   const file = { config: config === CONFIGURATION_PATH ? undefined : config, override };
   return `sudo ${suggest('odradek node undrain', [], { ...address, ...file })}`;
@@ -161,9 +174,9 @@ async function withNodes(
     const lines = () => maintenance.linesOfInterruption(undrainCommand(args, ids));
     return withLastWords(caller, lines, () => run(maintenance, ids, awaited));
   };
-  const { nodes: names = [], bootstrapServer = DEFAULT_BOOTSTRAP_SERVER } = args;
+  const { nodes: names = [] } = args;
   if (names.length > 0) {
-    const address = { ...args, bootstrapServer, separateApis: HELD_APIS };
+    const address = { ...chooseCluster(caller, args), separateApis: HELD_APIS };
     return await withCluster(caller, address, async client =>
       runOn(client, await idsOf(caller, client, names)),
     );
@@ -204,10 +217,10 @@ async function withOwnCluster(
       );
     await run(client, [ids[0]!, ...ids.slice(1).filter(id => brokers.some(broker => broker.id === id))]);
   };
-  if (bootstrapServer !== undefined)
+  if (bootstrapServer !== undefined || args.context !== undefined)
     return await withCluster(
       context.caller,
-      { bootstrapServer, commandConfig, separateApis: HELD_APIS },
+      { ...chooseCluster(context.caller, args), separateApis: HELD_APIS },
       runChecked,
     );
   if (!first.config.processRoles.has('broker')) {

@@ -2,16 +2,19 @@ import { CONFIGURATION_PATH } from '../../../nodes/layout.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 
-const OPTIONS = {
+/** The options of commands that work on this machine's service, and log in as its node does. */
+export const SERVICE_OPTIONS = {
   'bootstrap-server': {
     alias: 'b',
     type: 'string',
-    describe: "Bootstrap servers. Default: this machine's node, or localhost:9092 for nodes that are named",
+    describe:
+      "Bootstrap servers. Default: this machine's node, or the current context for nodes that are named",
   },
   'command-config': {
     type: 'string',
     describe: "Properties file of Kafka's clients, in place of the node's own inter-broker credentials",
   },
+  context: { type: 'string', describe: "A cluster and a login by their name: see 'odradek context'" },
   config: {
     alias: 'c',
     type: 'string',
@@ -20,6 +23,10 @@ const OPTIONS = {
   },
   override: OVERRIDE_OPTION,
   timeout: { type: 'number', default: 300, describe: 'Seconds to wait without progress' },
+} as const;
+
+const OPTIONS = {
+  ...SERVICE_OPTIONS,
   json: { type: 'boolean', default: false, describe: 'Print JSON' },
 } as const;
 

@@ -66,13 +66,16 @@ export async function loadRegistry(
 async function readSettings(context: ToolContext, { decoderConfig, schemaRegistry }: DecoderArguments) {
   const { REGISTRY_URL_KEY } = await import('../../../decoding/decoder-settings.ts');
   const { workingDirectory } = context;
-  const properties = new Map<string, string>();
+  let properties = new Map<string, string>();
   if (decoderConfig !== undefined) {
     const { readPropertiesFile } = await import('../../../nodes/configuration-files.ts');
     const { entries, problems } = readPropertiesFile(context, decoderConfig);
     if (problems[0] !== undefined)
       throw new ToolError(`${decoderConfig}:${problems[0].line}: ${problems[0].message}`);
-    for (const { key, value } of entries) properties.set(key, value.trim());
+    const { resolvedProperties } = await import('../../frame/command-config.ts');
+    const written = new Map(entries.map(({ key, value }) => [key, value.trim()]));
+    const isNeeded = (key: string): boolean => /^(schema\.registry|basic\.auth|bearer\.auth)\./.test(key);
+    properties = resolvedProperties(context, decoderConfig, written, isNeeded);
   }
   if (schemaRegistry !== undefined) properties.set(REGISTRY_URL_KEY, schemaRegistry);
   const directory =

@@ -128,10 +128,7 @@ function userSteps({ directory, access, hasAuthorizer }: SecuredCluster): Step[]
   return [
     {
       title: 'Add a user',
-      commands: [
-        `kafka-configs.sh ${admin} --alter --entity-type users --entity-name alice ` +
-          "--add-config 'SCRAM-SHA-512=[password=CHOOSE-ONE]'",
-      ],
+      commands: [`odradek user create alice --generate ${admin}`],
     },
     ...(hasAuthorizer
       ? [

@@ -224,3 +224,31 @@ test('a bundle is read as users copy it, and refused if it is cut short or names
   expect(read(JSON.stringify({ ...JSON.parse(text), odradekBundle: 1, files }))).toEqual(bundle);
   expect(() => read(text.replace('"odradekBundle": 2', '"odradekBundle": 3'))).toThrow('a newer version');
 });
+
+test('alerts go only to an Alertmanager that the operator has named, and later commands keep it', async () => {
+  const here = workstation();
+  expect(await here.odradek('cluster init kafka-1')).toContain('Its alerts reach nobody until');
+  expect(here.read('secure/prometheus.yml')).not.toContain('9093');
+  await expect(here.odradek('cluster bundle --alertmanager kafka-1:9093')).rejects.toThrow(
+    'listens at port 9093',
+  );
+  expect(await here.odradek('cluster bundle --alertmanager alerts:9093')).not.toContain('reach nobody');
+  const edited = here
+    .read('secure/prometheus.yml')
+    .replace('    - static_configs:', '    - scheme: https\n      static_configs:');
+  here.write('secure/prometheus.yml', edited);
+  expect(await here.odradek('cluster add kafka-2 kafka-3 --controllers')).toContain(
+    'sudo odradek cluster grow',
+  );
+  expect(here.read('secure/prometheus.yml')).toContain(
+    'alerting:\n  alertmanagers:\n    - scheme: https\n      static_configs:\n        - targets: ["alerts:9093"]\nrule_files',
+  );
+});
+
+test('the command that cluster init prints adds a context for the cluster', async () => {
+  const here = workstation();
+  Object.assign(here.context.environment, { HOME: here.root });
+  const [, words] = /odradek (context add .*)/.exec(await here.odradek(INIT))!;
+  expect(await here.odradek(words!)).toBe('Added context kafka-1.\nCommands without -b use context kafka-1.');
+  expect(await here.odradek('context list')).toContain('kafka-1:9092,kafka-2:9092,kafka-3:9092');
+});
