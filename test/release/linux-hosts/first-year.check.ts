@@ -69,7 +69,10 @@ beforeAll(async () => {
   await Promise.all(FIRST.map(name => administrator.machines.boot(name)));
   third = administrator.machines.get('kafka-3');
   await administrator.takePackage(released);
-  await administrator.follow('Make the cluster');
+  // The release has neither that option nor contexts.
+  await administrator.follow('Make the cluster', text =>
+    text.replace(/ --alertmanager .*\n.* context add .*/, ''),
+  );
   await administrator.onNodes('until curl -fs localhost:9404/readyz; do sleep 1; done');
   producer = await administrator.startProducer();
 }, 900_000);
@@ -81,6 +84,7 @@ afterAll(() => administrator?.machines.close());
 test('the bundles and the folder of the release work with this version, and its machines take new bundles', async () => {
   await administrator.takePackage(await builtPackage('deb'));
   await operate('cp -a secure released; sudo apt-get install -y ./odradek.deb; odradek cluster bundle');
+  await operate(`odradek context add prod ${ADMIN}`);
   await install('kafka-1');
   await administrator.follow('Change the version');
   for (const name of FIRST) {

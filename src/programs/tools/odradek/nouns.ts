@@ -32,9 +32,12 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
   [
     'cluster',
     {
-      summary: 'make, start, inspect, rebalance or restore a cluster',
+      summary: 'make, start, inspect, grow, rebalance or restore a cluster',
       printsVerbatim: true,
-      load: async () => (await import('./cluster/cluster-commands.ts')).CLUSTER_COMMANDS,
+      load: async () => [
+        ...(await import('./cluster/cluster-commands.ts')).CLUSTER_COMMANDS,
+        (await import('./node/maintenance-commands.ts')).growCommand,
+      ],
     },
   ],
   [

@@ -5,7 +5,6 @@ import { BESIDE_OPTIONS } from '../server/beside-options.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
-import { SERVICE_OPTIONS } from '../node/maintenance-commands.ts';
 import { MACHINE_COMMANDS } from './machine-commands.ts';
 
 const JSON_OPTION = { type: 'boolean', default: false, describe: 'Print JSON' } as const;
@@ -217,17 +216,8 @@ const resumeRetention = command({
   run: async (context, args) => (await import('./resume-retention.ts')).resume(context, args),
 });
 
-const grow = command({
-  usage: 'grow',
-  summary:
-    'on the first machine, after the others have joined: replicate all topics, and restart with the new settings',
-  options: { ...SERVICE_OPTIONS, ...MOVE_OPTIONS, ...CROWDING_OPTION },
-  run: async (context, args) => checkLimits(args) && (await import('./grow.ts')).growCluster(context, args),
-});
-
 export const CLUSTER_COMMANDS: readonly Command[] = [
   ...MACHINE_COMMANDS,
-  grow,
   start,
   status,
   rebalanceCommand,

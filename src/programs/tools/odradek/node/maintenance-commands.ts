@@ -1,9 +1,10 @@
 import { CONFIGURATION_PATH } from '../../../nodes/layout.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
+import { checkLimits, CROWDING_OPTION, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 
 /** The options of commands that work on this machine's service, and log in as its node does. */
-export const SERVICE_OPTIONS = {
+const SERVICE_OPTIONS = {
   'bootstrap-server': {
     alias: 'b',
     type: 'string',
@@ -68,6 +69,16 @@ const undrain = command({
     },
   },
   run: async (context, args) => (await load()).undrainNodes(context, args),
+});
+
+/** `odradek cluster grow`, which is built around the restart of this machine's node. */
+export const growCommand = command({
+  usage: 'grow',
+  summary:
+    'on the first machine, after the others have joined: replicate all topics, and restart with the new settings',
+  options: { ...SERVICE_OPTIONS, ...MOVE_OPTIONS, ...CROWDING_OPTION },
+  run: async (context, args) =>
+    checkLimits(args) && (await import('./grow-cluster.ts')).growCluster(context, args),
 });
 
 export const MAINTENANCE_COMMANDS: readonly Command[] = [restart, drain, undrain];

@@ -18,7 +18,7 @@ import { suggestFor } from '../../../../../src/programs/diagnosis/suggest.ts';
 /* The verdict on what the brokers of Apache Kafka tell. */
 
 const UNSUPPORTED = new KafkaError(Errors.UNSUPPORTED_VERSION);
-const suggest = suggestFor({ bootstrapServer: 'localhost:9092', commandConfig: undefined });
+const suggest = suggestFor({ bootstrapServer: 'localhost:9092', commandConfig: undefined, isDefault: true });
 const brokers = [1, 2, 3].map(id => ({
   id,
   host: `kafka-${id}`,

@@ -7,9 +7,9 @@ import type { PlanOptions } from '../../../../common/client/reassignment/reassig
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
 import { waitPatiently } from '../../../nodes/maintenance/patient-wait.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { type MaintenanceArguments, withOwnService } from '../node/maintain-nodes.ts';
+import { rebalance } from '../cluster/rebalance.ts';
 import { alterReplicas } from '../topic/alter-replicas.ts';
-import { rebalance } from './rebalance.ts';
+import { type MaintenanceArguments, withOwnService } from './maintain-nodes.ts';
 
 const MIN_IN_SYNC = 'min.insync.replicas';
 
