@@ -1,4 +1,5 @@
 import type { Offset, ProducerId } from '../../../common/base/int64.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
 import { errorCodeOf, Errors } from '../../../common/protocol/errors.ts';
 import type { JoinGroupRequest } from '../../../common/protocol/messages/11-join-group.ts';
 import type { HeartbeatRequest } from '../../../common/protocol/messages/12-heartbeat.ts';
@@ -32,6 +33,7 @@ import {
 import type { IdleGroup } from './offsets/offset-sweep.ts';
 import type { GroupRecord } from './records/group-records.ts';
 import { GroupManager } from './registry/group-manager.ts';
+import { subscribedTopicsOf } from './registry/subscribed-topics.ts';
 import { type DescribedShareGroup, describeShareGroup } from './share/describe-share-group.ts';
 import { ShareGroupManager, type ShareGroupSurroundings } from './share/share-group-manager.ts';
 import type { ShareGroupShard } from './share/share-group-service.ts';
@@ -158,6 +160,22 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     const group = this.groups.find(groupId, committedOffset);
     const offsets = [...this.offsets.committed(groupId, committedOffset)];
     return { groupId, state: group?.state, hadMembers: hasHadMembers(group), offsets };
+  }
+
+  /** Tells the last commits of the groups, and the topics that their members subscribe to. Each step has one group. */
+  *surveyTopics(
+    onCommit: (topicId: Uuid, atMs: number) => void,
+    onSubscription: (topicId: Uuid) => void,
+  ): Iterable<void> {
+    for (const groupId of this.groups.ids()) {
+      for (const { topicId, atMs } of this.offsets.lastCommits(groupId)) onCommit(topicId, atMs);
+      const group = this.groups.find(groupId);
+      for (const name of group === undefined ? [] : subscribedTopicsOf(group)) {
+        const topic = this.surroundings.metadata().topics.topic(name);
+        if (topic !== undefined) onSubscription(topic.id);
+      }
+      yield;
+    }
   }
 
   /** `undefined` if expiry has nothing to do in the group. */

@@ -48,7 +48,7 @@ export class CoordinatorBatch implements AppendableBatch {
   readonly waiting: Completion[] = [];
   private readonly maxBytes: number;
   private readonly builder: RecordBatchBuilder;
-  private readonly timestamp: Timestamp;
+  readonly timestamp: Timestamp;
 
   constructor(options: CoordinatorBatchOptions) {
     const { baseOffset, maxBytes, compression, timestamp, transaction } = options;

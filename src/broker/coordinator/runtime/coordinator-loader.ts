@@ -150,7 +150,7 @@ function* replayBatch<R>(
     onUnreadable(offset, reason);
   };
   const producerId = batch.isTransactional ? batch.producerId : -1;
-  const { producerEpoch, isControlBatch } = batch;
+  const { producerEpoch, isControlBatch, maxTimestamp: timestamp } = batch;
   if (isControlBatch) open.delete(producerId);
   else if (batch.isTransactional) open.set(producerId, producerEpoch);
   let next = batch.baseOffset;
@@ -175,7 +175,7 @@ function* replayBatch<R>(
       try {
         const record = serde.deserialize(key, value);
         if (record === undefined) counts.skipped++;
-        else shard.replay(record, { offset, producerId, producerEpoch });
+        else shard.replay(record, { offset, producerId, producerEpoch, timestamp });
       } catch (error) {
         skip(offset, String(error));
       }

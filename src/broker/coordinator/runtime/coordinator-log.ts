@@ -153,8 +153,9 @@ export class CoordinatorLog<R> {
   /** Returns false if the replay threw. The whole batch has then failed. */
   private replay(record: R, batch: CoordinatorBatch): boolean {
     const { producerId, producerEpoch } = batch.transaction ?? NO_TRANSACTION;
+    const { nextOffset: offset, timestamp } = batch;
     try {
-      this.owner.shard.replay(record, { offset: batch.nextOffset, producerId, producerEpoch });
+      this.owner.shard.replay(record, { offset, producerId, producerEpoch, timestamp });
       return true;
     } catch (error) {
       this.batch = undefined;

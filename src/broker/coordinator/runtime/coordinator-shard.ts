@@ -1,5 +1,5 @@
 import type { Logger } from '../../../common/base/logger.ts';
-import type { LeaderEpoch, Offset, ProducerId } from '../../../common/base/int64.ts';
+import type { LeaderEpoch, Offset, ProducerId, Timestamp } from '../../../common/base/int64.ts';
 import type { SnapshotRegistry } from '../../../common/base/collections/snapshot-registry.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import type { StateGate } from '../../memory/state-gate.ts';
@@ -26,6 +26,8 @@ export interface RecordPosition {
   /** -1 for a record outside of any transaction. */
   readonly producerId: ProducerId;
   readonly producerEpoch: number;
+  /** When the coordinator wrote the record's batch. Wall clock, ms. */
+  readonly timestamp?: Timestamp;
 }
 
 /** The result of a shard's operation. */

@@ -1,5 +1,6 @@
 import type { LeaderEpoch } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
 import { coordinatorPartitionOf } from './coordinator-partition.ts';
 import type { CoordinatorRuntime } from './coordinator-runtime.ts';
 import type { CoordinatorShard } from './coordinator-shard.ts';
@@ -32,6 +33,31 @@ export abstract class Coordinator<S extends CoordinatorShard<R>, R> {
   /** Confirms that this broker still leads its shards, before a listing. Rejects with `COORDINATOR_NOT_AVAILABLE`. */
   confirmAll(): Promise<void> {
     return this.shards.confirmAll();
+  }
+
+  /**
+   * Runs the steps of `visit` on each active shard, over as many turns as they need. Returns the partitions that this
+   * broker has coordinated from the first step to the last, and whether another one is still loading.
+   */
+  async survey(
+    turns: LoopShare,
+    visit: (shard: S) => Iterable<void>,
+  ): Promise<{ readonly readPartitions: number[]; readonly isLoading: boolean }> {
+    const { shards } = this;
+    const isLoading = shards.isLoading();
+    const activeShard = (partition: number): S | undefined =>
+      shards.activePartitions().includes(partition) ? shards.read(partition, shard => shard) : undefined;
+    const visited = new Map<number, S>();
+    for (const partition of shards.activePartitions()) {
+      const shard = activeShard(partition);
+      if (shard === undefined) continue;
+      visited.set(partition, shard);
+      await turns.each(visit(shard), () => {});
+    }
+    const refusals = await shards.confirmEach([...visited.keys()], partition => partition);
+    const isRead = (partition: number) =>
+      !refusals.has(partition) && activeShard(partition) === visited.get(partition);
+    return { readPartitions: [...visited.keys()].filter(isRead), isLoading };
   }
 
   /** Unloads all partitions; nothing is served afterwards. */

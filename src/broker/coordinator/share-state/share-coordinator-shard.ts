@@ -1,5 +1,6 @@
 import { INT64_MAX, max64, type Offset } from '../../../common/base/int64.ts';
 import { TimelineMap } from '../../../common/base/collections/timeline-map.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { Errors, errorName } from '../../../common/protocol/errors.ts';
 import type { InitializeShareGroupStateRequest } from '../../../common/protocol/messages/83-initialize-share-group-state.ts';
@@ -94,6 +95,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
       leaderEpoch: storesEpoch && startOffset !== NO_START_OFFSET ? partition.leaderEpoch : 0,
       startOffset,
       deliveryCompleteCount: startOffset === NO_START_OFFSET ? -1 : 0,
+      progressTimestamp: -1,
       createTimestamp: nowMs,
       writeTimestamp: nowMs,
       stateBatches: [],
@@ -185,6 +187,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
       ...common,
       snapshotEpoch: snapshotEpoch + 1,
       stateEpoch,
+      progressTimestamp: -1,
       createTimestamp: nowMs,
       writeTimestamp: nowMs,
       stateBatches: combineStateBatches([...value.stateBatches, ...stateBatches], startOffset),
@@ -204,6 +207,14 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
     return starts;
   }
 
+  /** Tells the last progress in each share partition, one in each step. */
+  *surveyTopics(onCommit: (topicId: Uuid, atMs: number) => void): Iterable<void> {
+    for (const { key, progressMs } of this.states.values()) {
+      onCommit(key.topicId, Number(progressMs));
+      yield;
+    }
+  }
+
   private stateOf(key: ShareSnapshotKey): SharePartitionState | undefined {
     return this.states.get(nameOf(key));
   }
@@ -214,16 +225,20 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
 
   // CoordinatorShard
 
-  replay(record: ShareRecord, { offset }: RecordPosition): void {
+  replay(record: ShareRecord, { offset, timestamp }: RecordPosition): void {
     const name = nameOf(record.key);
     const { updatesPerSnapshot } = this.options.config;
     const state = this.states.get(name);
     if (record.type === 'update')
-      this.states.set(name, replayUpdate(state, record.key, record.value, offset));
+      this.states.set(name, replayUpdate(state, record.key, record.value, offset, timestamp));
     else if (record.value === null) {
       this.states.delete(name);
       this.unread.delete(name);
-    } else this.states.set(name, replaySnapshot(state, record.key, record.value, offset, updatesPerSnapshot));
+    } else
+      this.states.set(
+        name,
+        replaySnapshot(state, record.key, record.value, offset, updatesPerSnapshot, timestamp),
+      );
   }
 
   /** `__share_group_state` has no transactional records. */

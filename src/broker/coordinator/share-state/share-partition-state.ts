@@ -1,4 +1,4 @@
-import type { Offset } from '../../../common/base/int64.ts';
+import type { Offset, Timestamp } from '../../../common/base/int64.ts';
 import type {
   ShareSnapshotKey,
   ShareSnapshotValue,
@@ -22,40 +22,47 @@ export interface SharePartitionState {
   readonly updates: number;
   /** The log offset of the last snapshot. This state's earlier records are no longer needed. */
   readonly snapshotOffset: Offset;
+  /** When the group last began with the partition, or acknowledged or released records. Wall clock, ms. */
+  readonly progressMs: Timestamp;
 }
 
-/** Returns the state after the snapshot at `offset`. */
+/** Returns the state after the snapshot at `offset`, which was written at `writtenMs`. */
 export function replaySnapshot(
   previous: SharePartitionState | undefined,
   key: ShareSnapshotKey,
   value: ShareSnapshotValue,
   offset: Offset,
   updatesPerSnapshot: number,
+  writtenMs: Timestamp = value.writeTimestamp,
 ): SharePartitionState {
   const updates = previous?.updates ?? 0;
+  const { progressTimestamp } = value;
   return {
     key,
-    value,
+    // Updates outdate the field, so no later snapshot may inherit it.
+    value: progressTimestamp < 0 ? value : { ...value, progressTimestamp: -1 },
     highestLeaderEpoch: Math.max(previous?.highestLeaderEpoch ?? NO_LEADER_EPOCH, value.leaderEpoch),
     highestStateEpoch: Math.max(previous?.highestStateEpoch ?? 0, value.stateEpoch),
     updates: updates >= updatesPerSnapshot ? 0 : updates,
     snapshotOffset: offset,
+    progressMs: progressTimestamp < 0 ? writtenMs : progressTimestamp,
   };
 }
 
 /**
- * Returns the state after the update at `offset`. There is no previous state if the update's snapshot has been pruned.
- * A later snapshot then follows.
+ * Returns the state after the update at `offset`, which was written at `writtenMs`. There is no previous state if the
+ * update's snapshot has been pruned. A later snapshot then follows.
  */
 export function replayUpdate(
   previous: SharePartitionState | undefined,
   key: ShareSnapshotKey,
   update: ShareUpdateValue,
   offset: Offset,
+  writtenMs?: Timestamp,
 ): SharePartitionState {
   const { leaderEpoch, deliveryCompleteCount } = update;
   if (previous === undefined) {
-    const value = { ...update, stateEpoch: 0, createTimestamp: 0, writeTimestamp: 0 };
+    const value = { ...update, stateEpoch: 0, progressTimestamp: -1, createTimestamp: 0, writeTimestamp: 0 };
     return {
       key,
       value,
@@ -63,12 +70,16 @@ export function replayUpdate(
       highestStateEpoch: 0,
       updates: 1,
       snapshotOffset: offset,
+      progressMs: writtenMs ?? 0,
     };
   }
   const { value } = previous;
   const startOffset = update.startOffset === NO_START_OFFSET ? value.startOffset : update.startOffset;
+  // A new leader's read writes an update too.
+  const isProgress = startOffset !== value.startOffset || update.stateBatches.length > 0;
   return {
     ...previous,
+    progressMs: (isProgress ? writtenMs : undefined) ?? previous.progressMs,
     value: {
       ...value,
       startOffset,

@@ -90,10 +90,11 @@ export class ShareStateUpkeep {
   private snapshotColdPartitions(): Result {
     const nowMs = this.context.runtime.clock.wallMs();
     const { coldSnapshotIntervalMs } = this.options.config;
-    const visit = ({ key, value }: SharePartitionState): ShareRecord | undefined => {
+    const visit = ({ key, value, progressMs }: SharePartitionState): ShareRecord | undefined => {
       if (diff64(nowMs, value.writeTimestamp) < coldSnapshotIntervalMs) return undefined;
       const snapshotEpoch = value.snapshotEpoch + 1;
-      return { type: 'snapshot', key, value: { ...value, snapshotEpoch, writeTimestamp: nowMs } };
+      const times = { writeTimestamp: nowMs, progressTimestamp: progressMs };
+      return { type: 'snapshot', key, value: { ...value, snapshotEpoch, ...times } };
     };
     const states = this.hasFreshState() ? this.states.values() : [][Symbol.iterator]();
     return this.walk(COLD_KEY, states, visit, () => this.scheduleSnapshots());

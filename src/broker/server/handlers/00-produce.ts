@@ -24,6 +24,7 @@ import { CLOSING } from '../../replication/partition/refused-batches.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
 import { isChecked, producedBatches } from './produce-checks.ts';
+import { noteRefusedRequest, noteResults } from './produce-outcomes.ts';
 import { scanInWorkers } from './produce-scans.ts';
 import { authorizationError, type Rights } from './rights.ts';
 import { knownErrorCode } from './storage-error.ts';
@@ -55,15 +56,24 @@ export const produceHandler = defineHandler({
   },
   handle(context, request, broker, rights) {
     const { acks } = request;
-    if (acks !== 0 && acks !== 1 && acks !== -1) {
-      throw new KafkaError(Errors.INVALID_REQUIRED_ACKS, `acks is ${acks}: it may be -1 (all), 0 or 1`);
+    broker.traffic.countRequest(context, context.frame.length, 0, context.receivedMs);
+    let entries: readonly TransactionalEntry[];
+    try {
+      if (acks !== 0 && acks !== 1 && acks !== -1) {
+        throw new KafkaError(Errors.INVALID_REQUIRED_ACKS, `acks is ${acks}: it may be -1 (all), 0 or 1`);
+      }
+      entries = entriesOf(context, request, broker, rights);
+      if (request.transactionalId !== null) checkProducer(entries);
+    } catch (error) {
+      noteRefusedRequest(context, request, error, broker);
+      throw error;
     }
-    let entries = entriesOf(context, request, broker, rights);
     if (isChecked(context, broker)) entries = broker.recordChecks.withVerdicts(entries, context);
     if (context.apiVersion < PRODUCE_V2_RECORDS_VERSION)
       broker.replicaManager.traffic.produceConversions += entries.length;
     return new Promise((resolve, reject) => {
       const onComplete: AppendCallback = results => {
+        noteResults(context, entries, results, broker);
         // Pending writes and cached records hold their own references to the frame.
         context.releaseFrame?.();
         const { produce } = broker.quotas;
@@ -91,7 +101,6 @@ export const produceHandler = defineHandler({
         const options = { origin: 'client', refusedBatches } as const;
         replicaManager.appendRecords(entries, acks, timeoutMs, options, ...callbacks);
       } else {
-        checkProducer(entries);
         const operation = transactionOperationOf('Produce', context.apiVersion);
         const transaction = { transactionalId, operation, refusedBatches };
         replicaManager.appendTransactional(entries, acks, timeoutMs, transaction, ...callbacks);

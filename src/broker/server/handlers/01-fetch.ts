@@ -142,6 +142,7 @@ function serve(
       return throttleTimeMs > 0;
     };
     const answer = (reads: readonly TargetRead[]): void => {
+      if (params.replicaId === CONSUMER) countTraffic(context, throttleTimeMs > 0 ? [] : reads, broker);
       if (throttleTimeMs > 0) {
         reads.forEach(releaseRead);
         resolve({ throttleTimeMs, sessionId: session.withhold() });
@@ -165,6 +166,21 @@ function serve(
       });
     }
   });
+}
+
+function countTraffic(
+  context: RequestContext,
+  sent: readonly TargetRead[],
+  { traffic, runtime }: BrokerServices,
+): void {
+  let bytes = 0;
+  for (const { result } of sent) bytes += result.data?.sizeInBytes ?? 0;
+  traffic.countRequest(context, 0, bytes, runtime.clock.monotonicMs());
+  if (bytes === 0) return;
+  for (const { target, result } of sent) {
+    const size = result.data?.sizeInBytes ?? 0;
+    if (size > 0) traffic.countTopic(target.wanted.topic!, 0, size);
+  }
 }
 
 function openSession(context: RequestContext, request: FetchRequest, broker: BrokerServices): FetchContext {

@@ -49,6 +49,7 @@ export const shareFetch = defineHandler({
     ]);
     if (isFinal) void broker.sharePartitions.endSession(session);
     if (fetched === undefined) return undefined;
+    countTraffic(context, fetched, broker);
     const lockMs = broker.sharePartitions.recordLockDurationMs(member.groupId);
     const empty = isFetch ? session.alsoListed(fetched).map(id => ({ error: undefined, ...id })) : [];
     return {
@@ -71,6 +72,19 @@ async function counted(
   await Promise.allSettled([acknowledging]);
   runtime.memory.responses.release(bytes);
   return fetched;
+}
+
+function countTraffic(
+  context: RequestContext,
+  fetched: Results,
+  { traffic, runtime, metadata }: BrokerServices,
+): void {
+  traffic.countRequest(context, 0, sizeOf(fetched), runtime.clock.monotonicMs());
+  for (const { topicId, records } of fetched) {
+    const bytes = bytesOf(records);
+    const topic = bytes === 0 ? undefined : metadata().topics.topicById(topicId);
+    if (topic !== undefined) traffic.countTopic(topic.name, 0, bytes);
+  }
 }
 
 function sizeOf(fetched: Results): number {

@@ -112,6 +112,8 @@ import { commitMirrorOffsets } from './30011-commit-mirror-offsets.ts';
 import { drainNodes } from './30012-drain-nodes.ts';
 import { claimVoter } from './30013-claim-voter.ts';
 import { findKey } from './30014-find-key.ts';
+import { describeTraffic } from './30015-describe-traffic.ts';
+import { describeTopicUsage } from './30016-describe-topic-usage.ts';
 import { restorePartition } from './30003-restore-partition.ts';
 
 /** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
@@ -223,6 +225,8 @@ export const ownHandlers: readonly Handler<BrokerServices>[] = [
   describeHealth,
   readReplica,
   findKey,
+  describeTraffic,
+  describeTopicUsage,
   forwarded(alterMirror),
   describeMirrors,
   checkMirror,

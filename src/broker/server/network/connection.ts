@@ -102,6 +102,7 @@ export class Connection implements Peer {
   /** Monotonic clock, ms. */
   readonly openedMs: number;
   software: Peer['software'];
+  trafficRows: Peer['trafficRows'];
 
   private readonly runtime: Runtime;
   private readonly share: CallShare;

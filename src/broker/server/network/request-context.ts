@@ -1,6 +1,7 @@
 import type { Requester } from '../../access/requester.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
 import type { RefusedBatches } from '../../replication/partition/refused-batches.ts';
+import type { ClientRows } from '../quotas/recent-traffic.ts';
 
 /** The kind of an endpoint: `broker` for clients and brokers, `controller` for the metadata quorum. */
 export type ListenerKind = 'broker' | 'controller';
@@ -15,6 +16,8 @@ export interface ClientSoftware {
 export interface SharedConnection {
   /** The batches that were refused on this connection, and that later batches must not overtake. */
   readonly refusedBatches?: RefusedBatches;
+  /** The rows in which `RecentTraffic` has counted the last request. */
+  trafficRows?: ClientRows | undefined;
   /** Logs a warning, and closes the connection without further answers. */
   drop?(warning: string, fields: Record<string, unknown>): void;
 }

@@ -18,6 +18,8 @@ import type { NodeServices } from './node-services.ts';
 import type { BrokerMirrors } from '../../mirror/broker-mirrors.ts';
 import type { RecordChecks } from '../../record-checks/record-checks.ts';
 import type { ClientTelemetry } from '../../telemetry/client-telemetry.ts';
+import type { RecentTraffic } from '../quotas/recent-traffic.ts';
+import type { RefusedWrites } from './refused-writes.ts';
 import type { BrokerTier } from './broker-tier.ts';
 
 /** The parts of a running broker that request handlers use. */
@@ -41,6 +43,9 @@ export interface BrokerServices extends NodeServices {
   /** The reason why the last {@link autoCreateTopics} of a topic failed; `undefined` if it did not fail. */
   topicCreationFailure(name: string): string | undefined;
   readonly replicaManager: ReplicaManager;
+  /** The traffic of clients, users and topics, for `odradek top`. */
+  readonly traffic: RecentTraffic;
+  readonly refusedWrites: RefusedWrites;
   readonly logManager: BrokerLogManager;
   /** Checks produced batches in worker threads while they would keep the event loop busy. */
   readonly batchOffloader: BatchOffloader;

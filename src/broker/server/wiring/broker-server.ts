@@ -69,6 +69,8 @@ import { MetadataFreshness } from '../../quorum/metadata-freshness.ts';
 import { PendingChanges } from '../../quorum/pending-changes.ts';
 import { createCoordinators } from './broker-coordinators.ts';
 import { rightsOf } from '../handlers/rights.ts';
+import { RecentTraffic } from '../quotas/recent-traffic.ts';
+import { RefusedWrites } from '../services/refused-writes.ts';
 
 /** The time that requests in progress have to complete when the broker stops. */
 const STOP_GRACE_MS = 2_000;
@@ -467,6 +469,8 @@ export class BrokerServer {
       authorizer: shared.authorizer,
       modules: shared.modules,
       quotas,
+      traffic: new RecentTraffic(runtime.clock.monotonicMs()),
+      refusedWrites: new RefusedWrites(runtime.clock, logger.child('requests')),
       controllerQueries: channels.queries,
       openLeaderChannel: this.context.openLeaderChannel,
       forwarding: new ForwardingManager(channels.forwarding, controllerServer?.services, {

@@ -20,6 +20,11 @@ export const ShareSnapshotValue = message(
     leaderEpoch: f('int32', '0+'),
     startOffset: f('int64', '0+'),
     deliveryCompleteCount: f('int32', '0+', { default: -1, tag: 0, tagged: '0+' }),
+    /**
+     * Odradek's own field: the group's last progress, in a snapshot that only renews an old one. Without it, the progress
+     * was no later than the snapshot.
+     */
+    progressTimestamp: f('int64', '0+', { default: -1, tag: 10_050, tagged: '0+' }),
     createTimestamp: f('int64', '0+'),
     writeTimestamp: f('int64', '0+'),
     stateBatches: f(

@@ -206,6 +206,14 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
     },
   ],
   [
+    'top',
+    {
+      usage: 'top',
+      summary: 'show the clients, users and topics with the most traffic',
+      load: async () => (await import('./top/top-command.ts')).topCommand,
+    },
+  ],
+  [
     'console',
     {
       usage: 'console',

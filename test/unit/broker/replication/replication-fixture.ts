@@ -51,6 +51,7 @@ import {
 } from '../../../../src/common/protocol/messages/30006-read-replica.ts';
 import { NO_RATE_LIMITS } from '../../../../src/broker/server/quotas/connection-rates.ts';
 import { QuotaManagers } from '../../../../src/broker/server/quotas/quota-managers.ts';
+import { RecentTraffic } from '../../../../src/broker/server/quotas/recent-traffic.ts';
 import { listOffsetsHandler } from '../../../../src/broker/server/handlers/02-list-offsets.ts';
 import { offsetForLeaderEpochHandler } from '../../../../src/broker/server/handlers/23-offset-for-leader-epoch.ts';
 import type { RemoteLog } from '../../../../src/broker/tiered/local/remote-log.ts';
@@ -264,6 +265,7 @@ export class TestBroker {
       config: cluster.config,
       metadata: () => this.image,
       quotas: this.quotas,
+      traffic: new RecentTraffic(0),
       replicaManager,
     } as unknown as BrokerServices;
   }

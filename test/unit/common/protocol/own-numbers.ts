@@ -44,6 +44,7 @@ export const OWN_TAGS: Readonly<Record<string, number>> = {
   'OffsetCommitRequest.restoreMark': 30_000,
   'OffsetCommitRequest.topics.partitions.replacedOffset': 30_000,
   'RequestHeader.stamp': 30_000,
+  'ShareSnapshotValue.progressTimestamp': 10_050,
   'TransactionLogValue.lastProducerEpoch': 10_040,
 };
 
@@ -75,4 +76,6 @@ export const OWN_APIS: Readonly<Record<string, number>> = {
   DrainNodes: 30_012,
   ClaimVoter: 30_013,
   FindKey: 30_014,
+  DescribeTraffic: 30_015,
+  DescribeTopicUsage: 30_016,
 };

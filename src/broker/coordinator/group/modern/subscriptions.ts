@@ -63,6 +63,11 @@ export class Subscriptions {
     return this.fields.patterns;
   }
 
+  /** The topics of the lists and of the resolved patterns. */
+  get topicNames(): Iterable<string> {
+    return this.fields.names.keys();
+  }
+
   get heapBytes(): number {
     return this.fields.bytes;
   }

@@ -419,6 +419,21 @@ export class OffsetManager {
     }
   }
 
+  /** The time of a group's last commit in each existing topic, also in open transactions. A topic may come again. */
+  *lastCommits(groupId: string): Iterable<{ readonly topicId: Uuid; readonly atMs: number }> {
+    const { topics } = this.surroundings.metadata();
+    for (const offsets of [this.offsets.ofGroup(groupId), ...this.pending.ofGroup(groupId)]) {
+      for (const [name, partitions] of offsets?.entries() ?? []) {
+        const topicId = topics.topic(name)?.id;
+        if (topicId === undefined) continue;
+        let atMs = -1;
+        for (const offset of partitions.values())
+          if (isOfTopic(offset, topicId)) atMs = Math.max(atMs, Number(offset.commitTimestampMs));
+        if (atMs >= 0) yield { topicId, atMs };
+      }
+    }
+  }
+
   // OffsetDelete
 
   /** Throws `KafkaError`: `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`. */

@@ -2,7 +2,7 @@ import type { Int64, ProducerId } from '../../../../common/base/int64.ts';
 import type { SnapshotRegistry } from '../../../../common/base/collections/snapshot-registry.ts';
 import { TimelineMap } from '../../../../common/base/collections/timeline-map.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
-import { mapBytesOf, offsetBytesOf, Offsets } from './offsets.ts';
+import { mapBytesOf, offsetBytesOf, Offsets, type OffsetsByTopic } from './offsets.ts';
 
 /** Each producer has the memory of its offset, with that of the maps that lead to it. */
 type ProducersByPartition = TimelineMap<number, TimelineMap<ProducerId, number>>;
@@ -79,6 +79,18 @@ export class PendingTransactions {
   *partitionsOf(group: string): IterableIterator<{ topic: string; partition: number }> {
     for (const [topic, partitions] of this.producersOf.get(group)?.entries() ?? []) {
       for (const partition of partitions.keys()) yield { topic, partition };
+    }
+  }
+
+  /** The pending offsets of a group, for each producer. */
+  *ofGroup(group: string): IterableIterator<OffsetsByTopic> {
+    const producerIds = new Set<ProducerId>();
+    for (const partitions of this.producersOf.get(group)?.values() ?? []) {
+      for (const producers of partitions.values()) for (const id of producers.keys()) producerIds.add(id);
+    }
+    for (const producerId of producerIds) {
+      const offsets = this.offsetsOf.get(producerId)?.ofGroup(group);
+      if (offsets !== undefined) yield offsets;
     }
   }
 

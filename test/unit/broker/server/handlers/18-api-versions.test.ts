@@ -62,6 +62,7 @@ describe('ApiVersions', () => {
     expect(await keys('apache-kafka-java')).toEqual([]);
     expect(await keys('odradek')).toEqual([
       30_000, 30_001, 30_002, 30_003, 30_004, 30_005, 30_006, 30_007, 30_008, 30_009, 30_011, 30_012, 30_014,
+      30_015, 30_016,
     ]);
   });
 

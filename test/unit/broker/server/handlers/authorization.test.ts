@@ -46,6 +46,7 @@ const WITHOUT_ERROR: readonly string[] = [
   'ListGroups',
   'ListTransactions',
   'DescribeDelegationToken',
+  'DescribeTopicUsage',
   'broker DescribeCluster',
 ];
 

@@ -7,7 +7,7 @@ async function completed(...words: string[]): Promise<string[]> {
 }
 
 test('first words are commands, and the scripts of Kafka', async () => {
-  expect(await completed('to')).toEqual(['topic']);
+  expect(await completed('to')).toEqual(['top', 'topic']);
   expect(await completed('kafka-con')).toContain('kafka-configs');
   expect(await completed('s')).toEqual([
     'schema',
