@@ -8,9 +8,13 @@ const NO_ROWS = { missedBytes: 0, rows: [] };
 export const describeTraffic = defineHandler({
   ...DESCRIBE_TRAFFIC,
   authorize: ['DescribeConfigs Cluster', 'Describe Topic'],
-  handle(_context, _request, { traffic, runtime }, rights) {
+  async handle(_context, _request, { traffic, runtime }, rights) {
     const { windowMs, clients, users, topics } = traffic.report(runtime.clock.monotonicMs());
     const seesClients = rights.allowsQuietly('DescribeConfigs Cluster');
+    const visible: typeof topics.rows = [];
+    await runtime.turns.answers.each(topics.rows, row => {
+      if (rights.allowsQuietly('Describe Topic', row.name)) visible.push(row);
+    });
     return {
       errorCode: Errors.NONE,
       windowMs,
@@ -18,10 +22,7 @@ export const describeTraffic = defineHandler({
         ? { errorCode: Errors.NONE, ...clients }
         : { errorCode: Errors.CLUSTER_AUTHORIZATION_FAILED, ...NO_ROWS },
       users: seesClients ? users : NO_ROWS,
-      topics: {
-        ...topics,
-        rows: topics.rows.filter(({ name }) => rights.allowsQuietly('Describe Topic', name)),
-      },
+      topics: { ...topics, rows: visible },
     };
   },
 });

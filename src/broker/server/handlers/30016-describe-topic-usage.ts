@@ -20,8 +20,8 @@ interface Usage {
 }
 
 /**
- * DescribeTopicUsage, 0. It reads only memory that the logs and the coordinators have rebuilt from their files. It names
- * no group, and counts also those that the caller may not describe: otherwise their topics would look unused.
+ * DescribeTopicUsage, 0. It reads only memory that the logs and the coordinators have rebuilt from their files. It
+ * names no group, and counts also those that the caller may not describe: otherwise their topics would look unused.
  */
 export const describeTopicUsage = defineHandler({
   ...DESCRIBE_TOPIC_USAGE,

@@ -58,8 +58,8 @@ interface Window {
 }
 
 /**
- * Logs refused writes: once a minute for each cause, topic, user and address. Each error code has its own limit of lines,
- * so that a flood of one kind neither fills the log nor hides another kind. `LimitedLogger` has no such limit.
+ * Logs refused writes: once a minute for each cause, topic, user and address. Each error code has its own limit of
+ * lines, so that a flood of one kind neither fills the log nor hides another kind. `LimitedLogger` has no such limit.
  */
 export class RefusedWrites {
   private readonly clock: Clock;
